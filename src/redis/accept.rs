@@ -1,4 +1,4 @@
-//! What the releases that a server may be make of one directive: some may take it, some refuse it.
+//! Checks one directive against each release that a server may be. Some releases may accept it while others refuse it.
 
 use super::additions::Addition;
 use super::line::{Quotes, split_line_as};
@@ -9,34 +9,34 @@ use super::server::{Knowledge, ModuleDirective, Server};
 use super::value;
 use super::versions::{Directive, ModuleNames, Releases, directive_name, directives};
 
-/// Who is asked.
+/// The server against which directives are checked.
 pub(crate) struct TargetServer<'a> {
     pub(crate) server: &'a Server,
-    /// Those of its releases that read its command line in one way.
+    /// The subset of the server's possible releases that parse its command line identically.
     pub(crate) among: Releases,
     pub(crate) is_sentinel: bool,
 }
 
-/// What they make of a directive.
+/// The combined result of checking one directive against all possible releases of a server.
 #[derive(Default)]
 pub(crate) struct Answer {
-    /// The directive and its words, where one takes it: of several the newest.
+    /// The directive as the newest accepting release parses it; `None` if no release accepts it.
     pub(crate) accepted: Option<Accepted>,
-    /// Why it is refused, where one refuses it.
+    /// The error to report if a release refuses the directive.
     pub(crate) refused: Option<Refused>,
-    /// True if all known releases refuse it, and only one without a table may take it.
+    /// True if all releases in `versions.txt` refuse the directive, but a newer release may accept it.
     pub(crate) needs_newer_release: bool,
 }
 
-/// A directive that is taken.
+/// A directive that a release accepts, with the words of its value.
 pub(crate) enum Accepted {
-    /// One of the server's own.
+    /// A directive of the server itself, not of a module.
     Own(&'static Directive, Vec<Vec<u8>>),
-    /// One of a module's.
+    /// A directive of a Redis module.
     OfModule(Vec<Vec<u8>>),
-    /// One that a release without a table has added, by the name that we use.
+    /// A directive that was added by a release that `versions.txt` lacks, under its canonical name.
     Added(&'static str, Vec<Vec<u8>>),
-    /// A name that sets nothing.
+    /// A directive that the server accepts and ignores.
     Nothing,
 }
 
@@ -51,7 +51,8 @@ impl Answer {
         self.needs_newer_release = true;
     }
 
-    /// Accepts a line that the server's release has added, or else names the releases that take it.
+    /// Accepts the directive if the server's version has `addition`. Otherwise the error lists the releases that have
+    /// it.
     fn allow_for_addition(&mut self, server: &Server, addition: &Addition, words: Vec<Vec<u8>>) {
         if server.has(addition) {
             self.accepted = Some(Accepted::Added(addition.name, words));
@@ -63,27 +64,27 @@ impl Answer {
 }
 
 impl TargetServer<'_> {
-    /// What is made of a name, in lower case, and the words behind it.
+    /// Checks the directive `name`, which must be in lower case, with the value `words` against each possible release.
     pub(crate) fn ask(&self, name: &str, words: Vec<Vec<u8>>) -> Answer {
         let mut answers = Answers::default();
         let mut known = Releases::NONE;
         let mut may_be_newer = false;
-        let whole = Releases::which(|release| !release.splits);
-        let open = Releases::which(|release| release.quotes == Quotes::Open);
+        let non_splitting = Releases::which(|release| !release.splits);
+        let with_open_quotes = Releases::which(|release| release.quotes == Quotes::Open);
         for directive in directives(name) {
             let releases = directive.releases.and(self.among);
             known = known.with(releases);
-            let closed = releases.without(whole).without(open);
+            let with_closed_quotes = releases.without(non_splitting).without(with_open_quotes);
             let groups = [
-                (closed, Some(Quotes::Closed)),
-                (releases.without(whole).and(open), Some(Quotes::Open)),
-                (releases.and(whole), None),
+                (with_closed_quotes, Some(Quotes::Closed)),
+                (releases.without(non_splitting).and(with_open_quotes), Some(Quotes::Open)),
+                (releases.and(non_splitting), None),
             ];
-            for (group, splits) in groups {
+            for (group, split_quotes) in groups {
                 if !group.is_empty() {
-                    let read = read_words(directive, &words, splits);
-                    may_be_newer |= read.is_err() && !is_malformed(&directive.kind, &words);
-                    answers.add(group, read.map(|words| Accepted::Own(directive, words)));
+                    let parsed = read_words(directive, &words, split_quotes);
+                    may_be_newer |= parsed.is_err() && !is_malformed(&directive.kind, &words);
+                    answers.add(group, parsed.map(|words| Accepted::Own(directive, words)));
                 }
             }
         }
@@ -95,7 +96,7 @@ impl TargetServer<'_> {
         }
         let mut answer = answers.together(self.server);
         if let Some(refused) = answer.refused.as_mut().filter(|_| name.contains([':', '='])) {
-            // No version has such a directive, whatever its number.
+            // No version has a directive with `:` or `=` in its name, so the error is certain.
             refused.certain = true;
         }
         if may_be_newer && !self.server.has_tables {
@@ -107,12 +108,19 @@ impl TargetServer<'_> {
         answer
     }
 
-    fn ask_those_that_know_no_such(&self, name: &str, words: Vec<Vec<u8>>, unknown: Releases, answers: &mut Answers) {
-        // A Sentinel loads no modules, and leaves what may be a module's.
-        let leaving = unknown.and(Releases::which(|release| self.is_sentinel && release.modules == ModuleNames::Any));
-        let refusing = if words.is_empty() { unknown } else { unknown.without(leaving) };
-        if refusing != unknown {
-            answers.add(leaving, Ok(Accepted::Nothing));
+    fn ask_those_that_know_no_such(
+        &self,
+        name: &str,
+        words: Vec<Vec<u8>>,
+        unaware_releases: Releases,
+        answers: &mut Answers,
+    ) {
+        // A Sentinel loads no modules, and ignores a directive that may belong to a module.
+        let ignoring =
+            unaware_releases.and(Releases::which(|release| self.is_sentinel && release.modules == ModuleNames::Any));
+        let refusing = if words.is_empty() { unaware_releases } else { unaware_releases.without(ignoring) };
+        if refusing != unaware_releases {
+            answers.add(ignoring, Ok(Accepted::Nothing));
         }
         if refusing.is_empty() {
             return;
@@ -129,58 +137,60 @@ impl TargetServer<'_> {
         answers.add(refusing, answer);
     }
 
-    fn not_a_directive(&self, more: &str, certain: bool) -> Refused {
-        let message = format!("not a directive of {}{more}", self.server.name());
+    fn not_a_directive(&self, message_suffix: &str, certain: bool) -> Refused {
+        let message = format!("not a directive of {}{message_suffix}", self.server.name());
         Refused { kind: ProblemKind::UnknownDirective, message, certain }
     }
 }
 
-/// `--maxmemory=1gb` is one word.
+/// Returns the error for an option such as `--maxmemory=1gb`, which Redis reads as a single word.
 fn written_as_one_word() -> Refused {
     let message = "write it and its value as two words, without `=`".to_owned();
     Refused { kind: ProblemKind::UnknownDirective, message, certain: true }
 }
 
-/// The words of a directive; a single one of several may be split, by these quotes.
-fn read_words(directive: &Directive, words: &[Vec<u8>], splits: Option<Quotes>) -> Result<Vec<Vec<u8>>, Refused> {
+/// Validates the value `words` and returns its words. If the directive takes several words and gets only one, that word
+/// is split with `split_quotes`, unless that is `None`.
+fn read_words(directive: &Directive, words: &[Vec<u8>], split_quotes: Option<Quotes>) -> Result<Vec<Vec<u8>>, Refused> {
     let is_multi = directive.kind.is_multi();
     if !is_multi && words.len() != 1 {
         return Err(Refused::arity(why_not_one(words)));
     }
     let mut words = words.to_vec();
     if is_multi
-        && let Some(quotes) = splits
-        && let [one] = words.as_slice()
-        && !one.is_empty()
+        && let Some(quotes) = split_quotes
+        && let [word] = words.as_slice()
+        && !word.is_empty()
     {
-        words = split_line_as(one, quotes).map_err(|_| Refused::arity("unbalanced quotes in its value"))?;
+        words = split_line_as(word, quotes).map_err(|_| Refused::arity("unbalanced quotes in its value"))?;
     }
     value::check(&directive.kind, &words).map_err(|error| Refused::value(error.to_string()))?;
     Ok(words)
 }
 
-/// What is wrong with the number of words where one belongs. None of them is shown: one may be a password.
+/// Returns the message for a directive that takes one word but got none or several. The message quotes no word, because
+/// a word may be a password.
 fn why_not_one(words: &[Vec<u8>]) -> &'static str {
-    let begins = |start: &[u8]| words.iter().any(|word| word.starts_with(start));
+    let any_starts_with = |start: &[u8]| words.iter().any(|word| word.starts_with(start));
     if words.is_empty() {
         "its value is missing"
-    } else if begins(b"#") {
+    } else if any_starts_with(b"#") {
         "it takes one value, and a comment needs a line of its own"
-    } else if begins(b"--") {
+    } else if any_starts_with(b"--") {
         "it takes one value, and the next option counts as another: write each option and its value as two arguments"
     } else {
         "it takes one value, and more follow"
     }
 }
 
-/// The answers of all releases that were asked.
+/// An accumulator for the answers of all releases to one directive.
 #[derive(Default)]
 struct Answers {
     accepting: Option<(Releases, Accepted)>,
-    /// All that accept.
+    /// All releases that accept the directive.
     all_accepting: Releases,
     refusing: Option<(Releases, Refused)>,
-    /// Whether all that refuse are certain.
+    /// True if the error of at least one refusing release is uncertain.
     is_uncertain: bool,
 }
 
@@ -204,7 +214,7 @@ impl Answers {
         let refused = match (&self.accepting, server.knowledge) {
             (None, Knowledge::Outside) => refused.map(|refused| Refused { certain: false, ..refused }),
             (None, _) => refused.map(|refused| Refused { certain: !self.is_uncertain, ..refused }),
-            // Which version it is decides, and the tag leaves that open.
+            // The result depends on the exact version, which the image tag does not determine.
             (Some(_), Knowledge::Version) if !is_current && self.all_accepting.and(server.line).is_empty() => refused
                 .map(|refused| Refused {
                     message: format!(
@@ -221,8 +231,8 @@ impl Answers {
     }
 }
 
-fn keep_newer<T>(kept: &mut Option<(Releases, T)>, group: Releases, new: T) {
+fn keep_newer<T>(kept: &mut Option<(Releases, T)>, group: Releases, value: T) {
     if kept.as_ref().is_none_or(|(releases, _)| group.is_newer_than(*releases)) {
-        *kept = Some((group, new));
+        *kept = Some((group, value));
     }
 }

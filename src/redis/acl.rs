@@ -1,4 +1,4 @@
-//! `user` directives, as far as a wrong one keeps a server from starting.
+//! Validates `user` directives and ACL files, for the mistakes that keep a server from starting.
 
 use std::collections::BTreeSet;
 
@@ -6,23 +6,23 @@ use super::line::split_line;
 use super::value_error::ValueError;
 use super::versions::{Product, Releases};
 
-/// The users that are declared.
+/// The ACL users that a configuration has declared so far.
 #[derive(Debug)]
 pub(crate) struct Users {
     names: BTreeSet<Vec<u8>>,
-    /// True if the server may know rules on databases, as Valkey does from 9.1.
+    /// True if the server may support ACL rules for databases, as Valkey does from 9.1.
     has_database_rules: bool,
 }
 
 impl Users {
-    /// Returns no users, for a server that is one of these releases.
+    /// Returns an empty set of users for a server that is one of `releases`.
     pub(crate) fn of(releases: Releases) -> Self {
         let has_database_rules =
             releases.any(|release| release.product == Product::Valkey && release.first >= [9, 1, 0]);
         Self { names: BTreeSet::new(), has_database_rules }
     }
 
-    /// Takes a `user` line; the error says what is wrong with it. Passwords are never quoted.
+    /// Validates the arguments of a `user` line and records the user's name. The error never quotes a password.
     pub(crate) fn user(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
         let (name, rules) = words.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
         if !self.names.insert(name.clone()) {
@@ -39,7 +39,7 @@ impl Users {
     }
 }
 
-/// Checks an ACL file: `user` lines only, no comments, each user once. The error says what is wrong.
+/// Validates an ACL file, which may contain only `user` lines, no comments, and each user once.
 pub(crate) fn check_file(text: &[u8]) -> Result<(), ValueError> {
     let mut users = Users::of(Releases::all());
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
@@ -88,7 +88,7 @@ const CATEGORIES: [&str; 22] = [
     "all",
 ];
 
-/// Whether a rule allows or forbids a category that redis-server 7.0 does not have.
+/// Returns true if an ACL rule allows or forbids a command category that Redis 7.0 does not have.
 pub(crate) fn is_unknown_category(rule: &[u8]) -> bool {
     let name = rule.strip_prefix(b"+@").or_else(|| rule.strip_prefix(b"-@"));
     name.is_some_and(|name| !CATEGORIES.iter().any(|category| category.as_bytes().eq_ignore_ascii_case(name)))
@@ -101,27 +101,31 @@ fn is_database_rule(rule: &[u8]) -> bool {
     numbers.split(|byte| *byte == b',').all(|number| !number.is_empty() && number.iter().all(u8::is_ascii_digit))
 }
 
-/// Selectors in parentheses may be several words; they become one.
+/// Joins the words of each ACL selector, such as `(~a +get)`, into a single rule. Fails if a selector is not closed.
 fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
     let mut merged: Vec<Vec<u8>> = Vec::new();
-    let mut open: Option<Vec<u8>> = None;
+    let mut open_selector: Option<Vec<u8>> = None;
     for rule in rules {
-        match &mut open {
+        match &mut open_selector {
             Some(selector) => {
                 selector.push(b' ');
                 selector.extend(rule);
             }
-            None if rule.first() == Some(&b'(') => open = Some(rule.clone()),
+            None if rule.first() == Some(&b'(') => open_selector = Some(rule.clone()),
             None => merged.push(rule.clone()),
         }
-        if open.as_ref().is_some_and(|selector| selector.ends_with(b")")) {
-            merged.extend(open.take());
+        if open_selector.as_ref().is_some_and(|selector| selector.ends_with(b")")) {
+            merged.extend(open_selector.take());
         }
     }
-    if open.is_some() { Err(ValueError::new("a selector without its closing parenthesis")) } else { Ok(merged) }
+    if open_selector.is_some() {
+        Err(ValueError::new("a selector without its closing parenthesis"))
+    } else {
+        Ok(merged)
+    }
 }
 
-fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<(), ValueError> {
+fn check(rule: &[u8], has_all_keys: &mut bool, has_all_channels: &mut bool) -> Result<(), ValueError> {
     const SYNTAX: &str = "an invalid ACL rule";
     let lower = rule.to_ascii_lowercase();
     match lower.as_slice() {
@@ -135,30 +139,30 @@ fn check(rule: &[u8], all_keys: &mut bool, all_channels: &mut bool) -> Result<()
         | b"skip-sanitize-payload"
         | b"clearselectors" => Ok(()),
         b"reset" | b"resetkeys" | b"resetchannels" => {
-            *all_keys &= lower == b"resetchannels";
-            *all_channels &= lower == b"resetkeys";
+            *has_all_keys &= lower == b"resetchannels";
+            *has_all_channels &= lower == b"resetkeys";
             Ok(())
         }
         b"allkeys" | b"~*" => {
-            *all_keys = true;
+            *has_all_keys = true;
             Ok(())
         }
         b"allchannels" | b"&*" => {
-            *all_channels = true;
+            *has_all_channels = true;
             Ok(())
         }
         _ => match rule.split_first() {
             Some((b'#' | b'!', hash)) => {
-                let hex = hash.len() == 64 && hash.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-                if hex { Ok(()) } else { Err(ValueError::new("a password's hash has 64 lower-case hex digits")) }
+                let is_hex = hash.len() == 64 && hash.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+                if is_hex { Ok(()) } else { Err(ValueError::new("a password's hash has 64 lower-case hex digits")) }
             }
-            Some((b'~' | b'%', _)) if *all_keys => Err(ValueError::new("a pattern after `~*` has no effect")),
-            Some((b'&', _)) if *all_channels => Err(ValueError::new("a pattern after `&*` has no effect")),
+            Some((b'~' | b'%', _)) if *has_all_keys => Err(ValueError::new("a pattern after `~*` has no effect")),
+            Some((b'&', _)) if *has_all_channels => Err(ValueError::new("a pattern after `&*` has no effect")),
             Some((b'%', pattern)) => {
                 let flags = pattern.split(|byte| *byte == b'~').next().unwrap_or_default();
-                let fits =
+                let is_valid =
                     pattern.contains(&b'~') && !flags.is_empty() && flags.iter().all(|flag| b"rwRW".contains(flag));
-                if fits { Ok(()) } else { Err(ValueError::new(SYNTAX)) }
+                if is_valid { Ok(()) } else { Err(ValueError::new(SYNTAX)) }
             }
             Some((b'>' | b'<' | b'~' | b'&' | b'+' | b'-' | b'(', _)) => Ok(()),
             _ => Err(ValueError::new(SYNTAX)),

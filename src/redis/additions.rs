@@ -1,20 +1,22 @@
-//! Lines that releases without a table are known to take. A row goes once `versions.txt` has those releases.
+//! Directives and values that are known to be accepted by releases that `versions.txt` lacks. Remove an entry once
+//! `versions.txt` has those releases.
 
 use std::fmt;
 
 use super::versions::{Product, Version};
 
-/// The directive that stops a Cluster node whose bus has no TLS.
+/// The directive that makes a Redis Cluster node refuse to start if the Cluster bus has no TLS.
 pub(crate) const BUS_PROTECTION: &str = "cluster-bus-port-protected-mode";
 
-/// A new directive, or new choices of an old one.
+/// A directive, or values of an existing directive, added by a release that `versions.txt` lacks.
 #[derive(Debug)]
 pub(super) struct Addition {
-    /// The name that `directive_name` returns.
+    /// The canonical name of the directive, as `directive_name` returns it.
     pub(super) name: &'static str,
     choices: &'static [&'static str],
     product: Product,
-    /// The first patch of each minor version that has it, oldest first. All releases after the last have it too.
+    /// The first patch release with this addition in each minor version, oldest first. All releases after the last
+    /// entry also have the addition.
     since: &'static [Version],
 }
 
@@ -44,7 +46,7 @@ impl Addition {
         ADDITIONS.iter().find(|addition| addition.name == name && addition.choices.iter().any(is_choice))
     }
 
-    /// Returns true if every release from `first` to `last` has it.
+    /// Returns true if every release of `product` from `first` to `last` has this addition.
     pub(super) fn is_in_all(&self, product: Product, [first, last]: [Version; 2]) -> bool {
         let is_in_patches = |since: &Version| *since <= first && since.get(..2) == last.get(..2);
         product == self.product
@@ -52,7 +54,7 @@ impl Addition {
     }
 }
 
-/// Lists the releases: `Valkey 9.2.0 and later`.
+/// Formats the releases that have the addition, such as `Valkey 9.2.0 and later`.
 impl fmt::Display for Addition {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since: Vec<String> =

@@ -1,38 +1,38 @@
-//! The command line of a server: a configuration file, `--name value…` options that become lines, `-` for standard input.
+//! Parses the command line of a server: a configuration file, `--name value…` options, and `-` for standard input.
 
 use super::line::{quoted, split_line};
 use super::versions::{Options, Releases};
 
-/// A command line taken apart.
+/// The command line of a server, split into the configuration file and the options.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Arguments {
-    /// The configuration file, if the first argument is one.
+    /// The path of the configuration file, if the first argument is not an option.
     pub(crate) file: Option<Vec<u8>>,
-    /// Whether standard input is read.
+    /// True if the server also reads configuration from standard input.
     pub(crate) stdin: bool,
-    /// The options as text, one line each, as the server builds it.
+    /// The options in redis.conf syntax, one a line, as the server converts them.
     pub(crate) options: Vec<u8>,
-    /// For each of those lines, the index of the argument that began it.
+    /// For each line of `options`, the index of the argument that starts the line.
     pub(crate) began: Vec<usize>,
-    /// Whether it only prints something and ends: `--version`, `--help`.
+    /// True if the server only prints something and exits, as with `--version` or `--help`.
     pub(crate) exits: bool,
 }
 
-/// A command line as some releases take it apart.
+/// A parsed command line, with the releases that parse it to this result.
 pub(crate) struct Reading {
     pub(crate) arguments: Arguments,
     pub(crate) releases: Releases,
 }
 
-/// A command line as these releases take it apart: the newest first, and those together that agree.
-pub(crate) fn readings(args: &[Vec<u8>], among: Releases) -> Vec<Reading> {
+/// Parses `args` as each of `releases` does, and groups the releases that get the same result, newest first.
+pub(crate) fn readings(args: &[Vec<u8>], releases: Releases) -> Vec<Reading> {
     let mut readings: Vec<Reading> = Vec::new();
-    for options in [Options::Free, Options::Saved, Options::Valued, Options::Each] {
-        let group = among.and(Releases::which(|release| release.options == options));
+    for syntax in [Options::Free, Options::Saved, Options::Valued, Options::Each] {
+        let group = releases.and(Releases::which(|release| release.options == syntax));
         if group.is_empty() {
             continue;
         }
-        let arguments = take_apart(args, options);
+        let arguments = take_apart(args, syntax);
         match readings.iter_mut().find(|reading| reading.arguments == arguments) {
             Some(reading) => reading.releases = reading.releases.with(group),
             None => readings.push(Reading { arguments, releases: group }),
@@ -41,62 +41,62 @@ pub(crate) fn readings(args: &[Vec<u8>], among: Releases) -> Vec<Reading> {
     readings
 }
 
-/// Whether an option that is put behind these words begins a line of its own, whichever of these releases it is: some take it
-/// for a value of the option before.
-pub(crate) fn takes_more(args: &[Vec<u8>], among: Releases) -> bool {
+/// Returns true if all of `releases` parse an option appended to `args` as a new directive. Some releases would parse
+/// it as the value of the preceding option.
+pub(crate) fn takes_more(args: &[Vec<u8>], releases: Releases) -> bool {
     let option = [b"--maxmemory".to_vec(), b"1".to_vec()];
     let longer = [args, &option].concat();
     let line = take_apart(&option, Options::Each).options;
-    [Options::Free, Options::Saved, Options::Valued, Options::Each].into_iter().all(|options| {
-        if among.and(Releases::which(|release| release.options == options)).is_empty() {
+    [Options::Free, Options::Saved, Options::Valued, Options::Each].into_iter().all(|syntax| {
+        if releases.and(Releases::which(|release| release.options == syntax)).is_empty() {
             return true;
         }
-        let (before, after) = (take_apart(args, options), take_apart(&longer, options));
+        let (before, after) = (take_apart(args, syntax), take_apart(&longer, syntax));
         let added = after.options.strip_prefix(before.options.as_slice());
         let added = added.map(|added| added.strip_prefix(b"\n").unwrap_or(added));
         added == Some(line.as_slice()) && before.file == after.file && before.stdin == after.stdin
     })
 }
 
-fn take_apart(args: &[Vec<u8>], options: Options) -> Arguments {
-    let mut taken = Arguments::default();
-    let Some(first) = args.first() else { return taken };
-    let ends = match first.as_slice() {
+fn take_apart(args: &[Vec<u8>], syntax: Options) -> Arguments {
+    let mut parsed = Arguments::default();
+    let Some(first) = args.first() else { return parsed };
+    let exits_at_once = match first.as_slice() {
         b"-v" | b"--version" | b"-h" | b"--help" | b"--test-memory" => true,
-        b"--check-system" => options != Options::Each,
+        b"--check-system" => syntax != Options::Each,
         _ => false,
     };
-    if ends {
-        taken.exits = true;
-        return taken;
+    if exits_at_once {
+        parsed.exits = true;
+        return parsed;
     }
     let skip = usize::from(first.first() != Some(&b'-'));
     if skip == 1 {
-        taken.file = Some(first.clone());
+        parsed.file = Some(first.clone());
     }
-    // Whether the option before has a value, so that `--x` may be an option again.
-    let mut has_value = true;
+    // True if the preceding option has its value, so that the next `--x` starts a new option.
+    let mut is_option_complete = true;
     for (index, argument) in args.iter().enumerate().skip(skip) {
-        let last = index + 1 == args.len();
-        if argument == b"-" && (index == 0 || last) {
-            taken.stdin = true;
-        } else if has_value && argument.starts_with(b"--") {
-            taken.begin_option(index, argument);
-            has_value = taken.has_value(argument, args.get(index + 1), options);
+        let is_last = index + 1 == args.len();
+        if argument == b"-" && (index == 0 || is_last) {
+            parsed.stdin = true;
+        } else if is_option_complete && argument.starts_with(b"--") {
+            parsed.begin_option(index, argument);
+            is_option_complete = parsed.has_value(argument, args.get(index + 1), syntax);
         } else {
-            if taken.began.is_empty() {
-                taken.began.push(index);
+            if parsed.began.is_empty() {
+                parsed.began.push(index);
             }
-            taken.options.extend(quoted(argument));
-            taken.options.push(b' ');
-            has_value = true;
+            parsed.options.extend(quoted(argument));
+            parsed.options.push(b' ');
+            is_option_complete = true;
         }
     }
-    taken
+    parsed
 }
 
 impl Arguments {
-    /// Begins a line.
+    /// Starts a new line in `options` for the option `argument`, which is at `index` on the command line.
     fn begin_option(&mut self, index: usize, argument: &[u8]) {
         if !self.options.is_empty() {
             self.options.push(b'\n');
@@ -106,22 +106,23 @@ impl Arguments {
         self.options.push(b' ');
     }
 
-    /// Whether the next `--…` begins another line, rather than being the value of this one.
-    fn has_value(&mut self, argument: &[u8], next: Option<&Vec<u8>>, options: Options) -> bool {
-        match options {
+    /// Returns true if the option `argument` is complete, so that a following `--…` starts a new line and is not its
+    /// value. Appends `""` to a `--save` that has no value.
+    fn has_value(&mut self, argument: &[u8], next_argument: Option<&Vec<u8>>, syntax: Options) -> bool {
+        match syntax {
             Options::Each => return true,
             Options::Valued => return false,
             Options::Saved | Options::Free => {}
         }
         if split_line(argument).map_or(0, |words| words.len()) != 1 {
-            return true; // `"--port 6380"` as one argument.
+            return true; // The name and the value are one argument, as in `"--port 6380"`.
         }
-        let option_next = next.is_some_and(|next| next.starts_with(b"--"));
-        if argument.eq_ignore_ascii_case(b"--save") && (option_next || next.is_none()) {
+        let is_option_next = next_argument.is_some_and(|next| next.starts_with(b"--"));
+        if argument.eq_ignore_ascii_case(b"--save") && (is_option_next || next_argument.is_none()) {
             self.options.extend(b"\"\"");
-            return option_next;
+            return is_option_next;
         }
-        options == Options::Free && argument.eq_ignore_ascii_case(b"--sentinel") && option_next
+        syntax == Options::Free && argument.eq_ignore_ascii_case(b"--sentinel") && is_option_next
     }
 }
 
@@ -131,8 +132,8 @@ mod tests {
     use crate::redis::Server;
 
     #[test]
-    fn an_option_behind_others_begins_a_line_or_is_taken_for_a_value() {
-        for (image, args, takes) in [
+    fn detects_whether_an_appended_option_starts_a_new_directive() {
+        for (image, args, expected) in [
             ("redis:7.4", &["--appendonly", "yes"][..], true),
             ("redis:7.0.2", &["--appendonly", "yes"], true),
             ("redis:7.4", &["/etc/redis.conf"], true),
@@ -146,7 +147,7 @@ mod tests {
             ("redis:7.4", &["--port", "1", "-"], false),
         ] {
             let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
-            assert_eq!(takes_more(&args, Server::of_image(image).releases), takes, "{image} {args:?}");
+            assert_eq!(takes_more(&args, Server::of_image(image).releases), expected, "{image} {args:?}");
         }
     }
 }

@@ -1,17 +1,17 @@
-//! What reading one configuration may take: includes that include each other twice are a few bytes, and never end.
+//! Limits the work of reading one configuration. A few bytes of files that include each other twice would never finish.
 
 use super::loaded::Problem;
 
-/// Bytes of all files together. A ConfigMap holds 1 MiB.
+/// The maximum total size of all files of one configuration. A ConfigMap is limited to 1 MiB.
 const MAX_BYTES: usize = 2 << 20;
-/// Files that are opened, each as often as it is.
+/// The maximum number of file reads for one configuration. A file counts each time it is included.
 const MAX_FILES: usize = 256;
-/// Problems that are kept: more of them are mostly one repeated.
+/// The maximum number of problems that are kept. Further problems are mostly repetitions.
 const MAX_PROBLEMS: usize = 100;
-/// Includes this deep are a cycle: a real server dies of its stack long after.
+/// The depth at which nested includes count as a cycle. A real server overflows its stack much later.
 pub(super) const MAX_DEPTH: usize = 64;
 
-/// What is left of it.
+/// The number of bytes and files that may still be read for one configuration.
 #[derive(Debug)]
 pub(super) struct Budget {
     bytes: usize,
@@ -24,20 +24,20 @@ impl Default for Budget {
     }
 }
 
-/// A file that does not fit.
+/// The error for a file that exceeds the read budget.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum TooMuch {
-    /// The first one.
+    /// This file is the first to exceed the budget.
     First,
-    /// One behind it: that was said before.
+    /// An earlier file exceeded the budget, which was already reported.
     Again,
 }
 
 impl Budget {
-    /// Takes a file of so many bytes. Once one does not fit, none does any more.
+    /// Subtracts a file of `bytes` bytes from the budget.
     ///
     /// # Errors
-    /// Where it does not fit.
+    /// Fails if the file exceeds the budget, and for every file after that.
     pub(super) fn take_file(&mut self, bytes: usize) -> Result<(), TooMuch> {
         if self.files == 0 {
             return Err(TooMuch::Again);
@@ -52,10 +52,10 @@ impl Budget {
     }
 }
 
-/// Keeps a problem where there are not too many; the first that is certain always counts.
+/// Appends `problem` unless the list is full. The first certain problem is appended even to a full list.
 pub(super) fn keep_problem(problems: &mut Vec<Problem>, problem: Problem) {
-    let counts = problem.certain && !problems.iter().any(|problem| problem.certain);
-    if problems.len() < MAX_PROBLEMS || counts {
+    let is_first_certain = problem.certain && !problems.iter().any(|problem| problem.certain);
+    if problems.len() < MAX_PROBLEMS || is_first_certain {
         problems.push(problem);
     }
 }
@@ -66,7 +66,7 @@ mod tests {
 
     use super::*;
 
-    /// Every file holds this.
+    /// A file system in which every path has the same content.
     struct Everywhere(String);
 
     impl Files for Everywhere {
@@ -79,8 +79,8 @@ mod tests {
         }
     }
 
-    fn load_with(everywhere: &str) -> Loaded {
-        let (server, files) = (Server::of_image("redis:7.2.4"), Everywhere(everywhere.to_owned()));
+    fn load_with(content: &str) -> Loaded {
+        let (server, files) = (Server::of_image("redis:7.2.4"), Everywhere(content.to_owned()));
         let args = [b"a".to_vec()];
         load(&Start {
             server: &server,
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn includes_that_multiply_are_given_up_and_said_once() {
+    fn stops_at_exponential_includes_and_reports_them_once() {
         let loaded = load_with("include a\ninclude b\n");
         assert!(loaded.files.len() <= MAX_FILES);
         let unseen: Vec<UnseenPart> = loaded.unseen.iter().map(|unseen| unseen.what).collect();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_problems_are_kept_and_one_that_is_certain() {
+    fn keeps_the_first_problems_and_one_certain_problem() {
         let loaded = load_with(&format!("{}port none\n", "no-such-name 1\n".repeat(1000)));
         assert!(loaded.problems.len() <= MAX_PROBLEMS + 1);
         assert!(loaded.problems.iter().any(|problem| problem.certain));

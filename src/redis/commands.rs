@@ -1,4 +1,4 @@
-//! The names of commands, which `rename-command` takes away and gives.
+//! Tracks the names of Redis commands as `rename-command` lines change them.
 
 use std::sync::LazyLock;
 
@@ -8,40 +8,40 @@ use super::refused::Refused;
 static COMMANDS: LazyLock<Vec<&[u8]>> =
     LazyLock::new(|| include_str!("commands.txt").lines().map(str::as_bytes).collect());
 
-/// The commands of a server, as far as they were renamed.
+/// The names of a server's commands, after the `rename-command` lines read so far.
 #[derive(Debug, Default)]
 pub(crate) struct Commands {
-    /// Those that were renamed away.
+    /// The old names of the renamed commands.
     gone: Vec<Vec<u8>>,
-    /// What they are called now.
+    /// The new names of the renamed commands.
     new: Vec<Vec<u8>>,
 }
 
 impl Commands {
-    /// Renames a command; to nothing it is gone. What an earlier line did to a name holds in every version; which names there
-    /// are at all depends on it.
-    pub(crate) fn rename(&mut self, command: &[u8], to: &[u8]) -> Result<(), Refused> {
-        let (command, to) = (command.to_ascii_lowercase(), to.to_ascii_lowercase());
+    /// Renames `command`, or disables it if `new_name` is empty. A conflict with an earlier rename is a certain error.
+    /// Other errors are uncertain, because the set of commands depends on the version.
+    pub(crate) fn rename(&mut self, command: &[u8], new_name: &[u8]) -> Result<(), Refused> {
+        let (command, new_name) = (command.to_ascii_lowercase(), new_name.to_ascii_lowercase());
         if !self.has(&command) {
             if self.gone.contains(&command) {
                 return Err(Refused::value("the command was renamed before".to_owned()));
             }
             return Err(Refused::doubtful("there is no such command".to_owned()));
         }
-        if !to.is_empty() && to != command && self.has(&to) {
+        if !new_name.is_empty() && new_name != command && self.has(&new_name) {
             let message = "a command of the new name exists".to_owned();
-            let was_given = self.new.contains(&to);
+            let was_given = self.new.contains(&new_name);
             return Err(if was_given { Refused::value(message) } else { Refused::doubtful(message) });
         }
         self.new.retain(|name| *name != command);
         self.gone.push(command);
-        self.new.push(to);
+        self.new.push(new_name);
         Ok(())
     }
 
     fn has(&self, name: &[u8]) -> bool {
-        let is = |known: &Vec<u8>| known == name;
-        self.new.iter().any(is) || (COMMANDS.binary_search(&name).is_ok() && !self.gone.iter().any(is))
+        let is_name = |known: &Vec<u8>| known == name;
+        self.new.iter().any(is_name) || (COMMANDS.binary_search(&name).is_ok() && !self.gone.iter().any(is_name))
     }
 }
 

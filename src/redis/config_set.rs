@@ -1,13 +1,13 @@
-//! What a running server answers to `CONFIG SET`.
+//! Predicts the reply of a running server to `CONFIG SET`.
 //!
-//! The names that cannot be set are those that Redis 6.2.5, 7.0.15 and 8.8.0 and Valkey 9.1.0 refuse.
+//! The list of immutable directives has the names that Redis 6.2.5, 7.0.15 and 8.8.0 and Valkey 9.1.0 refuse.
 
 use super::accept::TargetServer;
 use super::refused::has_placeholder;
 use super::server::Server;
 use super::versions::{Product, Release, directive_name, usual_kind};
 
-/// Directives that only a start can set, by their names in Redis 7.0.
+/// The directives that can be set only at startup, by their names in Redis 7.0.
 const IMMUTABLE: [&str; 39] = [
     "aclfile",
     "always-show-logo",
@@ -50,24 +50,24 @@ const IMMUTABLE: [&str; 39] = [
     "unixsocketperm",
 ];
 
-/// Lines of redis.conf that are not settings.
+/// The keywords of redis.conf that `CONFIG SET` does not know, because they are not settings.
 const NOT_SETTINGS: [&str; 5] = ["include", "loadmodule", "rename-command", "sentinel", "user"];
 
-/// Directives that version 7.0 and later protect by default.
+/// The directives that Redis 7.0 and later by default refuse to change with `CONFIG SET`.
 const PROTECTED: [&str; 2] = ["dbfilename", "dir"];
 
-/// The answer to one `CONFIG SET`.
+/// The predicted reply to one `CONFIG SET`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SetAnswer {
-    /// The server takes it. Holds the value's words, as redis.conf has them.
+    /// The server accepts the value. Contains the words of the value, as redis.conf would have them.
     Accepted(Vec<String>),
-    /// Every version that the server may be refuses it. The reason quotes neither name nor value.
+    /// Every version that the server may be refuses the command. The reason quotes neither the name nor the value.
     Refused(&'static str),
     /// The answer depends on the version, or on a module.
     Unsure,
 }
 
-/// Returns true if some version takes this directive only at start.
+/// Returns true if some version accepts the directive `name` only at startup.
 pub(crate) fn is_start_only(name: &str) -> bool {
     IMMUTABLE.contains(&directive_name(name))
 }
@@ -94,8 +94,8 @@ pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer 
     if usual_name == "save" && words.iter().any(|word| word.starts_with(['"', '\''])) {
         return SetAnswer::Refused("CONFIG SET takes quotes as part of the value");
     }
-    let asked = TargetServer { server, among: server.releases, is_sentinel: false };
-    let answer = asked.ask(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
+    let target = TargetServer { server, among: server.releases, is_sentinel: false };
+    let answer = target.ask(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
     match answer.refused {
         None => SetAnswer::Accepted(words),
         Some(_) if usual_kind(&name).is_some() && has_placeholder(value.as_bytes()) => SetAnswer::Accepted(words),
@@ -107,12 +107,13 @@ pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer 
     }
 }
 
-/// True if some release that the server may be takes at run time what the tables refuse.
+/// Returns true if a release that the server may be accepts this directive in `CONFIG SET`, although the checks for
+/// redis.conf or the list `IMMUTABLE` would refuse it.
 fn differs_from_start(server: &Server, name: &str, value: &str) -> bool {
     match name {
         "io-threads" => server.releases.any(|release| release.product == Product::Valkey),
         "disable-thp" | "watchdog-period" => server.releases.any(is_before_7),
-        // Redis 6.2 takes several classes here, and only one on a line of its file.
+        // Redis 6.2 accepts several client classes in `CONFIG SET`, but only one on a line of redis.conf.
         "client-output-buffer-limit" => value.split_whitespace().count() > 4 && server.releases.any(is_before_7),
         _ => false,
     }
@@ -127,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_as_redis_does() {
+    fn predicts_the_replies_of_redis() {
         let ask = |image: &str, name: &str, value: &str| config_set(&Server::of_image(image), name, value);
         let accepted = |words: &[&str]| SetAnswer::Accepted(words.iter().map(|word| (*word).to_owned()).collect());
         assert_eq!(ask("redis:7.0.15", "MaxMemory", "1gb"), accepted(&["1gb"]));

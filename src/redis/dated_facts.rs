@@ -1,4 +1,5 @@
-//! Facts about images that age: flaws, removals, archives and operators' defaults. `dated_facts.toml` has their sources.
+//! Facts about images that change over time: vulnerabilities, removed and archived images, and operators' default
+//! images. `dated_facts.toml` has the data and its sources.
 
 use std::sync::LazyLock;
 
@@ -10,12 +11,12 @@ use super::versions::{Product, Version};
 
 const TEXT: &str = include_str!("dated_facts.toml");
 
-/// A test proves that the file is read.
+/// The parsed `dated_facts.toml`. A test proves that the file parses, so the empty default is never used.
 pub(crate) static DATED_FACTS: LazyLock<DatedFacts> = LazyLock::new(|| toml::from_str(TEXT).unwrap_or_default());
 
 #[derive(Debug, Default, Deserialize)]
 pub(crate) struct DatedFacts {
-    /// Oldest first.
+    /// The known vulnerabilities, oldest first.
     #[serde(rename = "flaw")]
     pub(crate) flaws: Vec<Flaw>,
     advised: Vec<ByProduct>,
@@ -27,18 +28,18 @@ pub(crate) struct DatedFacts {
     operators: Vec<OperatorImages>,
 }
 
-/// A flaw that lets a client run code on the server.
+/// A vulnerability that lets a client run code on the server.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Flaw {
     pub(crate) name: String,
-    /// The first fixed release of each line, oldest line first.
+    /// The first fixed release of each minor version, oldest first.
     #[serde(flatten)]
     pub(crate) fixes: ByProduct,
-    /// The first release that has it, if older ones lack it.
+    /// The first vulnerable release; `None` if all older releases are vulnerable.
     pub(crate) first: Option<Version>,
     #[serde(default)]
     pub(crate) cluster_only: bool,
-    /// The ruleset that brought it, if it came later than its rule.
+    /// The ruleset version that added this vulnerability, if it was added after the rule that reports it.
     pub(crate) since: Option<String>,
 }
 
@@ -49,7 +50,7 @@ pub(crate) struct ByProduct {
     valkey: Vec<Version>,
 }
 
-/// A folder that its registry no longer serves.
+/// A repository prefix whose images the registry no longer serves.
 #[derive(Debug, Deserialize)]
 pub(crate) struct GoneFolder {
     pub(crate) prefix: String,
@@ -58,18 +59,18 @@ pub(crate) struct GoneFolder {
     /// True if only the tags with a version are gone.
     #[serde(default)]
     pub(crate) keeps_latest: bool,
-    /// The ruleset that brought it, if it came later than its rule.
+    /// The ruleset version that added this entry, if it was added after the rule that reports it.
     pub(crate) since: Option<String>,
 }
 
-/// A folder of images that get no updates.
+/// A registry namespace, such as `bitnamilegacy`, whose images get no updates.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Archive {
     pub(crate) folder: String,
     pub(crate) when: String,
 }
 
-/// The images that an operator starts if a resource names none.
+/// The images that an operator uses if its custom resource names no image.
 #[derive(Debug, Deserialize)]
 struct OperatorImages {
     name: String,
@@ -88,10 +89,11 @@ impl ByProduct {
 }
 
 impl Flaw {
-    /// Returns the nearest release with the fix; `None` if a release that these numbers may name has it.
-    pub(crate) fn fix_for(&self, product: Product, numbers: Numbers) -> Option<Version> {
-        let line = [numbers.major, numbers.minor.unwrap_or(0), 0];
-        let newest = [numbers.major, numbers.minor.unwrap_or(u16::MAX), numbers.patch.unwrap_or(u16::MAX)];
+    /// Returns the nearest release that fixes this vulnerability; `None` if `tag_version` may refer to a release that
+    /// is not vulnerable, or if no fix is listed.
+    pub(crate) fn fix_for(&self, product: Product, tag_version: Numbers) -> Option<Version> {
+        let line = [tag_version.major, tag_version.minor.unwrap_or(0), 0];
+        let newest = [tag_version.major, tag_version.minor.unwrap_or(u16::MAX), tag_version.patch.unwrap_or(u16::MAX)];
         if self.first.is_some_and(|first| newest < first) {
             return None;
         }
@@ -100,7 +102,7 @@ impl Flaw {
 }
 
 impl DatedFacts {
-    /// Returns the release to advise in place of one that has a fix: the same, or a later patch of its line.
+    /// Returns the release to recommend instead of `fixed`: `fixed` itself, or a later patch of the same minor version.
     pub(crate) fn advise(&self, product: Product, fixed: Version) -> Version {
         let [major, minor, _] = fixed;
         let advised = self.advised.iter().flat_map(|releases| releases.of(product)).copied();
@@ -111,12 +113,12 @@ impl DatedFacts {
         self.withdrawn.iter().any(|releases| releases.of(product).contains(&release))
     }
 
-    /// Returns the archive that an image is from, also through a mirror.
+    /// Returns the archived registry namespace that `image` comes from, also if it is pulled through a mirror.
     pub(crate) fn archive_of(&self, image: &str) -> Option<&Archive> {
         self.archives.iter().find(|archive| image.rsplit('/').skip(1).any(|folder| folder == archive.folder))
     }
 
-    /// Returns true if a tag no longer moves: it is in an archive, or names a release line that gets no fixes.
+    /// Returns true if `image` gets no more updates: it is archived, or its minor version gets no security fixes.
     pub(crate) fn is_frozen(&self, image: &str) -> bool {
         let Some((product, numbers)) = official_release(image) else { return self.archive_of(image).is_some() };
         let line = Numbers { patch: None, ..numbers };
@@ -132,7 +134,7 @@ impl DatedFacts {
     }
 }
 
-/// Returns the product and the numbers in the tag of an official image. A release candidate counts as its release.
+/// Returns the product and the version in the tag of an official image. A release candidate counts as its release.
 pub(crate) fn official_release(image: &str) -> Option<(Product, Numbers)> {
     if !is_official_image(image) || image.contains('@') {
         return None;
@@ -158,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn each_entry_says_where_and_when_it_was_read() {
+    fn each_entry_has_a_source_and_valid_dates() {
         let facts: DatedFacts = toml::from_str(TEXT).unwrap();
         for flaw in &facts.flaws {
             assert!(flaw.fixes.redis.is_sorted() && flaw.fixes.valkey.is_sorted(), "{}", flaw.name);

@@ -1,4 +1,4 @@
-//! What directives come to together, with the server's defaults.
+//! Computes the effective settings of a server from its directives and its defaults.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use super::sentinel::{self, Monitor};
 use super::settings;
 
 impl Loaded {
-    /// Whether the data set is written to disk, with the server's defaults: save points on, append-only file off.
+    /// Returns the kinds of persistence that are enabled. By default snapshots are on and the append-only file is off.
     #[must_use]
     pub fn persistence(&self) -> Persistence {
         let aof = self.last("appendonly").and_then(|applied| applied.words.first());
@@ -16,19 +16,19 @@ impl Loaded {
         Persistence { aof, rdb: !settings::save_points(self).is_empty() }
     }
 
-    /// The hard limit of a replica's output buffer, with the server's default; 0 is unlimited.
+    /// Returns the hard limit of a replica's output buffer, or the server's default. 0 means unlimited.
     #[must_use]
     pub fn replica_output_buffer(&self) -> Bytes {
         settings::replica_output_buffer(self)
     }
 
-    /// The masters that a Sentinel watches.
+    /// Returns the masters that a Sentinel monitors.
     #[must_use]
     pub fn sentinel_monitors(&self) -> Vec<Monitor> {
         sentinel::monitors(self)
     }
 
-    /// The hosts of the other Sentinels that a Sentinel knows from its configuration, by the master that they watch.
+    /// Returns the hosts in the `sentinel known-sentinel` lines, by the name of the monitored master.
     #[must_use]
     pub fn known_sentinels(&self) -> BTreeMap<String, BTreeSet<String>> {
         sentinel::known_sentinels(self)

@@ -1,44 +1,47 @@
-//! File patterns of `include`, as glob(3) has them.
+//! Matches the file patterns of `include`, as glob(3) does.
 
-/// `*`, `?` and `[…]` as glob(3) has them within one folder. Only the last `*` is ever tried again, so the time is at most
-/// the product of both lengths, whatever a manifest holds.
+/// Returns true if the file name matches `pattern`, with `*`, `?` and `[…]` as in glob(3). The match backtracks only to
+/// the last `*`, so the time is at most the product of both lengths for any input.
 pub(crate) fn glob(pattern: &[u8], name: &[u8]) -> bool {
     let (mut pattern, mut name) = (pattern, name);
     let mut star: Option<(&[u8], &[u8])> = None;
     loop {
-        if let [b'*', rest @ ..] = pattern {
-            star = Some((rest, name));
-            pattern = rest;
+        if let [b'*', pattern_rest @ ..] = pattern {
+            star = Some((pattern_rest, name));
+            pattern = pattern_rest;
         } else if let ([], []) = (pattern, name) {
             return true;
-        } else if let Some((rest, behind)) = step(pattern, name) {
-            (pattern, name) = (rest, behind);
+        } else if let Some((pattern_rest, name_rest)) = step(pattern, name) {
+            (pattern, name) = (pattern_rest, name_rest);
         } else {
-            let Some((rest, [_, behind @ ..])) = star else { return false };
-            star = Some((rest, behind));
-            (pattern, name) = (rest, behind);
+            let Some((pattern_rest, [_, name_rest @ ..])) = star else { return false };
+            star = Some((pattern_rest, name_rest));
+            (pattern, name) = (pattern_rest, name_rest);
         }
     }
 }
 
-/// Whether a file's name fits a part of a pattern; a hidden one only fits behind a dot.
-pub(super) fn fits(part: &str, name: &str) -> bool {
-    glob(part.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || part.starts_with('.'))
+/// Returns true if the file `name` matches one path segment of a pattern. A hidden file matches only if the segment
+/// starts with a dot.
+pub(super) fn fits(segment: &str, name: &str) -> bool {
+    glob(segment.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || segment.starts_with('.'))
 }
 
-/// What is left of both behind one byte that matches.
+/// Matches the first byte of `name`, and returns the rest of `pattern` and of `name`; `None` if the byte does not
+/// match.
 fn step<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let (byte, behind) = name.split_first()?;
-    let rest = match pattern {
-        [b'?', rest @ ..] => rest,
-        [b'[', rest @ ..] => class(rest, *byte)?,
-        [b'\\', one, rest @ ..] | [one, rest @ ..] if one == byte => rest,
+    let (byte, name_rest) = name.split_first()?;
+    let pattern_rest = match pattern {
+        [b'?', pattern_rest @ ..] => pattern_rest,
+        [b'[', pattern_rest @ ..] => class(pattern_rest, *byte)?,
+        [b'\\', literal, pattern_rest @ ..] | [literal, pattern_rest @ ..] if literal == byte => pattern_rest,
         _ => return None,
     };
-    Some((rest, behind))
+    Some((pattern_rest, name_rest))
 }
 
-/// A bracket expression behind its `[`: the pattern behind it where the byte is in it.
+/// Matches `byte` against the bracket expression whose `[` precedes `pattern`. Returns the pattern after the `]`;
+/// `None` if the byte does not match.
 fn class(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (negated, set) = match pattern {
         [b'!' | b'^', rest @ ..] => (true, rest),
@@ -46,18 +49,18 @@ fn class(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     };
     let end = set.iter().skip(1).position(|byte| *byte == b']')? + 1;
     let (set, rest) = set.split_at_checked(end)?;
-    let mut found = false;
+    let mut is_member = false;
     let mut members = set;
-    while let Some((first, behind)) = members.split_first() {
-        if let [b'-', last, after @ ..] = behind {
-            found |= (*first..=*last).contains(&byte);
+    while let Some((first, after_first)) = members.split_first() {
+        if let [b'-', last, after @ ..] = after_first {
+            is_member |= (*first..=*last).contains(&byte);
             members = after;
         } else {
-            found |= *first == byte;
-            members = behind;
+            is_member |= *first == byte;
+            members = after_first;
         }
     }
-    (found != negated).then(|| rest.get(1..).unwrap_or_default())
+    (is_member != negated).then(|| rest.get(1..).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -1,10 +1,10 @@
-//! Which server an image holds, by its name and tag: only names that are known to be their makers' say so.
+//! Infers the server's product and version from an image's name and tag. Only images of known publishers are trusted.
 
 use super::refused::has_placeholder;
 use super::server::{Numbers, Server};
 use super::versions::{Product, Releases, Version};
 
-/// Folders of Docker Hub's own images, in whose place a mirror may put its own.
+/// The hosts and path segments that stand for Docker Hub's official images, also on a mirror.
 const HUB: [&str; 8] = [
     "library",
     "docker.io",
@@ -16,19 +16,19 @@ const HUB: [&str; 8] = [
     "docker-hub",
 ];
 
-/// The folders of Valkey's makers: `valkey` on Docker Hub and ECR Public, `valkey-io` on GHCR.
+/// The registry namespaces of the Valkey project: `valkey` on Docker Hub and ECR Public, `valkey-io` on GHCR.
 /// Source: valkey-io/valkey-container, issue 17; valkey-io/valkey-bundle, issue 16.
 const VALKEY_FOLDERS: [&str; 2] = ["valkey", "valkey-io"];
 
-/// Folders in which Docker Hub keeps its own images for one architecture each.
+/// The namespaces in which Docker Hub keeps its official images for a single architecture.
 /// Source: docker-library/official-images, "Architectures other than amd64?".
 const ARCHITECTURES: [&str; 10] =
     ["amd64", "arm32v5", "arm32v6", "arm32v7", "arm64v8", "i386", "mips64le", "ppc64le", "riscv64", "s390x"];
 
-/// The name of an image has 255 characters at most, and so no more segments than this.
+/// The maximum number of path segments in an image name, which has at most 255 characters.
 const MAX_SEGMENTS: usize = 128;
 
-/// An image's name taken apart.
+/// An image reference, split into registry host, path segments, name and tag.
 struct Image<'a> {
     host: Option<&'a str>,
     folders: Vec<&'a str>,
@@ -36,27 +36,27 @@ struct Image<'a> {
     tag: Option<&'a str>,
 }
 
-/// Who made an image.
+/// The kind of publisher of an image, which decides whether the tag is the server's version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Maker {
-    /// The product's own, with its numbers.
+    /// The product's official image, whose tag is the server's version.
     Official,
-    /// Somebody who numbers as the product does.
+    /// A third party, such as Bitnami, whose tags are the server's versions.
     Packager,
-    /// Redis Stack and Valkey's bundle: the first two numbers are the server's.
+    /// Redis Stack or the Valkey bundle, whose tags start with the server's major and minor version.
     Stack,
-    /// Anybody: whoever builds upon `redis:7.2.4` gives his image that number too, and perhaps a configuration.
+    /// Any other publisher. An image built on `redis:7.2.4` may keep that tag, and may contain its own configuration.
     Private,
 }
 
 impl Server {
-    /// The server of an image, as a container names it.
+    /// Returns the server that the image reference `image` runs, as far as the name and tag show.
     #[must_use]
     pub fn of_image(image: &str) -> Self {
         Self::of_image_among(image, Releases::all())
     }
 
-    /// The same, if only the `known` releases had a table.
+    /// Works like [`Self::of_image`], but as if `versions.txt` listed only the releases `known`.
     pub(super) fn of_image_among(image: &str, known: Releases) -> Self {
         let image = read_image(image);
         let Some((product, maker)) = maker(&image).filter(|(_, maker)| *maker != Maker::Private) else {
@@ -64,60 +64,64 @@ impl Server {
             server.releases = known;
             return server;
         };
-        let own = known.and(Releases::which(|release| release.product == product));
+        let product_releases = known.and(Releases::which(|release| release.product == product));
         match (maker, image.tag.and_then(read_numbers)) {
-            (_, None) => Self::of_product(own),
-            (Maker::Stack, Some(numbers)) => Self::of_version(own, product, Numbers { patch: None, ..numbers }),
-            (Maker::Official, Some(numbers)) if product == Product::Redis => {
-                Self::of_version(own, product, numbers).with_bundled_modules()
+            (_, None) => Self::of_product(product_releases),
+            (Maker::Stack, Some(tag_version)) => {
+                Self::of_version(product_releases, product, Numbers { patch: None, ..tag_version })
             }
-            (_, Some(numbers)) => Self::of_version(own, product, numbers),
+            (Maker::Official, Some(tag_version)) if product == Product::Redis => {
+                Self::of_version(product_releases, product, tag_version).with_bundled_modules()
+            }
+            (_, Some(tag_version)) => Self::of_version(product_releases, product, tag_version),
         }
     }
 }
 
-/// Whether an image holds a given release or a later one.
+/// The result of checking whether an image contains at least a given release of Redis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reaches {
     Always,
-    /// Its tag can mean earlier and later releases.
+    /// The tag is a moving tag, such as `latest`, which can refer to both earlier and later releases.
     ByMovingTag,
-    /// It is private, and its tag has the numbers of such a release.
+    /// The image is private, and it is new enough if its tag is the version of Redis.
     IfNumberedAlike,
-    /// It does not, or nothing says so.
+    /// The image is older, or its version is unknown.
     Never,
 }
 
-/// Tells whether an image holds this release of Redis or a later one.
-pub(crate) fn reaches_redis(name: &str, release: Version) -> Reaches {
-    let image = read_image(name);
+/// Checks whether `image_reference` contains Redis `minimum` or a later release.
+pub(crate) fn reaches_redis(image_reference: &str, minimum: Version) -> Reaches {
+    let image = read_image(image_reference);
     let Some((Product::Redis, maker)) = maker(&image) else { return Reaches::Never };
-    // Redis Stack ended with 7.4, and Bitnami's archive with 8.2.
-    if maker == Maker::Stack || image.folders.contains(&"bitnamilegacy") || has_placeholder(name.as_bytes()) {
+    // Redis Stack ended with Redis 7.4, and Bitnami's archived images with Redis 8.2.
+    if maker == Maker::Stack || image.folders.contains(&"bitnamilegacy") || has_placeholder(image_reference.as_bytes())
+    {
         return Reaches::Never;
     }
     // A release candidate counts as its release.
     let numbers = image.tag.and_then(|tag| read_numbers(tag.split('-').next()?));
-    let [major, ..] = release;
+    let [major, ..] = minimum;
     match (maker, numbers.map(Numbers::span)) {
-        (Maker::Private, Some([first, _])) if first >= release && first.starts_with(&[major]) => {
+        (Maker::Private, Some([first, _])) if first >= minimum && first.starts_with(&[major]) => {
             Reaches::IfNumberedAlike
         }
         (Maker::Private, _) => Reaches::Never,
-        (_, Some([first, _])) if first >= release => Reaches::Always,
-        (_, Some([_, last])) if last < release => Reaches::Never,
+        (_, Some([first, _])) if first >= minimum => Reaches::Always,
+        (_, Some([_, last])) if last < minimum => Reaches::Never,
         _ => Reaches::ByMovingTag,
     }
 }
 
-/// Whether an image is the one that its product's own makers publish, or a mirror that keeps its path: nothing else is
-/// certain to start as that does.
+/// Returns true if `image` is the product's official image, or a mirror that keeps its path. No other image is certain
+/// to start as the official image does.
 #[must_use]
 pub fn is_official_image(image: &str) -> bool {
     maker(&read_image(image)).is_some_and(|(_, maker)| matches!(maker, Maker::Official | Maker::Stack))
 }
 
-/// Returns the product and the numbers of the tag, for images that are known to number as the product does.
+/// Returns the product and the version in the tag of `image`; `None` unless the publisher's tags are known to be the
+/// server's versions.
 pub(crate) fn release_of(image: &str) -> Option<(Product, Numbers)> {
     let image = read_image(image);
     let (product, maker) = maker(&image)?;
@@ -148,14 +152,14 @@ fn maker(image: &Image) -> Option<(Product, Maker)> {
         _ => return None,
     };
     let is_in = |name: &str| image.folders.iter().any(|folder| folder.starts_with(name));
-    let last = image.folders.last().copied();
+    let last_folder = image.folders.last().copied();
     let maker = if is_in("bitnami") || is_in("cloudpirates") {
         Maker::Packager
     } else if image.name.starts_with("redis-stack") {
-        if last == Some("redis") { Maker::Stack } else { Maker::Private }
+        if last_folder == Some("redis") { Maker::Stack } else { Maker::Private }
     } else if image.name == "valkey-bundle" {
-        if last.is_some_and(|folder| VALKEY_FOLDERS.contains(&folder)) { Maker::Stack } else { Maker::Private }
-    } else if is_official(image, last) {
+        if last_folder.is_some_and(|folder| VALKEY_FOLDERS.contains(&folder)) { Maker::Stack } else { Maker::Private }
+    } else if is_official(image, last_folder) {
         Maker::Official
     } else {
         Maker::Private
@@ -163,9 +167,9 @@ fn maker(image: &Image) -> Option<(Product, Maker)> {
     Some((product, maker))
 }
 
-fn is_official(image: &Image, last: Option<&str>) -> bool {
+fn is_official(image: &Image, last_folder: Option<&str>) -> bool {
     let is_hub = image.host.is_none_or(|host| HUB.contains(&host));
-    match (image.name, last) {
+    match (image.name, last_folder) {
         ("redis" | "valkey", None) => is_hub,
         ("redis", Some(folder)) => HUB.contains(&folder) || (is_hub && ARCHITECTURES.contains(&folder)),
         ("valkey", Some(folder)) => VALKEY_FOLDERS.contains(&folder),
@@ -174,8 +178,8 @@ fn is_official(image: &Image, last: Option<&str>) -> bool {
     }
 }
 
-/// The numbers at the start of a tag: `7.2.4-alpine`, `v8.0`, `alpine_x86_64_v6.3.4`; nothing for candidates of a
-/// release and for what is no number.
+/// Parses the version in a tag such as `7.2.4-alpine`, `v8.0` or `alpine_x86_64_v6.3.4`. Returns `None` for a release
+/// candidate and for a tag without a version.
 fn read_numbers(tag: &str) -> Option<Numbers> {
     let tag = tag.rsplit_once("_v").map_or(tag, |(_, numbers)| numbers);
     let tag = tag.strip_prefix('v').unwrap_or(tag);
@@ -193,35 +197,35 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn is(image: &str, name: &str) {
+    fn assert_server_name(image: &str, name: &str) {
         assert_eq!(Server::of_image(image).name(), name, "{image}");
     }
 
     #[test]
-    fn a_known_name_says_product_and_version() {
-        is("redis:7.0.15", "Redis 7.0.15");
-        is("redis:7.2-alpine3.20", "Redis 7.2");
-        is("docker.io/library/redis:8.2.1-bookworm@sha256:0a", "Redis 8.2.1");
-        is("mirror.corp:5000/proxy/library/redis:7.2", "Redis 7.2");
-        is("public.ecr.aws/docker/library/redis:7.4.1", "Redis 7.4.1");
-        is("mirror.corp/docker.io/redis:6.2.14", "Redis 6.2.14");
-        is("bitnami/redis:7.2.4-debian-12-r9", "Redis 7.2.4");
-        is("registry-1.docker.io/bitnamilegacy/redis-cluster:7.4.2-debian-12-r0", "Redis 7.4.2");
-        is("bitnami/valkey:8.0.1", "Valkey 8.0.1");
-        is("redis/redis-stack-server:7.2.0-v10", "Redis 7.2");
-        is("redis/redis-stack:6.2.6-v14", "Redis 6.2");
-        is("valkey/valkey:9-alpine", "Valkey 9");
-        is("ghcr.io/mirror/valkey/valkey:8.1.1", "Valkey 8.1.1");
-        is("ghcr.io/valkey-io/valkey:9.0.4-alpine", "Valkey 9.0.4");
-        is("public.ecr.aws/valkey/valkey:8.1.1", "Valkey 8.1.1");
-        is("mirror.gcr.io/redis:7.2.4", "Redis 7.2.4");
-        is("valkey/valkey-bundle:8.1.3", "Valkey 8.1");
-        is("arm64v8/redis:7.2.4", "Redis 7.2.4");
-        is("eqalpha/keydb:alpine_x86_64_v6.3.4", "KeyDB 6.3.4");
+    fn infers_product_and_version_from_a_known_image() {
+        assert_server_name("redis:7.0.15", "Redis 7.0.15");
+        assert_server_name("redis:7.2-alpine3.20", "Redis 7.2");
+        assert_server_name("docker.io/library/redis:8.2.1-bookworm@sha256:0a", "Redis 8.2.1");
+        assert_server_name("mirror.corp:5000/proxy/library/redis:7.2", "Redis 7.2");
+        assert_server_name("public.ecr.aws/docker/library/redis:7.4.1", "Redis 7.4.1");
+        assert_server_name("mirror.corp/docker.io/redis:6.2.14", "Redis 6.2.14");
+        assert_server_name("bitnami/redis:7.2.4-debian-12-r9", "Redis 7.2.4");
+        assert_server_name("registry-1.docker.io/bitnamilegacy/redis-cluster:7.4.2-debian-12-r0", "Redis 7.4.2");
+        assert_server_name("bitnami/valkey:8.0.1", "Valkey 8.0.1");
+        assert_server_name("redis/redis-stack-server:7.2.0-v10", "Redis 7.2");
+        assert_server_name("redis/redis-stack:6.2.6-v14", "Redis 6.2");
+        assert_server_name("valkey/valkey:9-alpine", "Valkey 9");
+        assert_server_name("ghcr.io/mirror/valkey/valkey:8.1.1", "Valkey 8.1.1");
+        assert_server_name("ghcr.io/valkey-io/valkey:9.0.4-alpine", "Valkey 9.0.4");
+        assert_server_name("public.ecr.aws/valkey/valkey:8.1.1", "Valkey 8.1.1");
+        assert_server_name("mirror.gcr.io/redis:7.2.4", "Redis 7.2.4");
+        assert_server_name("valkey/valkey-bundle:8.1.3", "Valkey 8.1");
+        assert_server_name("arm64v8/redis:7.2.4", "Redis 7.2.4");
+        assert_server_name("eqalpha/keydb:alpine_x86_64_v6.3.4", "KeyDB 6.3.4");
     }
 
     #[test]
-    fn an_unknown_name_or_tag_says_nothing() {
+    fn infers_no_version_from_an_unknown_name_or_tag() {
         for image in [
             "redis",
             "redis:latest",
@@ -232,12 +236,12 @@ mod tests {
             "mine/base:7.0.15",
             "",
         ] {
-            is(image, "any version that is known");
+            assert_server_name(image, "any version that is known");
         }
     }
 
     #[test]
-    fn an_image_of_anybody_may_hold_its_configuration() {
+    fn a_private_image_may_contain_its_own_configuration() {
         for image in [
             "registry.corp/team/redis:2024.3",
             "registry.corp/search/redis:5.1.0",

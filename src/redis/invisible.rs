@@ -1,14 +1,15 @@
-//! Characters that text from a web page or a word processor brings into redis.conf, and that nobody notices there.
+//! Detects invisible and confusable characters, which get into redis.conf when text is pasted from a web page or a word
+//! processor.
 
-/// Returns the part of a refused directive's name that a message may show. A password may follow a `=`, or a character that
-/// only looks like a space.
+/// Returns the start of a refused directive's name, which is safe to show in a message. The rest is cut off, because a
+/// password may follow a `=` or a character that only looks like a space.
 pub(super) fn shown_name(name: &str) -> String {
     let letters = name.trim_start_matches(is_look_alike).chars();
     let shown: String = letters.take_while(|letter| !is_look_alike(*letter) && *letter != '=').take(64).collect();
     if shown.is_empty() { "a line".to_owned() } else { shown }
 }
 
-/// Names the first character of a line that is invisible, or that looks like one of redis.conf's own signs.
+/// Describes the first character of `line` that is invisible or only looks like a space, dash or quote.
 pub(super) fn find_look_alike(line: &[u8]) -> Option<String> {
     String::from_utf8_lossy(line)
         .chars()

@@ -1,33 +1,33 @@
-//! What values a directive takes.
+//! The types of value that directives accept.
 
-/// What values a directive takes. The words are those of `versions.txt`.
+/// The type of value that a directive accepts, as `versions.txt` declares it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ValueKind {
-    /// `yes` or `no`, in any case.
+    /// `yes` or `no`, in upper or lower case.
     Bool,
-    /// One of these, in any case.
+    /// One of the listed keywords, in upper or lower case.
     OneOf(Vec<&'static str>),
-    /// Several of these, in any case.
+    /// Any number of the listed keywords, in upper or lower case.
     SomeOf(Vec<&'static str>),
-    /// A whole number without `+` or leading zero.
+    /// An integer between the given minimum and maximum, without `+` or a leading zero.
     Int(i128, i128),
-    /// An octal number.
+    /// An octal number up to the given maximum.
     Octal(u32),
-    /// A memory size of so many bytes.
+    /// A memory size between the given minimum and maximum, in bytes.
     Memory(u64, u64),
-    /// The same, and `-0`.
+    /// A memory size between the given minimum and maximum, which may also be written as `-0`.
     LaxMemory(u64, u64),
     /// A memory size, or a percentage of maxmemory.
     MemoryOrPercent,
-    /// A memory size, or a plain number from the first one, which may be negative.
+    /// A memory size, or a negative integer down to the given minimum.
     SignedMemory(i128),
-    /// Any one word.
+    /// Any single word.
     Text,
-    /// Any one word but an empty one.
+    /// Any single word that is not empty.
     SetText,
-    /// Any one word that is no path.
+    /// A file name without a slash.
     FileName,
-    /// The same, and not empty.
+    /// A file name without a slash, which must not be empty.
     SetFileName,
     /// A folder that must exist.
     Dir,
@@ -35,38 +35,39 @@ pub(crate) enum ValueKind {
     Words,
     /// One word or more.
     SomeWords,
-    /// Pairs of seconds and changes, or nothing.
+    /// The save points of `save`: pairs of seconds and changes, or an empty value.
     Save,
-    /// One pair, while any other number of words is left without a word.
+    /// The value of `save` before Redis 7.0: one pair of seconds and changes. Any other number of words is silently
+    /// ignored.
     LaxSave,
-    /// Class, hard limit, soft limit, seconds; and again.
+    /// One or more groups of client class, hard limit, soft limit and seconds.
     OutputBuffer,
-    /// The same, once; what is no size reads as 0.
+    /// One group of client class, hard limit, soft limit and seconds, in which an invalid size is read as 0.
     LaxOutputBuffer,
     /// Three numbers from -2000 to 2000.
     OomScores,
-    /// Letters of event classes.
+    /// The classes of keyspace events, as a word made of the given letters.
     Events(&'static str),
     /// Host and port, or `no one`.
     Replicaof,
     /// Numbers from 0 to 100.
     Percentiles,
-    /// A template of `{name}` parts.
+    /// A template for the process title, with `{name}` variables.
     Template,
     /// A host name.
     HostName,
-    /// An address, or nothing.
+    /// An IP address, or an empty word.
     Address,
-    /// Any one word: the directive is dead and sets nothing.
+    /// Any single word. The directive is obsolete and has no effect.
     Ignored,
-    /// One word that C's `atoi` or the like reads: some are refused, we don't say which.
+    /// A single word that the server parses with `atoi` or a similar function. Plimsoll does not validate it.
     Lax,
-    /// We don't know, not even how many words.
+    /// A value whose syntax is unknown, including its number of words.
     Unsure,
 }
 
 impl ValueKind {
-    /// Reads what `versions.txt` says; nothing where that is no kind.
+    /// Parses the type column of `versions.txt`; `None` if `text` is not a known type.
     pub(crate) fn read(text: &'static str) -> Option<Self> {
         let mut words = text.split_ascii_whitespace();
         let word = words.next()?;
@@ -75,20 +76,20 @@ impl ValueKind {
             ("bool", []) => Self::Bool,
             ("one-of", [_, ..]) => Self::OneOf(rest),
             ("some-of", [_, ..]) => Self::SomeOf(rest),
-            ("int", [least, most]) => Self::Int(least.parse().ok()?, most.parse().ok()?),
-            ("octal", [_, most]) => Self::Octal(most.parse().ok()?),
-            ("memory", [least, most]) => Self::Memory(least.parse().ok()?, most.parse().ok()?),
-            ("lax-memory", [least, most]) => Self::LaxMemory(least.parse().ok()?, most.parse().ok()?),
+            ("int", [min, max]) => Self::Int(min.parse().ok()?, max.parse().ok()?),
+            ("octal", [_, max]) => Self::Octal(max.parse().ok()?),
+            ("memory", [min, max]) => Self::Memory(min.parse().ok()?, max.parse().ok()?),
+            ("lax-memory", [min, max]) => Self::LaxMemory(min.parse().ok()?, max.parse().ok()?),
             ("memory-or-percent", [_, _]) => Self::MemoryOrPercent,
-            ("signed-memory", [least, _]) => Self::SignedMemory(least.parse().ok()?),
+            ("signed-memory", [min, _]) => Self::SignedMemory(min.parse().ok()?),
             ("events", [letters]) => Self::Events(letters),
             (plain, []) => Self::plain(plain)?,
             _ => return None,
         })
     }
 
-    fn plain(word: &str) -> Option<Self> {
-        Some(match word {
+    fn plain(type_name: &str) -> Option<Self> {
+        Some(match type_name {
             "text" => Self::Text,
             "set-text" => Self::SetText,
             "file" => Self::FileName,
@@ -113,7 +114,7 @@ impl ValueKind {
         })
     }
 
-    /// Whether it takes any number of words; all others take exactly one.
+    /// Returns true if a value of this type may have several words. All other types have exactly one word.
     pub(crate) fn is_multi(&self) -> bool {
         matches!(
             self,

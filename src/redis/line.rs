@@ -1,29 +1,31 @@
-//! One line of redis.conf as words: quotes, escapes, and nothing else (no comments, no continuation).
+//! Splits one line of redis.conf into words. The syntax has quotes and escapes, but no inline comments and no line
+//! continuation.
 
-/// A quote without its end, or text right behind a closing quote.
+/// The error for an unclosed quote, or for text directly after a closing quote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("unbalanced quotes")]
 pub struct Unbalanced;
 
-/// What may stand right behind a closing quote.
+/// The rule for the text directly after a closing quote, which differs between servers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Quotes {
-    /// A blank or the end.
+    /// A closing quote must be followed by whitespace or the end of the line.
     Closed,
-    /// Anything: the word goes on, as in Valkey from 9.0 on.
+    /// The word may continue after a closing quote, as in Valkey 9.0 and later.
     Open,
 }
 
-/// Splits a line into words, as redis-server's `sdssplitargs` does: `"…"` with `\xHH \n \r \t \b \a \<c>`, `'…'` with
-/// `\'` only; a quote may open in the middle of a word and must be followed by a blank or the end.
+/// Splits a line into words, as redis-server's `sdssplitargs` does. Double quotes support the escapes `\xHH`, `\n`,
+/// `\r`, `\t`, `\b`, `\a` and `\<c>`, and single quotes only `\'`. A quote may open in the middle of a word, and a
+/// closing quote must be followed by whitespace or the end of the line.
 ///
 /// # Errors
-/// On unbalanced quotes: redis-server refuses the line.
+/// Fails on unbalanced quotes, for which redis-server refuses the line.
 pub fn split_line(line: &[u8]) -> Result<Vec<Vec<u8>>, Unbalanced> {
     split_line_as(line, Quotes::Closed)
 }
 
-/// Splits a line into words, as servers of either kind do.
+/// Splits a line into words. `quotes` decides whether a word may continue after a closing quote.
 pub(crate) fn split_line_as(line: &[u8], quotes: Quotes) -> Result<Vec<Vec<u8>>, Unbalanced> {
     // The line is a C string: it ends at the first NUL.
     let line = line.split(|byte| *byte == 0).next().unwrap_or_default();
@@ -35,18 +37,18 @@ pub(crate) fn split_line_as(line: &[u8], quotes: Quotes) -> Result<Vec<Vec<u8>>,
         if rest.is_empty() {
             return Ok(words);
         }
-        let (word, behind) = word(rest, quotes)?;
+        let (word, after) = word(rest, quotes)?;
         words.push(word);
-        rest = behind;
+        rest = after;
     }
 }
 
-/// C's `isspace`, which also counts vertical tab and form feed.
+/// Returns true for the bytes of C's `isspace`, which include vertical tab and form feed.
 fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)
 }
 
-/// What ends an unquoted word: fewer bytes than [`is_space`].
+/// Returns true if `byte` ends an unquoted word. Unlike [`is_space`], this excludes vertical tab and form feed.
 fn ends_word(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
 }
@@ -57,14 +59,14 @@ fn word(text: &[u8], quotes: Quotes) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
     loop {
         match rest {
             [] => return Ok((word, rest)),
-            [b'"', behind @ ..] => {
-                rest = double_quoted(&mut word, behind)?;
+            [b'"', after @ ..] => {
+                rest = double_quoted(&mut word, after)?;
                 if ends_behind_quote(rest, quotes)? {
                     return Ok((word, rest));
                 }
             }
-            [b'\'', behind @ ..] => {
-                rest = single_quoted(&mut word, behind)?;
+            [b'\'', after @ ..] => {
+                rest = single_quoted(&mut word, after)?;
                 if ends_behind_quote(rest, quotes)? {
                     return Ok((word, rest));
                 }
@@ -72,9 +74,9 @@ fn word(text: &[u8], quotes: Quotes) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
             [byte, ..] if ends_word(*byte) => return Ok((word, rest)),
             _ => {
                 let end = rest.iter().position(|byte| ends_word(*byte) || matches!(byte, b'"' | b'\''));
-                let (plain, behind) = rest.split_at(end.unwrap_or(rest.len()));
+                let (plain, after) = rest.split_at(end.unwrap_or(rest.len()));
                 word.extend_from_slice(plain);
-                rest = behind;
+                rest = after;
             }
         }
     }
@@ -85,11 +87,11 @@ fn double_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unb
     loop {
         rest = match rest {
             [] => return Err(Unbalanced),
-            [b'\\', b'x', high, low, behind @ ..] if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => {
+            [b'\\', b'x', high, low, after @ ..] if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => {
                 word.push(hex(*high) << 4 | hex(*low));
-                behind
+                after
             }
-            [b'\\', letter, behind @ ..] => {
+            [b'\\', letter, after @ ..] => {
                 word.push(match letter {
                     b'n' => b'\n',
                     b'r' => b'\r',
@@ -98,12 +100,12 @@ fn double_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unb
                     b'a' => 0x07,
                     other => *other,
                 });
-                behind
+                after
             }
-            [b'"', behind @ ..] => return Ok(behind),
-            [byte, behind @ ..] => {
+            [b'"', after @ ..] => return Ok(after),
+            [byte, after @ ..] => {
                 word.push(*byte);
-                behind
+                after
             }
         };
     }
@@ -114,22 +116,23 @@ fn single_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unb
     loop {
         rest = match rest {
             [] => return Err(Unbalanced),
-            [b'\\', b'\'', behind @ ..] => {
+            [b'\\', b'\'', after @ ..] => {
                 word.push(b'\'');
-                behind
+                after
             }
-            [b'\'', behind @ ..] => return Ok(behind),
-            [byte, behind @ ..] => {
+            [b'\'', after @ ..] => return Ok(after),
+            [byte, after @ ..] => {
                 word.push(*byte);
-                behind
+                after
             }
         };
     }
 }
 
-/// Whether a word ends at its closing quote.
-fn ends_behind_quote(behind: &[u8], quotes: Quotes) -> Result<bool, Unbalanced> {
-    match (behind.first(), quotes) {
+/// Returns true if the word ends at the closing quote that precedes `after`. Fails if text follows and `quotes` forbids
+/// that.
+fn ends_behind_quote(after: &[u8], quotes: Quotes) -> Result<bool, Unbalanced> {
+    match (after.first(), quotes) {
         (None, _) => Ok(true),
         (Some(byte), Quotes::Closed) if is_space(*byte) => Ok(true),
         (Some(_), Quotes::Closed) => Err(Unbalanced),
@@ -145,7 +148,7 @@ fn hex(digit: u8) -> u8 {
     }
 }
 
-/// Writes a value so that [`split_line`] reads it back, as redis-server quotes its own arguments.
+/// Quotes `value` as redis-server quotes its own arguments, so that [`split_line`] reads it back as one word.
 pub(crate) fn quoted(value: &[u8]) -> Vec<u8> {
     let mut text = vec![b'"'];
     for byte in value {
@@ -171,23 +174,23 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn reads(line: &str, words: &[&str]) {
-        let found = split_line(line.as_bytes()).unwrap();
-        let found: Vec<String> = found.into_iter().map(|word| String::from_utf8(word).unwrap()).collect();
-        assert_eq!(found, words, "{line}");
+    fn assert_splits_into(line: &str, words: &[&str]) {
+        let actual = split_line(line.as_bytes()).unwrap();
+        let actual: Vec<String> = actual.into_iter().map(|word| String::from_utf8(word).unwrap()).collect();
+        assert_eq!(actual, words, "{line}");
     }
 
     #[test]
-    fn quotes_and_escapes() {
-        reads(r#"requirepass a"b c""#, &["requirepass", "ab c"]);
-        reads(r#"x "\x41\x4z\q" 'it\'s' ''"#, &["x", "Ax4zq", "it's", ""]);
+    fn parses_quotes_and_escapes() {
+        assert_splits_into(r#"requirepass a"b c""#, &["requirepass", "ab c"]);
+        assert_splits_into(r#"x "\x41\x4z\q" 'it\'s' ''"#, &["x", "Ax4zq", "it's", ""]);
         for refused in ["requirepass it's", r#"a "b"c"#, r#"a ""b"#, "\"", r#""\"#] {
             assert_eq!(split_line(refused.as_bytes()), Err(Unbalanced), "{refused}");
         }
     }
 
     #[test]
-    fn text_may_follow_an_open_quote() {
+    fn open_syntax_allows_text_after_a_closing_quote() {
         let words = split_line_as(br#"a "b"c 'd'"e"f "g" "#, Quotes::Open).unwrap();
         assert_eq!(words, [&b"a"[..], b"bc", b"def", b"g"]);
         assert_eq!(split_line_as(b"a \"b", Quotes::Open), Err(Unbalanced));
@@ -200,7 +203,7 @@ mod tests {
         }
 
         #[test]
-        fn reads_what_was_quoted(value: Vec<u8>) {
+        fn a_quoted_value_parses_back_to_itself(value: Vec<u8>) {
             prop_assert_eq!(split_line(&quoted(&value)), Ok(vec![value]));
         }
     }

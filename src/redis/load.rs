@@ -1,6 +1,6 @@
-//! How a server reads its command line and files: every directive in order with its origin, and what it refuses.
+//! Loads a server's command line and configuration files into a list of directives, with their origins and problems.
 //!
-//! A server ends at the first problem; we go on behind it, so that all of them can be told.
+//! A real server exits at the first problem. The loader continues, so that all problems can be reported.
 
 use std::borrow::Cow;
 
@@ -25,22 +25,23 @@ use super::text::{Part, Text};
 use super::versions::{Directive, ModuleNames, Release, is_directive};
 use super::word::Word;
 
-/// Bytes that a directive takes beside its words.
+/// The bytes that each directive is charged against the memory budget, in addition to its words.
 const LINE: usize = 256;
 
-/// Reads a start as its server does. Never fails: what it would die of is in [`Loaded::problems`].
+/// Loads the configuration as the server would at startup. Never fails: the errors on which the server would exit are
+/// in [`Loaded::problems`].
 #[must_use]
 pub fn load(start: &Start) -> Loaded {
     load_with_doubt(start).loaded
 }
 
-/// The result of [`load`], with facts that the released type has no fields for.
+/// The result of [`load`], with details for which the public type `Loaded` has no fields.
 #[derive(Default)]
 pub(crate) struct Outcome {
     pub(crate) loaded: Loaded,
-    /// True if it has a line that only a release without a table may take.
+    /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
     pub(crate) needs_newer_release: bool,
-    /// The folder of the first `dir` that was refused, and the line that names it.
+    /// The path in the first `dir` directive whose directory does not exist, and the origin of that directive.
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
@@ -61,7 +62,8 @@ fn is_refused(loaded: &Loaded) -> bool {
     loaded.problems.iter().any(|problem| problem.certain)
 }
 
-/// What is certain where releases read the command line in different ways: what keeps all of them from starting.
+/// Returns `newest`, in which a problem stays certain only if the `older` releases fail to start too and the server's
+/// version is within the known range. Releases differ in how they parse the command line.
 fn agreed(mut newest: Loaded, older: &[Loaded], knowledge: Knowledge) -> Loaded {
     let all_refuse = is_refused(&newest) && older.iter().all(is_refused);
     for problem in &mut newest.problems {
@@ -71,18 +73,18 @@ fn agreed(mut newest: Loaded, older: &[Loaded], knowledge: Knowledge) -> Loaded 
 }
 
 fn load_reading(start: &Start, reading: &Reading) -> Outcome {
-    let taken = &reading.arguments;
-    let sentinel = start.argv0.contains("redis-sentinel")
+    let command_line = &reading.arguments;
+    let is_sentinel = start.argv0.contains("redis-sentinel")
         || start.argv0.contains("valkey-sentinel")
         || start.argv0.contains("keydb-sentinel")
         || start.args.iter().any(|argument| argument == b"--sentinel");
     let mut loader = Loader {
         files: start.files,
-        asked: TargetServer { server: start.server, among: reading.releases, is_sentinel: sentinel },
+        asked: TargetServer { server: start.server, among: reading.releases, is_sentinel },
         directory: start.working_dir.to_owned(),
         loaded: Loaded {
-            mode: if sentinel { Mode::Sentinel } else { Mode::Server },
-            exits: taken.exits,
+            mode: if is_sentinel { Mode::Sentinel } else { Mode::Server },
+            exits: command_line.exits,
             ..Loaded::default()
         },
         users: Users::of(reading.releases),
@@ -94,8 +96,8 @@ fn load_reading(start: &Start, reading: &Reading) -> Outcome {
         has_newer_value: false,
         missing_directory: None,
     };
-    if !taken.exits {
-        loader.main(taken, start.stdin);
+    if !command_line.exits {
+        loader.main(command_line, start.stdin);
     }
     Outcome {
         loaded: loader.loaded,
@@ -111,32 +113,33 @@ struct Loader<'a> {
     loaded: Loaded,
     users: Users,
     commands: Commands,
-    /// Host names that a Sentinel monitors: fatal unless some line, in any order, has them resolved.
+    /// The problems for masters that a Sentinel monitors by host name. They are fatal unless `resolve-hostnames yes`
+    /// appears anywhere in the configuration.
     by_name: Vec<Problem>,
     budget: Budget,
     depth: usize,
-    /// True after a name that only a release without a table may take.
+    /// True once a directive's name was read that only a release missing from `versions.txt` may accept.
     has_newer_name: bool,
-    /// The same for a value.
+    /// True once a value was read that only a release missing from `versions.txt` may accept.
     has_newer_value: bool,
     missing_directory: Option<(String, Origin)>,
 }
 
 impl Loader<'_> {
-    fn main(&mut self, taken: &Arguments, stdin: Option<&[u8]>) {
+    fn main(&mut self, command_line: &Arguments, stdin: Option<&[u8]>) {
         let mut text = Text::default();
-        if let Some(file) = &taken.file {
+        if let Some(file) = &command_line.file {
             self.append_file(&mut text, &String::from_utf8_lossy(file), None);
         }
-        if taken.stdin {
+        if command_line.stdin {
             match stdin {
                 Some(stdin) => text.push(Part::Stdin, stdin),
                 None => self.unseen("-", UnseenPart::Input, None),
             }
         }
-        text.push_options(&taken.options, taken.began.clone());
+        text.push_options(&command_line.options, command_line.began.clone());
         self.text(&text);
-        if self.loaded.mode == Mode::Sentinel && taken.file.is_none() {
+        if self.loaded.mode == Mode::Sentinel && command_line.file.is_none() {
             self.problem(
                 Stage::Start,
                 ProblemKind::File,
@@ -149,7 +152,7 @@ impl Loader<'_> {
         super::start::check(&mut self.loaded, self.files);
     }
 
-    /// Appends a file, or all that a pattern matches.
+    /// Appends the content of the file `name` to `text`. If `name` is a glob pattern, appends all matching files.
     fn append_file(&mut self, text: &mut Text, name: &str, origin: Option<&Origin>) {
         let path = self.absolute(name);
         if name.is_empty() && origin.is_some() {
@@ -182,44 +185,46 @@ impl Loader<'_> {
         }
     }
 
-    fn unseen(&mut self, path: &str, what: UnseenPart, origin: Option<&Origin>) {
+    fn unseen(&mut self, path: &str, part: UnseenPart, origin: Option<&Origin>) {
         let applied = self.loaded.applied.len();
         let origin = origin.cloned();
-        self.loaded.unseen.push(Unseen { path: path.to_owned(), what, origin, applied });
+        self.loaded.unseen.push(Unseen { path: path.to_owned(), what: part, origin, applied });
     }
 
-    /// The files that a pattern matches, sorted by bytes.
-    fn matching(&mut self, path: &str, origin: Option<&Origin>) -> Vec<String> {
-        let mut found = vec![String::new()];
-        for part in path.split('/').filter(|part| !part.is_empty()) {
-            if !part.contains(['*', '?', '[']) {
-                for folder in &mut found {
-                    folder.extend(["/", part]);
+    /// Returns the paths of the files that match the glob `pattern`, sorted bytewise.
+    fn matching(&mut self, pattern: &str, origin: Option<&Origin>) -> Vec<String> {
+        let mut paths = vec![String::new()];
+        for segment in pattern.split('/').filter(|segment| !segment.is_empty()) {
+            if !segment.contains(['*', '?', '[']) {
+                for folder in &mut paths {
+                    folder.extend(["/", segment]);
                 }
                 continue;
             }
-            let mut next = Vec::new();
-            for folder in found {
-                // A name may be tried at each of its bytes, and a match gets the rest of the path.
+            let mut next_paths = Vec::new();
+            for folder in paths {
+                // Charge for the work: the pattern may be tried at each byte of a name, and each match is extended by
+                // the rest of the path.
                 let names = self.files.list(&folder);
-                let costs = names.iter().flatten().map(|name| folder.len() + path.len() + name.len() * part.len());
+                let costs =
+                    names.iter().flatten().map(|name| folder.len() + pattern.len() + name.len() * segment.len());
                 match names.as_ref().filter(|_| self.files.take_room(costs.sum())) {
                     Some(names) => {
-                        let fitting = names.iter().filter(|name| fits(part, name));
-                        next.extend(fitting.map(|name| format!("{folder}/{name}")));
+                        let matching_names = names.iter().filter(|name| fits(segment, name));
+                        next_paths.extend(matching_names.map(|name| format!("{folder}/{name}")));
                     }
                     None => self.unseen(&folder, UnseenPart::Names, origin),
                 }
             }
-            found = next;
+            paths = next_paths;
         }
-        found.retain(|path| self.files.read(path) != FileSeen::Missing);
-        found.sort();
-        found
+        paths.retain(|path| self.files.read(path) != FileSeen::Missing);
+        paths.sort();
+        paths
     }
 
-    fn absolute(&self, name: &str) -> String {
-        if name.starts_with('/') { name.to_owned() } else { format!("{}/{name}", self.directory.trim_end_matches('/')) }
+    fn absolute(&self, path: &str) -> String {
+        if path.starts_with('/') { path.to_owned() } else { format!("{}/{path}", self.directory.trim_end_matches('/')) }
     }
 
     fn text(&mut self, text: &Text) {
@@ -227,20 +232,20 @@ impl Loader<'_> {
             if line.is_empty() || line.first() == Some(&b'#') {
                 continue;
             }
-            // Some lines are held against all before them.
+            // The cost includes the number of earlier directives, because some lines are compared with all of them.
             if !self.files.take_room(LINE + 2 * line.len() + self.loaded.applied.len()) {
                 return self.unseen("", UnseenPart::MoreLines, Some(&origin));
             }
             self.line(&Line::new(number, line, &origin));
         }
-        let follows = self.first_word("replicaof").is_some_and(|host| host != b"no");
-        if self.first_word("cluster-enabled").is_some_and(|value| value == b"yes") && follows {
+        let is_replica = self.first_word("replicaof").is_some_and(|host| host != b"no");
+        if self.first_word("cluster-enabled").is_some_and(|value| value == b"yes") && is_replica {
             let message = "replicaof is not allowed where cluster-enabled is yes";
             self.problem_of_known_releases(Stage::Config, ProblemKind::Conflict, None, message);
         }
     }
 
-    /// The first word behind the last directive of a name, in lower case.
+    /// Returns the first argument of the last directive `name`, in lower case.
     fn first_word(&self, name: &str) -> Option<Vec<u8>> {
         Some(self.loaded.last(name)?.words.first()?.bytes().to_ascii_lowercase())
     }
@@ -257,17 +262,18 @@ impl Loader<'_> {
         if let Err(refused) = self.directive(line, &name, words) {
             let shown = shown_name(&name);
             let message = match find_look_alike(line.text) {
-                Some(found) if name.contains(is_look_alike) => {
-                    format!("{shown}: the line has {found}; type it again")
+                Some(character) if name.contains(is_look_alike) => {
+                    format!("{shown}: the line has {character}; type it again")
                 }
-                Some(found) => format!("{shown}: {}; the line has {found}", refused.message),
+                Some(character) => format!("{shown}: {}; the line has {character}", refused.message),
                 None => format!("{shown}: {}", refused.message),
             };
             keep_problem(&mut self.loaded.problems, line.refuse(Some(&shown), Refused { message, ..refused }));
         }
     }
 
-    /// The words of a line; nothing where all refuse it.
+    /// Splits `line` into words, and records a problem if its quotes are invalid. Returns `None` if no possible release
+    /// can split the line.
     fn split(&mut self, line: &Line) -> Option<Vec<Vec<u8>>> {
         if let Ok(words) = split_line(line.text) {
             return Some(words);
@@ -277,7 +283,7 @@ impl Loader<'_> {
         let is_open = |release: &Release| release.quotes == Quotes::Open;
         let words = self.asked.among.any(is_open).then(|| split_line_as(line.text, Quotes::Open).ok()).flatten();
         if words.is_none() && !self.asked.server.has_tables && split_line_as(line.text, Quotes::Open).is_ok() {
-            // Valkey 9 has begun to take such a line, and others may follow.
+            // Valkey 9 accepts text after a closing quote, and newer releases of other products may do so too.
             self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside && !line.has_placeholder;
             keep_problem(&mut self.loaded.problems, line.refuse(None, Refused { certain: false, ..refused }));
             return None;
@@ -325,7 +331,8 @@ impl Loader<'_> {
         }
     }
 
-    /// Asks the releases that the server may be; a refusal may stand beside what one of them takes.
+    /// Checks a directive against each possible release, and applies it if any release accepts it. The result can still
+    /// be an error, if another release refuses the directive.
     fn ask(&mut self, name: &str, words: Vec<Vec<u8>>, line: &Line) -> Result<(), Refused> {
         let origin = line.origin;
         let answer = self.asked.ask(name, words);
@@ -348,7 +355,7 @@ impl Loader<'_> {
     fn take(&mut self, directive: &'static Directive, words: Vec<Vec<u8>>, origin: &Origin) -> Result<(), Refused> {
         let words = match directive.kind {
             ValueKind::Ignored => return Ok(()),
-            // Anything but a pair saves nothing, and what stood before is gone all the same.
+            // Before Redis 7.0, a `save` with more than one pair adds no save point, but still clears the defaults.
             ValueKind::LaxSave if words.len() > 2 => Vec::new(),
             _ => words,
         };
@@ -369,7 +376,8 @@ impl Loader<'_> {
         Ok(())
     }
 
-    /// A module that is loaded may know names that its server does not, from Redis 8.0 on.
+    /// Marks unknown directives as uncertain if a module is loaded, because from Redis 8.0 on a module may define any
+    /// name.
     fn doubt_names(&mut self) {
         let may_know = self.asked.among.any(|release| release.modules == ModuleNames::Any);
         if !may_know || self.loaded.last("loadmodule").is_none() {
@@ -402,25 +410,25 @@ impl Loader<'_> {
     }
 
     fn rename(&mut self, words: Vec<Vec<u8>>, origin: &Origin) -> Result<(), Refused> {
-        let [command, to] = words.as_slice() else { return Err(Refused::arity("wrong number of arguments")) };
+        let [command, new_name] = words.as_slice() else { return Err(Refused::arity("wrong number of arguments")) };
         if command.contains(&b'|') {
             let message = "rename-command of a subcommand crashes redis-server 7.0";
             self.problem_of_known_releases(Stage::Crash, ProblemKind::Value, Some(origin.clone()), message);
             return Ok(());
         }
-        self.commands.rename(command, to)?;
+        self.commands.rename(command, new_name)?;
         self.apply(Cow::Borrowed("rename-command"), words, origin);
         Ok(())
     }
 
-    /// Tells the host names that nothing resolves.
+    /// Reports each `sentinel monitor` with a host name, unless `sentinel resolve-hostnames yes` is set.
     fn unresolved(&mut self) {
         let pending = std::mem::take(&mut self.by_name);
         if sentinel::resolves(&self.loaded) {
             return;
         }
         for mut problem in pending {
-            // The line may stand where we don't see it.
+            // `resolve-hostnames yes` may be in a file that could not be read.
             problem.certain &= self.loaded.unseen.is_empty();
             self.loaded.problems.push(problem);
         }
@@ -432,7 +440,7 @@ impl Loader<'_> {
             return Err(Refused { certain: true, ..Refused::value(message) });
         }
         sentinel::check(&words, &self.loaded)?;
-        // Redis before 6.2 resolves host names unasked, and refuses `resolve-hostnames`.
+        // Redis before 6.2 always resolves host names, and refuses `resolve-hostnames`.
         let server = self.asked.server;
         if sentinel::needs_resolving(&words) && !server.is_redis_before([6, 2, 0]) {
             let is_known = server.knowledge == Knowledge::Version && !server.may_be_newer();
@@ -446,9 +454,9 @@ impl Loader<'_> {
 
     fn apply(&mut self, name: Cow<'static, str>, words: Vec<Vec<u8>>, origin: &Origin) {
         let first = || words.first().map(|word| String::from_utf8_lossy(word).to_ascii_lowercase());
-        let secret = is_secret_directive(&name)
+        let is_secret = is_secret_directive(&name)
             || (name == "sentinel" && first().is_some_and(|first| is_secret_directive(&first)));
-        let words = words.into_iter().map(|word| Word::new(word, secret)).collect();
+        let words = words.into_iter().map(|word| Word::new(word, is_secret)).collect();
         self.loaded.applied.push(Applied { name, words, origin: origin.clone() });
     }
 
@@ -456,7 +464,7 @@ impl Loader<'_> {
         keep_problem(&mut self.loaded.problems, new_problem(stage, kind, origin, message));
     }
 
-    /// Keeps a problem that a release after the newest table may not have.
+    /// Records a problem, as uncertain if the server may be newer than all releases in `versions.txt`.
     fn problem_of_known_releases(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
         let mut problem = new_problem(stage, kind, origin, message);
         if self.asked.server.may_be_newer() {

@@ -1,4 +1,5 @@
-//! What a server is started with, and what it makes of it: directives with their origins, problems, what was not seen.
+//! The input and the result of loading a server's configuration: directives with their origins, problems and unreadable
+//! files.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -8,76 +9,76 @@ use super::server::Server;
 use super::versions::usual_kind;
 use super::word::Word;
 
-/// What a server is started with.
+/// The command line, working directory and files with which a server starts.
 pub struct Start<'a> {
-    /// Which server it is.
+    /// The product and version of the server.
     pub server: &'a Server,
-    /// The program's name: `redis-sentinel` makes a Sentinel of it.
+    /// The program's name. `redis-sentinel` starts the server as a Sentinel.
     pub argv0: &'a str,
-    /// The arguments behind it.
+    /// The arguments after the program's name.
     pub args: &'a [Vec<u8>],
-    /// The working directory, absolute.
+    /// The absolute path of the working directory.
     pub working_dir: &'a str,
-    /// Standard input, where it is known.
+    /// The content of standard input; `None` if it is unknown.
     pub stdin: Option<&'a [u8]>,
-    /// The files that it can open.
+    /// The files that the server can open.
     pub files: &'a dyn Files,
 }
 
-/// The files of a server, by absolute path.
+/// The file system of a server, accessed by absolute path.
 pub trait Files {
-    /// What is at a path.
+    /// Returns the content of the file at `path`, or the reason why there is none.
     fn read(&self, path: &str) -> FileSeen;
 
-    /// The entries of a folder, for patterns in `include`; `None` where they can't be seen.
+    /// Lists the entries of `folder`, for glob patterns in `include`; `None` if the entries are unknown.
     fn list(&self, folder: &str) -> Option<Vec<String>>;
 
-    /// Takes room for so many bytes of directives, or for what takes as long to read; whether there was as much. What is
-    /// behind is not read then.
+    /// Charges `bytes` bytes of directives, or an equal amount of work, against the caller's budget. Returns false if
+    /// the budget is exhausted, and the loader then stops reading.
     fn take_room(&self, bytes: usize) -> bool {
         let _ = bytes;
         true
     }
 }
 
-/// What is at a path.
+/// The result of reading a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FileSeen {
     /// A file with this content.
     Text(Vec<u8>),
-    /// Certainly nothing.
+    /// The path certainly does not exist.
     Missing,
-    /// A folder: it reads as empty.
+    /// A directory, which the server reads as an empty file.
     Folder,
-    /// It can't be seen.
+    /// The content of the path is unknown, and so is its existence.
     Unknown,
 }
 
-/// What redis-server makes of it.
+/// The configuration that a server loads at startup, with its problems.
 #[derive(Debug, Default)]
 pub struct Loaded {
-    /// Server or Sentinel.
+    /// The mode in which the process runs: server or Sentinel.
     pub mode: Mode,
     /// The directives in the order in which they take effect.
     pub applied: Vec<Applied>,
-    /// What it refuses, in order: it ends at the first.
+    /// The errors in the configuration, in order. A real server exits at the first error.
     pub problems: Vec<Problem>,
-    /// What could not be read.
+    /// The parts of the configuration that could not be read.
     pub unseen: Vec<Unseen>,
     /// The files that were read, in the order in which they were opened.
     pub files: Vec<String>,
-    /// The working directory, where a `dir` sets it.
+    /// The working directory, if a `dir` directive sets it.
     pub directory: Option<String>,
-    /// Whether an option behind its words is taken for one, whichever version reads them.
+    /// True if every possible version parses an option appended to the command line as a new directive.
     pub takes_options: bool,
-    /// Whether it prints something and ends, as with `--version`.
+    /// True if the server only prints something and exits, as with `--version`.
     pub exits: bool,
 }
 
-/// Server or Sentinel.
+/// The mode in which `redis-server` runs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Mode {
-    /// A server.
+    /// A server that stores data.
     #[default]
     Server,
     /// A Sentinel.
@@ -87,146 +88,149 @@ pub enum Mode {
 /// One directive that takes effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Applied {
-    /// The name, in lower case, aliases resolved.
+    /// The directive's canonical name, in lower case and with aliases resolved.
     pub name: Cow<'static, str>,
-    /// The words behind the name.
+    /// The arguments after the directive's name.
     pub words: Vec<Word>,
-    /// Where it stands.
+    /// The file line or the argument that sets the directive.
     pub origin: Origin,
 }
 
-/// Where a line stands.
+/// The source of a configuration line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
-    /// In a file.
+    /// A line of a configuration file.
     File {
-        /// Its absolute path.
+        /// The absolute path of the file.
         path: Arc<str>,
-        /// From 1.
+        /// The line number, starting at 1.
         line: u32,
     },
-    /// On standard input.
+    /// A line of standard input.
     Stdin {
-        /// From 1.
+        /// The line number, starting at 1.
         line: u32,
     },
-    /// In the arguments.
+    /// An option on the command line.
     Args {
-        /// The argument that holds the option's name, from 0, the program not counted.
+        /// The index of the argument with the option's name. The first argument after the program has index 0.
         index: usize,
     },
 }
 
-/// Something that redis-server refuses.
+/// An error in the configuration, on which `redis-server` exits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// When it ends.
+    /// The phase of startup in which the server exits.
     pub stage: Stage,
-    /// Why.
+    /// The category of the error.
     pub kind: ProblemKind,
-    /// Where; nothing for what no single line causes.
+    /// The source of the faulty line; `None` if no single line causes the error.
     pub origin: Option<Origin>,
-    /// The line number that the server prints: standard input and arguments count on from the file's lines.
+    /// The line number that the server prints. The lines of standard input and the options are numbered after the
+    /// file's lines.
     pub line: Option<u32>,
-    /// The column of the value, from 1.
+    /// The column of the value, starting at 1.
     pub column: Option<u32>,
-    /// The directive.
+    /// The name of the faulty directive.
     pub directive: Option<String>,
-    /// In our words; never a secret value.
+    /// Plimsoll's description of the error, which never contains a secret value.
     pub message: String,
-    /// Whether every version refuses it that the server may be.
+    /// True if every version that the server may be has this error.
     pub certain: bool,
-    /// Whether the line holds a placeholder that something fills in later: `${X}`, `{{ }}`, `%X%`, `__X__`.
+    /// True if the line contains a placeholder that is filled in later: `${X}`, `{{ }}`, `%X%` or `__X__`.
     pub placeholder: bool,
 }
 
-/// When a server ends.
+/// The phase of startup in which a server exits on a problem.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The grammar or a value was refused.
+    /// The server refuses the syntax or a value while it parses the configuration.
     Config,
     /// A configuration file could not be read.
     Open,
-    /// The configuration was read, then it gave up.
+    /// The server exits after it has parsed the whole configuration.
     Start,
-    /// A signal ended it.
+    /// The server crashes with a signal.
     Crash,
 }
 
-/// Why a server refuses.
+/// The category of a configuration error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProblemKind {
-    /// Quotes without their end.
+    /// A line has unbalanced quotes.
     Quoting,
-    /// A name that the server does not know.
+    /// The server does not know the directive's name.
     UnknownDirective,
-    /// Too few or too many words.
+    /// The directive has too few or too many arguments.
     Arity,
-    /// A value that the directive does not take.
+    /// The directive does not accept the value.
     Value,
-    /// A file that is not there, or includes that never end.
+    /// A file is missing, or the includes form a cycle.
     File,
     /// Directives that exclude each other.
     Conflict,
 }
 
-/// Something that could not be read.
+/// A part of the configuration that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unseen {
     /// The path of the file or folder.
     pub path: String,
-    /// What of it.
+    /// The kind of input that could not be read.
     pub what: UnseenPart,
-    /// The `include` that names it; nothing for the main file and standard input, which are read before the options.
+    /// The origin of the `include` of the file; `None` for the main file and standard input, which are read before the
+    /// options.
     pub origin: Option<Origin>,
-    /// How many directives took effect before it.
+    /// The number of directives that took effect before the unreadable part.
     pub applied: usize,
 }
 
-/// What could not be read.
+/// The kind of configuration input that could not be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnseenPart {
-    /// The file: whoever gave the [`Files`] knows why.
+    /// The content of a file. The implementor of [`Files`] has the reason.
     File,
     /// Standard input.
     Input,
-    /// The names in a folder that a pattern goes through.
+    /// The entries of a directory that a glob pattern must be matched against.
     Names,
-    /// The text of an `include` that something fills in later.
+    /// An `include` or a whole line with a placeholder that is filled in later.
     Include,
-    /// Whatever comes behind too many files, or too large ones.
+    /// The files after the limit on the number or total size of files was reached.
     MoreFiles,
-    /// Whatever comes behind more directives than may be read.
+    /// The lines after the budget for directives was exhausted.
     MoreLines,
 }
 
-/// How the data set is written to disk.
+/// The kinds of persistence that a server has enabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Persistence {
-    /// The append-only file.
+    /// True if the append-only file is enabled.
     pub aof: bool,
-    /// Snapshots.
+    /// True if RDB snapshots are enabled.
     pub rdb: bool,
 }
 
 impl Loaded {
-    /// The directive of this name that wins.
+    /// Returns the last line that sets `directive`, which overrides the earlier lines.
     #[must_use]
-    pub fn last(&self, name: &str) -> Option<&Applied> {
-        self.applied.iter().rev().find(|applied| applied.name == name)
+    pub fn last(&self, directive: &str) -> Option<&Applied> {
+        self.applied.iter().rev().find(|applied| applied.name == directive)
     }
 
-    /// All directives of this name, in order.
-    pub fn all(&self, name: &str) -> impl Iterator<Item = &Applied> {
-        self.applied.iter().filter(move |applied| applied.name == name)
+    /// Returns all lines that set `directive`, in order.
+    pub fn all(&self, directive: &str) -> impl Iterator<Item = &Applied> {
+        self.applied.iter().filter(move |applied| applied.name == directive)
     }
 
-    /// Whether nothing that could not be read says otherwise: the directive has one value, and is written behind all of it. An
-    /// option on the command line wins over any file.
+    /// Returns true if no unreadable file can override `directive`: the directive takes a single value, and is
+    /// set after all unreadable parts. An option on the command line overrides any file.
     #[must_use]
-    pub fn is_certain(&self, name: &str) -> bool {
-        let is_single = usual_kind(name).is_some_and(|kind| !kind.is_multi());
-        let Some(index) = self.applied.iter().rposition(|applied| applied.name == name).filter(|_| is_single) else {
+    pub fn is_certain(&self, directive: &str) -> bool {
+        let is_single = usual_kind(directive).is_some_and(|kind| !kind.is_multi());
+        let Some(index) = self.applied.iter().rposition(|applied| applied.name == directive).filter(|_| is_single)
+        else {
             return false;
         };
         let is_option = self.applied.get(index).is_some_and(|last| matches!(last.origin, Origin::Args { .. }));
@@ -236,14 +240,14 @@ impl Loaded {
         })
     }
 
-    /// The maxmemory that takes effect, 0 included; `None` where nobody sets one.
+    /// Returns the effective `maxmemory`, which may be 0, and its origin; `None` if no directive sets it.
     #[must_use]
     pub fn maxmemory(&self) -> Option<(Bytes, &Origin)> {
         let applied = self.last("maxmemory")?;
         Some((Bytes::parse(applied.words.first()?.bytes()).ok()?, &applied.origin))
     }
 
-    /// The maxmemory-policy that takes effect.
+    /// Returns the effective `maxmemory-policy` in lower case, and its origin; `None` if no directive sets it.
     #[must_use]
     pub fn maxmemory_policy(&self) -> Option<(String, &Origin)> {
         let applied = self.last("maxmemory-policy")?;
@@ -256,7 +260,7 @@ mod tests {
     use super::*;
     use crate::redis::load;
 
-    /// A folder in which `/seen.conf` can be read, and nothing else.
+    /// A file system in which only `/seen.conf` can be read.
     struct Folder(&'static str);
 
     impl Files for Folder {
@@ -283,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_behind_all_that_is_unseen_is_certain() {
+    fn a_directive_after_all_unreadable_files_is_certain() {
         let options = ["/unseen.conf", "--maxmemory", "1gb", "--save", "60 1"];
         assert!(loaded("", &options).is_certain("maxmemory"));
         assert!(!loaded("", &options).is_certain("save"), "save points add up");
@@ -297,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn what_follows_an_equals_sign_is_never_told() {
+    fn messages_omit_the_text_after_an_equals_sign() {
         let loaded = loaded("", &["--requirepass=hunter2", "--maxmemory=1gb"]);
         let problem = loaded.problems.first().unwrap();
         assert!(problem.certain && problem.message.starts_with("requirepass: write it"), "{}", problem.message);

@@ -1,7 +1,8 @@
-//! Values that no release could take. Any other refused value may be valid in a release without a table.
+//! Recognises values that no release could accept. Any other refused value may be valid in a release that
+//! `versions.txt` lacks.
 //!
-//! Releases have turned yes/no into choices, one word into several, and numbers into sizes, and have widened ranges. So this
-//! lists known mistakes, and not the ways in which a directive may grow.
+//! New releases have turned yes/no into enums, single words into lists and numbers into sizes, and have widened ranges.
+//! So this module lists known mistakes, and does not try to predict how a directive may be extended.
 
 use super::kind::ValueKind;
 use super::memory::Bytes;
@@ -9,15 +10,15 @@ use super::value::number;
 use super::versions::is_directive;
 
 const LAST_PORT: i128 = 65535;
-/// The units of redis.conf and of Kubernetes.
+/// The memory units of redis.conf and of Kubernetes, in lower case.
 const UNITS: [&str; 11] = ["b", "k", "kb", "m", "mb", "g", "gb", "ki", "mi", "gi", "ti"];
 
-/// Returns true if the words of a refused value are a mistake in any release.
+/// Returns true if the refused value `words` is a mistake in any release, including future releases.
 pub(super) fn is_malformed(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
     if !kind.is_multi() && !is_text(kind) && words.iter().any(|word| word.trim_ascii() != word.as_slice()) {
         return true;
     }
-    // One argument may hold several words.
+    // One argument may contain several words.
     let words = words.iter().flat_map(|word| word.split(u8::is_ascii_whitespace));
     let words: Vec<&[u8]> = words.filter(|word| !word.is_empty()).collect();
     if lacks_argument(kind, &words) {
@@ -32,11 +33,11 @@ pub(super) fn is_malformed(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
             return true;
         }
     }
-    // A name with a slash would leave `dir`.
+    // A file name with a slash would point outside the server's working directory.
     matches!(kind, ValueKind::FileName | ValueKind::SetFileName) && words.iter().any(|word| word.contains(&b'/'))
 }
 
-/// Returns true for the kinds whose words may hold any character.
+/// Returns true if a value of this kind may contain any character.
 fn is_text(kind: &ValueKind) -> bool {
     matches!(
         kind,
@@ -68,9 +69,10 @@ fn is_stray(word: &[u8]) -> bool {
     word.starts_with(b"#") || word.starts_with(b"--") || is_one_of(word, &["=", ":", ";", "\\", "&", "&&", "|", "||"])
 }
 
-/// Returns true if a word after the first is a detached unit, a configuration file, or the start of the next line.
+/// Returns true if `word`, an extra argument of a directive, is a detached unit, a `.conf` file or the name of another
+/// directive.
 fn is_misplaced(kind: &ValueKind, word: &[u8]) -> bool {
-    // Choices such as `save` are directives too.
+    // Some valid keywords, such as `save` in `shutdown-on-sigterm save`, are also names of directives.
     let is_name = !matches!(kind, ValueKind::SomeOf(_)) && std::str::from_utf8(word).is_ok_and(is_directive);
     is_name || word.ends_with(b".conf") || (is_size(kind) && is_one_of(word, &UNITS))
 }
@@ -96,7 +98,8 @@ fn is_bad_word(kind: &ValueKind, word: &[u8]) -> bool {
     }
 }
 
-/// A negative number may get a meaning, such as "none".
+/// Returns true for an integer up to 65535. A negative port passes, because a release may give it a meaning such as
+/// "none".
 fn is_port(word: &[u8]) -> bool {
     number(word).is_some_and(|port| i128::from(port) <= LAST_PORT)
 }
@@ -116,7 +119,7 @@ fn is_one_of(word: &[u8], texts: &[&str]) -> bool {
     texts.iter().any(|text| text.as_bytes().eq_ignore_ascii_case(word))
 }
 
-/// Returns true if a word has the form of a directive's name, or of one of its choices.
+/// Returns true if `word` has the form of a directive's name or of a keyword value, such as `allkeys-lru`.
 pub(super) fn is_keyword(word: &[u8]) -> bool {
     word.first().is_some_and(u8::is_ascii_alphabetic)
         && word.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(byte))
@@ -128,7 +131,7 @@ mod tests {
     use crate::redis::split_line;
     use crate::redis::versions::directives;
 
-    /// Judges a line by the directive's last row among the releases since Redis 7.
+    /// Returns true if `line` is malformed according to the directive's last row in `versions.txt` since Redis 7.
     fn is_mistake(line: &str) -> bool {
         let mut words = split_line(line.as_bytes()).unwrap();
         let name = String::from_utf8(words.remove(0)).unwrap();
@@ -173,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directive_may_grow_in_any_other_way() {
+    fn values_that_a_newer_release_may_accept_are_not_malformed() {
         for line in [
             "rdbcompression lz4",
             "rdbcompression zstd:3",

@@ -1,26 +1,26 @@
-//! Memory sizes as redis-server reads them: digits and one of "", b, k, kb, m, mb, g, gb in any case; k, m and g are
-//! decimal, kb, mb and gb binary. Not Kubernetes' quantities: those are `inventory::quantity`.
+//! Parses memory sizes as redis-server does: digits and an optional unit in upper or lower case. The units k, m and g
+//! are decimal, kb, mb and gb are binary, and b is bytes. For Kubernetes quantities, see `kubernetes::Quantity`.
 
 use std::fmt;
 
-/// Memory in bytes. `Display` writes what redis.conf reads: the largest of mb and kb that is exact, else plain bytes.
+/// A memory size in bytes. `Display` uses redis.conf syntax: `mb` or `kb` if that is exact, and otherwise plain bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Bytes(pub u64);
 
-/// Why a size was refused.
+/// The error for text that is not a memory size in redis.conf syntax.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a memory size; write it as `768mb`, without fraction, sign or blank")]
 pub struct BadSize;
 
-/// More digits than this are refused, as redis-server's buffer does.
+/// The maximum number of digits in a size, which is the capacity of redis-server's buffer.
 const MAX_DIGITS: usize = 127;
 
 impl Bytes {
-    /// Reads a size. As in redis-server, digits beyond 2^64-1 stop there, and the unit's multiplication wraps:
-    /// `17179869184gb` is 0.
+    /// Parses a memory size. As in redis-server, the number saturates at 2^64-1, and the multiplication by the unit
+    /// wraps, so `17179869184gb` is 0. Text without digits is read as 0.
     ///
     /// # Errors
-    /// On an unknown unit, a sign, a fraction, or over 127 digits. No digits at all read as 0.
+    /// Fails on an unknown unit, a sign, a fraction, or more than 127 digits.
     pub fn parse(text: &[u8]) -> Result<Self, BadSize> {
         let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
         let (number, unit) = text.split_at_checked(digits).ok_or(BadSize)?;
@@ -41,7 +41,7 @@ impl Bytes {
         for digit in number {
             sum = sum.and_then(|sum| sum.checked_mul(10)?.checked_add(u64::from(digit - b'0')));
         }
-        // Saturation holds: once beyond the top, ten times as much stays there.
+        // A number that overflowed saturates at `u64::MAX`, but the multiplication by the unit wraps.
         Ok(Self(sum.unwrap_or(u64::MAX).wrapping_mul(factor)))
     }
 }
@@ -75,7 +75,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn reads_what_it_writes(bytes: u64) {
+        fn a_formatted_size_parses_back_to_itself(bytes: u64) {
             prop_assert_eq!(Bytes::parse(Bytes(bytes).to_string().as_bytes()), Ok(Bytes(bytes)));
         }
 

@@ -1,7 +1,8 @@
-//! Parses redis.conf, command lines and memory sizes as each version of each server does. Of Kubernetes it knows only the
-//! names of images, and it does no I/O: files come through [`Files`].
+//! Parses redis.conf, command lines and memory sizes as each version of each server does. This module uses nothing of
+//! Kubernetes but image names, and does no I/O: files come through [`Files`].
 //!
-//! The oracle is `tests/data/redis-conf/`: what real servers answered to 692 configurations.
+//! The tests compare the parser with `tests/data/redis-conf/`, the recorded answers of real servers to 692
+//! configurations.
 
 mod accept;
 mod acl;

@@ -1,13 +1,14 @@
-//! Names that no release knows and that are a slip of the hand away from a directive.
+//! Finds the directive that an unknown name is probably a typo of.
 
 use super::versions::{all_directives, is_directive};
 
-/// Shorter names may have one slip, and others two.
+/// The length from which a directive's name is matched with two typos. A shorter name is matched with one typo.
 const LONG_NAME: usize = 10;
-/// Two slips make another word of one that is no longer than this.
+/// The length up to which two changed letters count as a different word, and not as typos.
 const SHORT_WORD: usize = 4;
 
-/// Returns the directive of which a name, in lower case, is a misspelling.
+/// Returns the directive of which the lower-case `name` is a misspelling; `None` if `name` is valid or has no close
+/// match.
 pub(crate) fn find_meant_directive(name: &str) -> Option<&'static str> {
     if is_directive(name) {
         return None;
@@ -16,22 +17,22 @@ pub(crate) fn find_meant_directive(name: &str) -> Option<&'static str> {
     find_meant(name, &known)
 }
 
-fn find_meant<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+fn find_meant<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
     let mut nearest: Option<(usize, &str)> = None;
-    // Releases have added a spelling with hyphens to each name with an underscore.
-    for &directive in known.iter().filter(|directive| !directive.contains('_')) {
+    // Names with an underscore are skipped, because newer releases also have each of them with hyphens.
+    for &directive in known_names.iter().filter(|directive| !directive.contains('_')) {
         let allowed = if directive.len() < LONG_NAME { 1 } else { 2 };
         if directive.len().abs_diff(name.len()) > allowed {
             continue;
         }
-        let slips = strsim::osa_distance(&name.replace('_', "-"), directive);
-        if slips <= allowed && nearest.is_none_or(|(fewest, _)| slips < fewest) {
-            nearest = Some((slips, directive));
+        let typos = strsim::osa_distance(&name.replace('_', "-"), directive);
+        if typos <= allowed && nearest.is_none_or(|(fewest, _)| typos < fewest) {
+            nearest = Some((typos, directive));
         }
     }
     let (_, directive) = nearest?;
-    let is_slip = strip_marks(name) == strip_marks(directive) || !may_be_new(name, directive, known);
-    is_slip.then_some(directive)
+    let is_typo = strip_marks(name) == strip_marks(directive) || !may_be_new(name, directive, known_names);
+    is_typo.then_some(directive)
 }
 
 /// Removes the hyphens, and the endings `s` and `ed` of each word.
@@ -39,15 +40,15 @@ fn strip_marks(name: &str) -> String {
     name.split('-').map(|word| word.trim_end_matches("ed").trim_end_matches('s')).collect()
 }
 
-/// Returns true if a name differs from a directive as real ones do: it is made of known words, as `set-max-listpack-value`
-/// beside `zset-max-listpack-value`, or it has another short word, such as `bus` for `tls`.
-fn may_be_new(name: &str, directive: &str, known: &[&str]) -> bool {
-    let is_known = |word: &str| known.iter().any(|other| other.split('-').any(|known| known == word));
+/// Returns true if `name` may be a new directive and not a typo of `similar_directive`. That is so if all its words
+/// occur in known names, as in `set-max-listpack-value`, or if a short word differs, such as `bus` for `tls`.
+fn may_be_new(name: &str, similar_directive: &str, known_names: &[&str]) -> bool {
+    let is_known = |word: &str| known_names.iter().any(|other| other.split('-').any(|known| known == word));
     if name.split('-').all(is_known) {
         return true;
     }
-    let mut pairs = name.split('-').zip(directive.split('-'));
-    name.matches('-').count() == directive.matches('-').count()
+    let mut pairs = name.split('-').zip(similar_directive.split('-'));
+    name.matches('-').count() == similar_directive.matches('-').count()
         && pairs.any(|(word, real)| real.len() <= SHORT_WORD && strsim::osa_distance(word, real) > 1)
 }
 
@@ -56,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_names_the_directive() {
+    fn corrects_a_misspelled_directive() {
         for (name, meant) in [
             ("maxmemory-polcy", "maxmemory-policy"),
             ("maxmemory_policy", "maxmemory-policy"),
@@ -77,14 +78,14 @@ mod tests {
     }
 
     #[test]
-    fn other_names_are_no_slips() {
+    fn does_not_correct_valid_or_distant_names() {
         for name in ["maxmemory", "a-directive-of-tomorrow", "list-max-listpack-value", "search-workers", ""] {
             assert_eq!(find_meant_directive(name), None, "{name}");
         }
     }
 
     #[test]
-    fn no_real_directive_would_have_been_taken_for_a_slip_before_its_release() {
+    fn no_real_directive_looks_like_a_typo_of_another_release() {
         let all = all_directives();
         for new in all {
             let others = all.iter().filter(|other| other.spelling != new.spelling && other.releases != new.releases);

@@ -1,4 +1,4 @@
-//! Facts about passwords that can be told without showing one.
+//! Inspects the passwords in directives without revealing them.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -11,29 +11,29 @@ use super::word::Word;
 /// The form of a password in a directive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Password {
-    /// The empty word, which means no password.
+    /// An empty string, which means no password.
     Empty,
-    /// Written out.
+    /// A password in plain text.
     Literal,
-    /// A text with a placeholder in it; never empty.
+    /// Text that contains a placeholder, so the password is never empty.
     Template,
-    /// Nothing but a variable, whose value may be empty.
+    /// Only a variable, such as `${PASSWORD}`, whose value may be empty.
     Variable,
 }
 
 /// The rights of a client that does not log in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Anonymous {
-    /// It may use keys.
+    /// A client can run commands on keys without a password.
     Admitted,
-    /// It gets `NOAUTH`.
+    /// A client without a password gets the error `NOAUTH`.
     Refused,
-    /// It may run only some commands, or a rule has a placeholder.
+    /// A client without a password may run only some commands, or an ACL rule has a placeholder.
     Unclear,
 }
 
 impl Applied {
-    /// Returns the form of the password that the line gives; `None` if it gives none, or only a hash.
+    /// Returns the form of the password in this directive; `None` if the directive has no password, or only a hash.
     pub(crate) fn password(&self) -> Option<Password> {
         Some(match self.password_bytes()? {
             b"" => Password::Empty,
@@ -43,18 +43,18 @@ impl Applied {
         })
     }
 
-    /// Returns true if the line gives this password.
+    /// Returns true if the password in this directive equals `password`.
     pub(crate) fn has_password(&self, password: &str) -> bool {
         self.password_bytes() == Some(password.as_bytes())
     }
 
-    /// Returns true if both lines write out a password, and the two differ.
+    /// Returns true if both directives have a literal password, and the passwords differ.
     pub(crate) fn has_other_password_than(&self, other: &Self) -> bool {
         let (Some(own), Some(other)) = (self.password_bytes(), other.password_bytes()) else { return false };
         own != other && [own, other].iter().all(|password| !password.is_empty() && !has_placeholder(password))
     }
 
-    /// Returns true if this is a `sentinel` line with this second word.
+    /// Returns true if this line is `sentinel <directive> …`.
     pub(crate) fn is_sentinel(&self, directive: &str) -> bool {
         self.name == "sentinel" && self.words.first().is_some_and(|word| is_word(word, directive))
     }
@@ -71,14 +71,15 @@ impl Applied {
     }
 }
 
-/// Returns true if a password is still to be filled in. Real ones have `$`, `%` and `@` in them too.
+/// Returns true if a password is a placeholder. The test is stricter than `has_placeholder`, because real passwords
+/// also contain `$`, `%` and `@`.
 pub(crate) fn is_password_placeholder(word: &[u8]) -> bool {
     let is_marked =
         !word.first().is_some_and(u8::is_ascii_alphanumeric) || word.iter().any(|byte| b"{([:".contains(byte));
     is_marked && has_placeholder(word)
 }
 
-/// Reads an ACL file as `user` lines.
+/// Parses the `user` lines of the ACL file at `path`, whose content is `text`.
 pub(crate) fn read_acl_file(path: &str, text: &str) -> Vec<Applied> {
     let path: Arc<str> = path.into();
     let mut users = Vec::new();
@@ -93,7 +94,8 @@ pub(crate) fn read_acl_file(path: &str, text: &str) -> Vec<Applied> {
     users
 }
 
-/// Applies the rules of the user `default`; `None` if no line declares it. A declared user starts switched off.
+/// Returns the access that the ACL user `default` gives to clients without a password; `None` if no line declares that
+/// user. A declared user is off until a rule enables it.
 pub(crate) fn anonymous_rights<'a>(users: impl Iterator<Item = &'a Applied>) -> Option<Anonymous> {
     let mut rights = None;
     for user in users {

@@ -1,10 +1,11 @@
-//! Why a server refuses a line, and whether that is certain: another version or a template may see to it.
+//! The errors of a single configuration line. An error is uncertain if another version may accept the line, or if the
+//! line has a placeholder.
 
 use super::loaded::{Origin, Problem, ProblemKind, Stage};
 
-/// A line that is being read.
+/// A line of configuration that is being loaded.
 pub(crate) struct Line<'a> {
-    /// Counted from 1 over all that is read at once.
+    /// The line number, starting at 1, within the joined text of the file, standard input and options.
     pub(crate) number: u32,
     pub(crate) text: &'a [u8],
     pub(crate) origin: &'a Origin,
@@ -16,30 +17,30 @@ impl<'a> Line<'a> {
         Self { number, text, origin, has_placeholder: has_placeholder(text) }
     }
 
-    /// Whether it begins with a placeholder, which may become any directives.
+    /// Returns true if the line starts with a placeholder, which may expand to any directives.
     pub(crate) fn stands_for_lines(&self) -> bool {
         let first = self.text.split(u8::is_ascii_whitespace).next().unwrap_or_default();
-        let begins_with_sign = first.first().is_some_and(|byte| b"<{[(".contains(byte));
-        self.has_placeholder && (begins_with_sign || has_placeholder(first))
+        let starts_with_bracket = first.first().is_some_and(|byte| b"<{[(".contains(byte));
+        self.has_placeholder && (starts_with_bracket || has_placeholder(first))
     }
 
-    /// The problem of a line that is refused. What is to be filled in is never certain.
-    pub(crate) fn refuse(&self, directive: Option<&str>, refused: Refused) -> Problem {
+    /// Converts `error` to a `Problem` at this line. The problem is never certain if the line has a placeholder.
+    pub(crate) fn refuse(&self, directive: Option<&str>, error: Refused) -> Problem {
         Problem {
             stage: Stage::Config,
-            kind: refused.kind,
+            kind: error.kind,
             origin: Some(self.origin.clone()),
             line: Some(self.number),
-            column: column(self.text, refused.kind),
+            column: column(self.text, error.kind),
             directive: directive.map(str::to_owned),
-            message: refused.message,
-            certain: refused.certain && !self.has_placeholder,
+            message: error.message,
+            certain: error.certain && !self.has_placeholder,
             placeholder: self.has_placeholder,
         }
     }
 }
 
-/// What is wrong with a line.
+/// The reason why a server refuses a directive.
 pub(crate) struct Refused {
     pub(crate) kind: ProblemKind,
     pub(crate) message: String,
@@ -47,23 +48,23 @@ pub(crate) struct Refused {
 }
 
 impl Refused {
-    /// A value that another version might take.
+    /// Returns the error for a value that another version might accept.
     pub(crate) fn doubtful(message: String) -> Self {
         Self { certain: false, ..Self::value(message) }
     }
 
-    /// A value that is not taken.
+    /// Returns the error for a value that the server certainly refuses.
     pub(crate) fn value(message: String) -> Self {
         Self { kind: ProblemKind::Value, message, certain: true }
     }
 
-    /// A number of words that is not taken.
+    /// Returns the error for a wrong number of arguments.
     pub(crate) fn arity(message: &str) -> Self {
         Self { kind: ProblemKind::Arity, message: message.to_owned(), certain: true }
     }
 }
 
-/// The signs around a placeholder. `ENC[…]` is a value that SOPS has encrypted.
+/// The opening and closing delimiters of placeholders. `ENC[…]` is a value that SOPS has encrypted.
 const BRACKETS: [(&str, &str); 10] = [
     ("${", "}"),
     ("$(", ")"),
@@ -77,51 +78,55 @@ const BRACKETS: [(&str, &str); 10] = [
     ("ENC[", "]"),
 ];
 
-/// Whether a template engine, a secret manager or a script fills something in later: `${X}`, `$(X)`, `$X`, `{{ }}`, `%X%`,
-/// `__X__`, `@X@`, `#{X}#`, `<%= x %>`, `((x))`, `<x>`, `<path:kv/x#key>`, `vault:kv/x#key`, `ref+vault://kv/x`.
+/// Returns true if `line` has a placeholder that a template engine, a secret manager or a script fills in later:
+/// `${X}`, `$(X)`, `$X`, `{{ }}`, `%X%`, `__X__`, `@X@`, `#{X}#`, `<%= x %>`, `((x))`, `<x>`, `<path:kv/x#key>`,
+/// `vault:kv/x#key` or `ref+vault://kv/x`.
 #[must_use]
 pub fn has_placeholder(line: &[u8]) -> bool {
     if !line.iter().any(|byte| matches!(byte, b'{' | b'%' | b'_' | b'$' | b'@' | b'(' | b'[' | b'<' | b':')) {
-        return false; // Most lines hold no letter of one.
+        return false; // Fast path: most lines have no character that a placeholder needs.
     }
     let text = String::from_utf8_lossy(line);
     BRACKETS.into_iter().any(|(open, close)| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close)))
-        || ["%", "__", "@"].into_iter().any(|sign| has_named(&text, sign))
+        || ["%", "__", "@"].into_iter().any(|delimiter| has_named(&text, delimiter))
         || text.split('$').skip(1).any(begins_with_name)
         || text.split('<').skip(1).any(is_closed_name)
         || text.split([' ', '\t', '"', '\'']).any(is_secret_reference)
 }
 
-/// Whether the text after a `<` is a name up to a `>`. In an ACL rule, `<old >new` are two passwords.
+/// Returns true if `text`, which follows a `<`, completes a placeholder such as `<size>`. The ACL rules `<old >new` are
+/// two passwords and do not match.
 fn is_closed_name(text: &str) -> bool {
     let Some((name, _)) = text.split_once('>') else { return false };
     name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !name.ends_with(char::is_whitespace)
 }
 
-/// Whether a word names a secret for Bank-Vaults (`vault:kv/x#key`), vals (`ref+vault://kv/x`) or 1Password (`op://x/y`).
+/// Returns true if `word` refers to a secret in Bank-Vaults (`vault:kv/x#key`), vals (`ref+vault://kv/x`) or 1Password
+/// (`op://x/y`).
 fn is_secret_reference(word: &str) -> bool {
     (word.starts_with("vault:") && word.contains('#'))
         || (word.contains("ref+") && word.contains("://"))
         || word.starts_with("op://")
 }
 
-/// Whether a text begins with a name in capitals, as a shell reads it behind `$`.
+/// Returns true if `text`, which follows a `$`, starts with the upper-case name of a shell variable.
 fn begins_with_name(text: &str) -> bool {
     let name = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').next().unwrap_or_default();
     name.starts_with(|letter: char| letter.is_ascii_uppercase()) && is_name(name)
 }
 
-/// Whether a name in capitals stands behind a sign that stands there twice.
-fn has_named(text: &str, sign: &str) -> bool {
-    let parts = text.split(sign).count();
-    text.split(sign).take(parts - 1).skip(1).any(is_name)
+/// Returns true if `text` has an upper-case name between two occurrences of `delimiter`, as in `%NAME%`.
+fn has_named(text: &str, delimiter: &str) -> bool {
+    let parts = text.split(delimiter).count();
+    text.split(delimiter).take(parts - 1).skip(1).any(is_name)
 }
 
-fn is_name(part: &str) -> bool {
-    !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_' || byte.is_ascii_digit())
+fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_' || byte.is_ascii_digit())
 }
 
-/// The column of the first value, from 1, in characters.
+/// Returns the column to report, in characters from 1: that of the first argument for an error in the value, and
+/// otherwise 1.
 fn column(line: &[u8], kind: ProblemKind) -> Option<u32> {
     let text = String::from_utf8_lossy(line);
     let column = match kind {
@@ -141,8 +146,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_filled_in_later_is_told_from_text() {
-        for open in [
+    fn distinguishes_placeholders_from_literal_text() {
+        for placeholder in [
             "${X}",
             "${X:-1gb}",
             "$MAX_MEMORY",
@@ -164,7 +169,7 @@ mod tests {
             "op://shop/cache/size",
             "ENC[AES256_GCM,data:AA==,type:str]",
         ] {
-            assert!(has_placeholder(format!("maxmemory {open}").as_bytes()), "{open}");
+            assert!(has_placeholder(format!("maxmemory {placeholder}").as_bytes()), "{placeholder}");
         }
         for plain in [
             "user a on >pa$$word ~* +@all -@ADMIN",

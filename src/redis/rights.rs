@@ -1,10 +1,10 @@
-//! The rights that an ACL user needs for the work of a replica, a Sentinel or a probe.
+//! Checks that an ACL user has the permissions that a replica, a Sentinel or a probe needs.
 
 use super::loaded::Applied;
 use super::refused::has_placeholder;
 use super::word::Word;
 
-/// The work for which a client logs in.
+/// The task for which a replica, a Sentinel or a probe logs in to a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Job {
     Replicate,
@@ -12,21 +12,21 @@ pub(crate) enum Job {
     Ping,
 }
 
-/// The reason why a user can't do a job.
+/// The reason why an ACL user can't perform a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Denial {
     Undeclared,
     Off,
-    /// It may not run this command.
+    /// The user may not run this command.
     Command(&'static str),
-    /// It may not use the channel on which Sentinels find each other.
+    /// The user may not use the Pub/Sub channel on which Sentinels discover each other.
     Channel,
 }
 
-/// A command that a job needs.
+/// A Redis command that a client needs for its task.
 struct Command {
     shown: &'static str,
-    /// Its names, any of which will do: a replica falls back on SYNC.
+    /// The alternative names of the command, of which one must be allowed. For example, a replica falls back to `SYNC`.
     names: &'static [&'static str],
     categories: &'static [&'static str],
 }
@@ -50,36 +50,42 @@ impl Job {
     }
 }
 
-/// Judges a user by the `user` lines of a server. `has_channels` says whether a new user may use all channels.
+/// Returns the reason why the server's `user` lines do not let `user_name` perform `task`. `has_channels_by_default` is
+/// true if a new user may use all channels.
 ///
-/// Returns `None` if the user may do the job, or if a placeholder or a selector leaves that open.
-pub(crate) fn find_denial(users: &[Applied], name: &[u8], job: Job, has_channels: bool) -> Option<Denial> {
+/// Returns `None` if the user may perform the task, or if a placeholder or an ACL selector makes the result unknown.
+pub(crate) fn find_denial(
+    users: &[Applied],
+    user_name: &[u8],
+    task: Job,
+    has_channels_by_default: bool,
+) -> Option<Denial> {
     let mut declared = None;
     for user in users {
-        let (own, rules) = user.words.split_first()?;
-        if has_placeholder(own.bytes()) {
+        let (declared_name, rules) = user.words.split_first()?;
+        if has_placeholder(declared_name.bytes()) {
             return None;
         }
-        if own.bytes() == name {
+        if declared_name.bytes() == user_name {
             declared = Some(read_rules(rules)?);
         }
     }
     let Some(rules) = declared else {
-        // A server that declares no users at all may be given them at run time.
-        return (name != b"default" && !users.is_empty()).then_some(Denial::Undeclared);
+        // A server that declares no users may get them at run time.
+        return (user_name != b"default" && !users.is_empty()).then_some(Denial::Undeclared);
     };
     if rules.iter().rfind(|rule| matches!(rule.as_str(), "on" | "off" | "reset")).is_none_or(|rule| rule != "on") {
         return Some(Denial::Off);
     }
-    for command in job.commands() {
+    for command in task.commands() {
         if !command.names.iter().any(|name| allows(&rules, name, command.categories)) {
             return Some(Denial::Command(command.shown));
         }
     }
-    (job == Job::Watch && !may_use_hello_channel(&rules, has_channels)).then_some(Denial::Channel)
+    (task == Job::Watch && !may_use_hello_channel(&rules, has_channels_by_default)).then_some(Denial::Channel)
 }
 
-/// Returns the rules in lower case and without passwords.
+/// Returns the ACL rules in lower case and without passwords; `None` if a rule is a selector or has a placeholder.
 fn read_rules(words: &[Word]) -> Option<Vec<String>> {
     let mut rules = Vec::new();
     for word in words.iter().map(Word::bytes) {

@@ -1,4 +1,5 @@
-//! `sentinel` directives, as a Sentinel reads them: laxer than a server's, since numbers go through C's `atoi`.
+//! Parses and validates `sentinel` directives. They are less strict than a server's directives, because Sentinel parses
+//! numbers with C's `atoi`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,22 +7,21 @@ use super::loaded::{Applied, Loaded, Origin};
 use super::refused::Refused;
 use super::value_error::ValueError;
 
-/// A master that a Sentinel watches.
+/// A master that a Sentinel monitors, from a `sentinel monitor` line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Monitor {
-    /// Its name.
+    /// The name under which the Sentinels know the master.
     pub name: String,
-    /// Host name or address.
+    /// The master's host name or IP address.
     pub host: String,
-    /// Its port.
+    /// The master's port.
     pub port: u16,
-    /// How many Sentinels must agree that it is down.
+    /// The number of Sentinels that must agree that the master is down.
     pub quorum: u32,
-    /// Where it is said.
+    /// The source of the `sentinel monitor` line.
     pub origin: Origin,
 }
 
-/// The masters that a Sentinel watches.
 pub(crate) fn monitors(loaded: &Loaded) -> Vec<Monitor> {
     loaded.all("sentinel").filter_map(read_monitor).collect()
 }
@@ -41,7 +41,7 @@ fn read_monitor(applied: &Applied) -> Option<Monitor> {
     }
 }
 
-/// The hosts of the other Sentinels that a configuration names, by the master that they watch.
+/// Returns the hosts in the `sentinel known-sentinel` lines, by the name of the monitored master.
 pub(crate) fn known_sentinels(loaded: &Loaded) -> BTreeMap<String, BTreeSet<String>> {
     let mut known: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for applied in loaded.all("sentinel") {
@@ -54,7 +54,7 @@ pub(crate) fn known_sentinels(loaded: &Loaded) -> BTreeMap<String, BTreeSet<Stri
     known
 }
 
-/// Whether host names are resolved.
+/// Returns true if the configuration has the line `sentinel resolve-hostnames yes`.
 pub(crate) fn resolves(loaded: &Loaded) -> bool {
     loaded.all("sentinel").any(|applied| {
         let mut words = applied.words.iter().map(super::word::Word::bytes);
@@ -63,14 +63,14 @@ pub(crate) fn resolves(loaded: &Loaded) -> bool {
     })
 }
 
-/// Whether these words monitor a master by a host name.
+/// Returns true if `words`, the arguments of a `sentinel` line, monitor a master by host name and not by IP address.
 pub(crate) fn needs_resolving(words: &[Vec<u8>]) -> bool {
     let [directive, _, host, ..] = words else { return false };
     let host = String::from_utf8_lossy(host);
     directive.eq_ignore_ascii_case(b"monitor") && host.parse::<std::net::IpAddr>().is_err()
 }
 
-/// Whether a Sentinel takes these words behind `sentinel`.
+/// Validates `words`, the arguments of a `sentinel` line.
 pub(crate) fn check(words: &[Vec<u8>], loaded: &Loaded) -> Result<(), Refused> {
     let text: Vec<String> = words.iter().map(|word| String::from_utf8_lossy(word).into_owned()).collect();
     let Some(directive) = text.first().map(|word| word.to_ascii_lowercase()) else { return Ok(()) };
@@ -80,21 +80,22 @@ pub(crate) fn check(words: &[Vec<u8>], loaded: &Loaded) -> Result<(), Refused> {
     }
 }
 
-/// Whether a Sentinel takes a master; all servers that were asked refuse the same (`tests/data/redis-conf/`).
-fn check_monitor(name: &str, port: &str, quorum: &str, loaded: &Loaded) -> Result<(), Refused> {
+/// Validates the arguments of `sentinel monitor`. All servers recorded in `tests/data/redis-conf/` refuse the same
+/// values.
+fn check_monitor(master_name: &str, port: &str, quorum: &str, loaded: &Loaded) -> Result<(), Refused> {
     if atoi(quorum) <= 0 {
         return Err(Refused::value("sentinel monitor: the quorum is 1 or more".to_owned()));
     }
     if !(0..=65535).contains(&atoi(port)) {
         return Err(Refused::value("sentinel monitor: the port is from 0 to 65535".to_owned()));
     }
-    if monitors(loaded).iter().any(|monitor| monitor.name == name) {
+    if monitors(loaded).iter().any(|monitor| monitor.name == master_name) {
         return Err(Refused::value("sentinel monitor: a master of this name is watched already".to_owned()));
     }
     Ok(())
 }
 
-/// Whether a Sentinel takes another directive than `monitor`; the error says what is wrong.
+/// Validates a `sentinel` directive other than `monitor`.
 fn check_other(directive: &str, values: &[String]) -> Result<(), ValueError> {
     match (directive, values) {
         ("down-after-milliseconds" | "failover-timeout", [_, number]) => {
@@ -105,8 +106,8 @@ fn check_other(directive: &str, values: &[String]) -> Result<(), ValueError> {
             }
         }
         ("deny-scripts-reconfig" | "resolve-hostnames" | "announce-hostnames", [value]) => {
-            let fits = value.eq_ignore_ascii_case("yes") || value.eq_ignore_ascii_case("no");
-            if fits { Ok(()) } else { Err(ValueError::new("it takes yes or no")) }
+            let is_valid = value.eq_ignore_ascii_case("yes") || value.eq_ignore_ascii_case("no");
+            if is_valid { Ok(()) } else { Err(ValueError::new("it takes yes or no")) }
         }
         ("myid", [id]) => {
             if id.len() == 40 {
@@ -133,7 +134,7 @@ fn check_other(directive: &str, values: &[String]) -> Result<(), ValueError> {
     }
 }
 
-/// C's `atoi`: leading blanks, a sign, digits; the rest is left.
+/// Parses a number as C's `atoi` does: leading whitespace, a sign and digits. Any text after the digits is ignored.
 fn atoi(text: &str) -> i64 {
     let text = text.trim_start();
     let (negative, digits) = match text.strip_prefix('-') {

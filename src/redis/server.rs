@@ -1,56 +1,59 @@
-//! Which server is started: the releases that it may be, as far as anybody says.
+//! Describes the product and version of a server, as the set of releases that its image may contain.
 
 use super::additions::Addition;
 use super::args::takes_more;
 use super::versions::{ModuleNames, Options, Product, Release, Releases, Version};
 
-/// Which server is started, as far as its image tells.
+/// The product and version of a server, as far as they can be inferred from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
-    /// What it may be.
+    /// The releases that the server may be.
     pub(crate) releases: Releases,
-    /// Those of them that are of the line which the tag names, as 8.6.3 is of 8.6.0's: what one takes is well.
+    /// The possible releases with the tag's minor version, such as 8.6.3 for the tag 8.6.0. A directive that one of
+    /// them accepts is not reported.
     pub(crate) line: Releases,
-    /// For a tag such as `7`, the last patch of each of its lines: the tag has moved on from the others.
+    /// For a major tag such as `7`, the last patch of each minor version. The tag no longer points to earlier patches.
     pub(crate) last_patches: Releases,
     pub(crate) knowledge: Knowledge,
-    /// True if every release that it may be has a table. Any other release may have more names and choices.
+    /// True if `versions.txt` lists every release that the server may be. Any other release may accept more directives
+    /// and values.
     pub(crate) has_tables: bool,
-    /// The product and the numbers of its tag, if it has any.
+    /// The product and the version in the image tag; `None` if the tag has no version.
     tagged: Option<(Product, Numbers)>,
     pub(crate) modules: Modules,
-    /// Its name in messages: `Redis 7.2.4`; nothing where no version is known.
+    /// The server's name in messages, such as `Redis 7.2.4`; `None` if the version is unknown.
     name: Option<String>,
     may_bake: bool,
 }
 
-/// How much is known of a server's version.
+/// The extent to which a server's version is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Knowledge {
-    /// It is one of the releases.
+    /// The image tag gives a version within the range of `versions.txt`.
     Version,
-    /// Nobody says which it is: what all refuse is refused, and what one takes is well.
+    /// The version is unknown, so a directive is refused only if all releases refuse it.
     Nothing,
-    /// It is older or newer than what we know: nothing is certain.
+    /// The version is older or newer than all releases in `versions.txt`, so no problem is certain.
     Outside,
 }
 
-/// Which modules are loaded beside those that the configuration names.
+/// The modules that the image loads in addition to the `loadmodule` lines of the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Modules {
-    /// Those that Docker Hub's Redis 8 brings: its entrypoint loads them.
+    /// The modules bundled with Docker Hub's Redis 8, which the image's entrypoint loads.
     Bundled,
-    /// We don't see them.
+    /// The loaded modules are unknown.
     Hidden,
 }
 
-/// What the names of the bundled modules' directives begin with (search, time series, Bloom and cuckoo filters, JSON, vectors).
+/// The prefixes of the directives of Redis 8's bundled modules: search, time series, Bloom and cuckoo filters, JSON and
+/// vector sets.
 const BUNDLED: [&str; 6] = ["search-", "ts-", "bf-", "cf-", "json-", "vset-"];
 
-/// Lines of releases that have ended: no patch is to come behind these.
+/// The final patch release of each minor version that has reached its end of life.
 const ENDED: [(Product, Version); 1] = [(Product::Redis, [7, 0, 15])];
 
-/// Numbers as a tag has them: `7`, `7.2` or `7.2.4`.
+/// The version in an image tag, which may be partial: `7`, `7.2` or `7.2.4`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Numbers {
     pub(crate) major: u16,
@@ -59,7 +62,7 @@ pub(crate) struct Numbers {
 }
 
 impl Server {
-    /// Nobody says what it is: only what every version refuses is refused.
+    /// Returns a server of unknown product and version. It refuses only the directives that every version refuses.
     #[must_use]
     pub fn unknown() -> Self {
         Self {
@@ -75,93 +78,99 @@ impl Server {
         }
     }
 
-    /// A product of which no version is known. `own` are its releases that have a table.
-    pub(super) fn of_product(own: Releases) -> Self {
-        Self { releases: own, ..Self::unknown() }.without_baked_configuration()
+    /// Returns a server whose product is known but whose version is not. `product_releases` are that product's releases
+    /// in `versions.txt`.
+    pub(super) fn of_product(product_releases: Releases) -> Self {
+        Self { releases: product_releases, ..Self::unknown() }.without_baked_configuration()
     }
 
-    /// A product by its version.
-    pub(super) fn of_version(own: Releases, product: Product, numbers: Numbers) -> Self {
-        let found = releases_of(own, product, numbers);
-        let (knowledge, releases) = match found {
+    /// Returns the server for an image of `product` whose tag has the version `tag_version`.
+    pub(super) fn of_version(product_releases: Releases, product: Product, tag_version: Numbers) -> Self {
+        let possible_releases = releases_of(product_releases, product, tag_version);
+        let (knowledge, releases) = match possible_releases {
             Some(releases) => (Knowledge::Version, releases),
-            None => (Knowledge::Outside, own),
+            None => (Knowledge::Outside, product_releases),
         };
-        let line = Releases::which(|release| is_of_line(release, product, numbers)).and(releases);
-        let name = Some(format!("{} {numbers}", product.name()));
-        let last_patches = Releases::which(|release| is_last_patch(own, release, product, numbers)).and(own);
+        let line = Releases::which(|release| is_of_line(release, product, tag_version)).and(releases);
+        let name = Some(format!("{} {tag_version}", product.name()));
+        let last_patches = Releases::which(|release| is_last_patch(product_releases, release, product, tag_version))
+            .and(product_releases);
         Self {
             releases,
             line,
             last_patches,
             knowledge,
-            has_tables: has_tables(own, product, numbers),
-            tagged: Some((product, numbers)),
+            has_tables: has_tables(product_releases, product, tag_version),
+            tagged: Some((product, tag_version)),
             name,
-            ..Self::of_product(own)
+            ..Self::of_product(product_releases)
         }
     }
 
-    /// The same, whose entrypoint loads the modules that its image brings.
+    /// Marks the server as having an entrypoint that loads the modules bundled with the image.
     pub(crate) fn with_bundled_modules(self) -> Self {
         Self { modules: Modules::Bundled, ..self }
     }
 
-    /// The same, whose image holds no configuration of its own.
+    /// Marks the server as having no configuration file built into its image.
     pub(crate) fn without_baked_configuration(self) -> Self {
         Self { may_bake: false, ..self }
     }
 
-    /// The same, started by a command of the manifest's: what the image's entrypoint would load need not be loaded.
+    /// Marks the server as started by the container's `command`. This skips the image's entrypoint, so the bundled
+    /// modules may not be loaded.
     #[must_use]
     pub fn without_entrypoint(self) -> Self {
         Self { modules: Modules::Hidden, ..self }
     }
 
-    /// Whether its image may hold a configuration of its own that a start without arguments would read.
+    /// Returns true if the image may contain its own configuration, which the server reads when it starts without
+    /// arguments.
     #[must_use]
     pub fn may_bake_configuration(&self) -> bool {
         self.may_bake
     }
 
-    /// Returns true if it may read its command line as the newest versions do, and those take a further option after `args`.
+    /// Returns true if the server may have the newest command-line syntax, and that syntax parses an option appended to
+    /// `args` as a new directive.
     pub(crate) fn newest_takes_more(&self, args: &[Vec<u8>]) -> bool {
         let newest = self.releases.and(Releases::which(|release| release.options == Options::Free));
         !newest.is_empty() && takes_more(args, newest)
     }
 
-    /// Returns true if it may be a release after the newest one that has a table.
+    /// Returns true if the server may be newer than the newest release in `versions.txt`.
     pub(crate) fn may_be_newer(&self) -> bool {
-        let Some((product, numbers)) = self.tagged else { return true };
-        let [_, last] = numbers.span();
+        let Some((product, tag_version)) = self.tagged else { return true };
+        let [_, last] = tag_version.span();
         !self.has_tables && !self.releases.any(|release| release.product == product && last <= release.last)
     }
 
-    /// Returns true if its tag can only mean a Redis before this version.
+    /// Returns true if the image tag can only refer to a release of Redis older than `version`.
     pub(super) fn is_redis_before(&self, version: Version) -> bool {
-        self.tagged.is_some_and(|(product, numbers)| product == Product::Redis && numbers.span()[1] < version)
+        self.tagged.is_some_and(|(product, tag_version)| product == Product::Redis && tag_version.span()[1] < version)
     }
 
-    /// Returns true if every release that its tag can mean has an addition.
+    /// Returns true if every release that the image tag can refer to has `addition`.
     pub(super) fn has(&self, addition: &Addition) -> bool {
-        self.tagged.is_some_and(|(product, numbers)| addition.is_in_all(product, numbers.span()))
+        self.tagged.is_some_and(|(product, tag_version)| addition.is_in_all(product, tag_version.span()))
     }
 
-    /// What to call it in a message.
+    /// Returns the server's name for messages, such as `Redis 7.2.4`.
     pub(crate) fn name(&self) -> &str {
         self.name.as_deref().unwrap_or("any version that is known")
     }
 
-    /// Whether a name that a release does not know may be a module's directive; nothing where it is none.
+    /// Checks whether the directive `name`, which `releases` do not know, may belong to a module; `None` if it cannot.
     pub(crate) fn module_directive(&self, releases: Releases, name: &str) -> Option<ModuleDirective> {
         if name.contains([':', '=']) {
             return None; // No module may register such a name.
         }
-        let known = |names| !releases.and(Releases::which(|release| release.modules == names)).is_empty();
+        let some_release_allows = |names| !releases.and(Releases::which(|release| release.modules == names)).is_empty();
         if name.contains('.') {
-            return (known(ModuleNames::Any) || known(ModuleNames::Dotted)).then_some(ModuleDirective::Perhaps);
+            return (some_release_allows(ModuleNames::Any) || some_release_allows(ModuleNames::Dotted))
+                .then_some(ModuleDirective::Perhaps);
         }
-        if !known(ModuleNames::Any) {
+        if !some_release_allows(ModuleNames::Any) {
             return (self.knowledge != Knowledge::Version).then_some(ModuleDirective::Perhaps);
         }
         let is_bundled = BUNDLED.iter().any(|prefix| name.starts_with(prefix));
@@ -174,19 +183,19 @@ impl Server {
     }
 }
 
-/// A name that no release knows by itself.
+/// The likelihood that a directive that the server itself does not know belongs to a module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ModuleDirective {
-    /// It is of a module that is loaded.
+    /// The directive belongs to a bundled module that is loaded.
     Bundled,
-    /// It may be of a module that is loaded.
+    /// The directive may belong to a loaded module.
     Perhaps,
 }
 
 impl Numbers {
-    /// Returns the first and the last version that they may stand for.
+    /// Returns the lowest and the highest full version that this partial version can refer to.
     pub(super) fn span(self) -> [Version; 2] {
-        [0, u16::MAX].map(|open| [self.major, self.minor.unwrap_or(open), self.patch.unwrap_or(open)])
+        [0, u16::MAX].map(|missing| [self.major, self.minor.unwrap_or(missing), self.patch.unwrap_or(missing)])
     }
 }
 
@@ -200,51 +209,53 @@ impl std::fmt::Display for Numbers {
     }
 }
 
-fn is_of_line(release: &Release, product: Product, numbers: Numbers) -> bool {
+fn is_of_line(release: &Release, product: Product, tag_version: Numbers) -> bool {
     let [major, minor, _] = release.first;
-    release.product == product && major == numbers.major && numbers.minor == Some(minor)
+    release.product == product && major == tag_version.major && tag_version.minor == Some(minor)
 }
 
-fn is_last_patch(own: Releases, release: &Release, product: Product, numbers: Numbers) -> bool {
+fn is_last_patch(product_releases: Releases, release: &Release, product: Product, tag_version: Numbers) -> bool {
     let [major, minor, _] = release.first;
-    if release.product != product || major != numbers.major || numbers.minor.is_some() {
+    if release.product != product || major != tag_version.major || tag_version.minor.is_some() {
         return false;
     }
-    let line = Numbers { minor: Some(minor), ..numbers };
-    !own.any(|other| is_of_line(other, product, line) && other.first > release.first)
+    let line = Numbers { minor: Some(minor), ..tag_version };
+    !product_releases.any(|other| is_of_line(other, product, line) && other.first > release.first)
 }
 
-/// Returns true for a version that was read, and for a line that was read up to its end.
-fn has_tables(own: Releases, product: Product, numbers: Numbers) -> bool {
-    let [first, last] = numbers.span();
-    if own.any(|release| release.first <= first && last <= release.last) {
+/// Returns true if `versions.txt` lists the tag's exact version, or lists the tag's minor version up to its final
+/// patch.
+fn has_tables(product_releases: Releases, product: Product, tag_version: Numbers) -> bool {
+    let [first, last] = tag_version.span();
+    if product_releases.any(|release| release.first <= first && last <= release.last) {
         return true;
     }
-    let is_read = |end: &Version| own.any(|release| release.last == *end);
+    let is_listed = |end: &Version| product_releases.any(|release| release.last == *end);
     let mut ends =
-        ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2) && is_read(end));
-    numbers.minor.is_some() && ends.any(|(_, end)| numbers.patch.is_none() || last <= *end)
+        ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2) && is_listed(end));
+    tag_version.minor.is_some() && ends.any(|(_, end)| tag_version.patch.is_none() || last <= *end)
 }
 
-/// The releases that these numbers may stand for; nothing where they are older or newer than all.
+/// Returns the releases that `tag_version` may refer to; `None` if it is older or newer than all known releases.
 ///
-/// A version that was read is one release. Of any other we know the one before it, and that what a patch brings a later
-/// release has as well: it may be either, so only what all of these refuse is refused.
-fn releases_of(own: Releases, product: Product, numbers: Numbers) -> Option<Releases> {
-    let [first, last] = numbers.span();
-    let (oldest, newest) = (own.iter().next()?.first, own.iter().last()?.last);
+/// A version listed in `versions.txt` is exactly one release. Any other version is treated as the preceding release or
+/// any later release, because later releases include the additions of a patch. A directive is then refused only if all
+/// of those releases refuse it.
+fn releases_of(product_releases: Releases, product: Product, tag_version: Numbers) -> Option<Releases> {
+    let [first, last] = tag_version.span();
+    let (oldest, newest) = (product_releases.iter().next()?.first, product_releases.iter().last()?.last);
     if last < oldest || first.get(..2) > newest.get(..2) {
         return None;
     }
-    if has_tables(own, product, numbers) {
-        return Some(own.and(Releases::which(|one| one.first <= last && first <= one.last)));
+    if has_tables(product_releases, product, tag_version) {
+        return Some(product_releases.and(Releases::which(|release| release.first <= last && first <= release.last)));
     }
-    let before = own.iter().filter(|release| release.last < first).map(|release| release.last).max();
-    let start = if own.any(|release| release.first == first) { first } else { before.unwrap_or(first) };
-    if before.is_none() && first < oldest && numbers.patch.is_some() {
-        return None; // It is older than what we know.
+    let before = product_releases.iter().filter(|release| release.last < first).map(|release| release.last).max();
+    let start = if product_releases.any(|release| release.first == first) { first } else { before.unwrap_or(first) };
+    if before.is_none() && first < oldest && tag_version.patch.is_some() {
+        return None; // The version is older than all known releases.
     }
-    Some(own.and(Releases::which(|release| release.last >= start)))
+    Some(product_releases.and(Releases::which(|release| release.last >= start)))
 }
 
 #[cfg(test)]
@@ -256,14 +267,14 @@ mod tests {
         Numbers { major: parts.next().unwrap(), minor: parts.next(), patch: parts.next() }
     }
 
-    /// The first versions of the releases that these numbers may be.
-    fn may_be(product: Product, text: &str) -> Option<Vec<String>> {
-        let found = releases_of(Releases::which(|release| release.product == product), product, numbers(text))?;
-        Some(found.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
+    /// Returns the first version of each release that the tag `text` may refer to.
+    fn list_possible_versions(product: Product, text: &str) -> Option<Vec<String>> {
+        let releases = releases_of(Releases::which(|release| release.product == product), product, numbers(text))?;
+        Some(releases.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
     }
 
     #[test]
-    fn only_some_tags_reach_beyond_the_tables() {
+    fn only_some_tags_may_be_newer_than_the_known_releases() {
         for image in
             ["redis", "redis:8", "redis:8.8", "redis:8.8.3", "redis:8.12.0", "valkey/valkey:9", "team/redis:7.2.4"]
         {
@@ -275,46 +286,58 @@ mod tests {
     }
 
     #[test]
-    fn a_version_that_was_read_is_one_release() {
+    fn a_listed_version_maps_to_one_release() {
         for (text, release) in
             [("7.0.0", "7.0.0"), ("7.0.2", "7.0.1"), ("7.0.15", "7.0.6"), ("7.2.4", "7.2.0"), ("8.6.3", "8.6.3")]
         {
-            assert_eq!(may_be(Product::Redis, text).unwrap(), [release], "{text}");
+            assert_eq!(list_possible_versions(Product::Redis, text).unwrap(), [release], "{text}");
         }
-        assert_eq!(may_be(Product::Redis, "8.8.0").unwrap(), ["8.8.0"]);
-        assert_eq!(may_be(Product::Valkey, "9.0.0").unwrap(), ["9.0.0"]);
-        assert_eq!(may_be(Product::KeyDb, "6.3.4").unwrap(), ["6.3.4"]);
+        assert_eq!(list_possible_versions(Product::Redis, "8.8.0").unwrap(), ["8.8.0"]);
+        assert_eq!(list_possible_versions(Product::Valkey, "9.0.0").unwrap(), ["9.0.0"]);
+        assert_eq!(list_possible_versions(Product::KeyDb, "6.3.4").unwrap(), ["6.3.4"]);
     }
 
     #[test]
-    fn a_version_between_is_the_one_before_or_has_what_later_ones_have() {
-        assert_eq!(may_be(Product::Redis, "8.2.4").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Redis, "8.4.1").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Redis, "8.4").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Redis, "8.0.1").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Redis, "7.4.2").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Redis, "8.6.9").unwrap(), ["8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Valkey, "8.1").unwrap(), ["8.0.0", "8.1.1", "9.0.0", "9.1.0", "9.1.2"]);
+    fn an_unlisted_version_maps_to_the_preceding_and_all_later_releases() {
+        assert_eq!(list_possible_versions(Product::Redis, "8.2.4").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(list_possible_versions(Product::Redis, "8.4.1").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(list_possible_versions(Product::Redis, "8.4").unwrap(), ["8.2.3", "8.6.3", "8.8.0"]);
+        assert_eq!(
+            list_possible_versions(Product::Redis, "8.0.1").unwrap(),
+            ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]
+        );
+        assert_eq!(
+            list_possible_versions(Product::Redis, "7.4.2").unwrap(),
+            ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]
+        );
+        assert_eq!(list_possible_versions(Product::Redis, "8.6.9").unwrap(), ["8.6.3", "8.8.0"]);
+        assert_eq!(
+            list_possible_versions(Product::Valkey, "8.1").unwrap(),
+            ["8.0.0", "8.1.1", "9.0.0", "9.1.0", "9.1.2"]
+        );
     }
 
     #[test]
-    fn a_tag_of_a_line_is_any_of_it() {
-        assert_eq!(may_be(Product::Redis, "7.0").unwrap(), ["7.0.0", "7.0.1", "7.0.3", "7.0.6"]);
-        assert_eq!(may_be(Product::Redis, "8").unwrap(), ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]);
-        assert_eq!(may_be(Product::Redis, "7").unwrap().first().unwrap(), "7.0.0");
-        assert_eq!(may_be(Product::Redis, "6.2").unwrap().first().unwrap(), "6.2.0");
+    fn a_partial_tag_maps_to_all_its_releases() {
+        assert_eq!(list_possible_versions(Product::Redis, "7.0").unwrap(), ["7.0.0", "7.0.1", "7.0.3", "7.0.6"]);
+        assert_eq!(
+            list_possible_versions(Product::Redis, "8").unwrap(),
+            ["7.4.0", "8.0.2", "8.0.6", "8.2.3", "8.6.3", "8.8.0"]
+        );
+        assert_eq!(list_possible_versions(Product::Redis, "7").unwrap().first().unwrap(), "7.0.0");
+        assert_eq!(list_possible_versions(Product::Redis, "6.2").unwrap().first().unwrap(), "6.2.0");
     }
 
     #[test]
-    fn older_and_newer_than_all_is_outside() {
+    fn a_version_outside_the_known_range_maps_to_no_release() {
         for text in ["5", "5.0.14", "6.0.20", "8.10", "8.10.0", "9", "10.1", "2024.3"] {
-            assert_eq!(may_be(Product::Redis, text), None, "{text}");
+            assert_eq!(list_possible_versions(Product::Redis, text), None, "{text}");
         }
         for text in ["7.2.4", "9.2", "10"] {
-            assert_eq!(may_be(Product::Valkey, text), None, "{text}");
+            assert_eq!(list_possible_versions(Product::Valkey, text), None, "{text}");
         }
         for text in ["5.3.3", "6.0.16", "6.2.0", "7"] {
-            assert_eq!(may_be(Product::KeyDb, text), None, "{text}");
+            assert_eq!(list_possible_versions(Product::KeyDb, text), None, "{text}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! What `CONFIG GET *` would answer, as far as a configuration differs from the defaults: for the oracle, and for
-//! directives that add up instead of replacing each other.
+//! Computes the values that `CONFIG GET *` would return for the directives that a configuration sets. They are used in
+//! tests against real servers, and for directives whose lines accumulate.
 
 use std::collections::BTreeMap;
 
@@ -14,18 +14,18 @@ const DEFAULT_SAVE: &str = "3600 1 300 100 60 10000";
 const CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
 const DEFAULT_BUFFERS: [[u64; 3]; 3] = [[0, 0, 0], [268_435_456, 67_108_864, 60], [33_554_432, 8_388_608, 60]];
 
-/// The save points in force, as `CONFIG GET save` writes them; empty where there are none.
+/// Returns the effective save points in the format of `CONFIG GET save`; empty if snapshots are off.
 pub(crate) fn save_points(loaded: &Loaded) -> String {
     let mut points = DEFAULT_SAVE.to_owned();
-    let mut first = true;
+    let mut is_first_line = true;
     for applied in loaded.all("save") {
         let words: Vec<String> =
             applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
-        // The first line clears the defaults; `save ""` clears all that stands.
-        if first || matches!(words.as_slice(), [one] if one.is_empty()) {
+        // The first `save` line clears the defaults, and `save ""` clears all earlier save points.
+        if is_first_line || matches!(words.as_slice(), [word] if word.is_empty()) {
             points.clear();
         }
-        first = false;
+        is_first_line = false;
         for pair in words.chunks(2).filter(|pair| pair.len() == 2) {
             let numbers: Vec<String> =
                 pair.iter().map(|word| super::value::leading_number(word.as_bytes()).0.to_string()).collect();
@@ -38,8 +38,8 @@ pub(crate) fn save_points(loaded: &Loaded) -> String {
     points
 }
 
-/// Whether a directive takes one number, size or word of a list, or save points: then what `CONFIG GET` writes says for
-/// certain whether two values are the same.
+/// Returns true if the directive `name` takes one number, size or keyword, or save points. Two such values are equal
+/// exactly if `CONFIG GET` prints them identically.
 #[must_use]
 pub fn has_one_plain_value(name: &str) -> bool {
     let kind = usual_kind(name);
@@ -58,7 +58,7 @@ pub fn has_one_plain_value(name: &str) -> bool {
 }
 
 impl Loaded {
-    /// Every directive that is set, with the value that the server would show. Passwords are left out.
+    /// Returns every directive that is set, with the value that `CONFIG GET` would show. Passwords are omitted.
     #[must_use]
     pub fn settings(&self) -> BTreeMap<String, String> {
         let mut settings = BTreeMap::new();
@@ -81,8 +81,8 @@ impl Loaded {
 }
 
 impl Loaded {
-    /// The value of a directive as redis.conf would write it, and the line that gives it last; nothing where nobody sets
-    /// it. An alias is as good as the name. A password reads `(redacted)`.
+    /// Returns the effective value of the directive `name` in redis.conf syntax, and the origin of its last line;
+    /// `None` if no line sets it. `name` may be an alias. A password is returned as `(redacted)`.
     #[must_use]
     pub fn setting(&self, name: &str) -> Option<(String, &Origin)> {
         if is_buffer_limit(name) {
@@ -114,7 +114,7 @@ fn shown(applied: &Applied) -> Option<String> {
     let words: Vec<String> =
         applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
     let first = applied.words.first().map_or(&[] as &[u8], |word| word.bytes());
-    // CONFIG GET does not list these.
+    // `CONFIG GET *` does not list these hidden directives.
     let hidden =
         matches!(&*applied.name, "key-load-delay" | "rdb-key-save-delay" | "use-exit-on-panic" | "watchdog-period");
     if hidden || super::redacted::is_secret_directive(&applied.name) {
@@ -137,7 +137,6 @@ fn shown(applied: &Applied) -> Option<String> {
     })
 }
 
-/// The hard limit of a replica's output buffer.
 pub(crate) fn replica_output_buffer(loaded: &Loaded) -> Bytes {
     let [_, [hard, ..], _] = buffer_limits(loaded);
     Bytes(hard)
@@ -151,7 +150,8 @@ fn buffers(loaded: &Loaded) -> String {
     written.collect::<Vec<_>>().join(" ")
 }
 
-/// Hard limit, soft limit and seconds of each class.
+/// Returns the hard limit, soft limit and seconds of `client-output-buffer-limit` for the client classes normal,
+/// replica and pubsub.
 fn buffer_limits(loaded: &Loaded) -> [[u64; 3]; 3] {
     let mut limits = DEFAULT_BUFFERS;
     for applied in loaded.all("client-output-buffer-limit") {

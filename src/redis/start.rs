@@ -1,12 +1,12 @@
-//! What only a start shows: configurations that are read to the end, and then the server gives up.
+//! Finds the problems on which a server exits after it has parsed its whole configuration.
 
 use super::acl;
 use super::conflict::{Conflict, find_conflict, first};
 use super::loaded::{Applied, FileSeen, Files, Loaded, Mode, Problem, ProblemKind, Stage};
 
-/// Adds what keeps the server from starting.
+/// Adds to `loaded.problems` the errors on which the server exits after parsing. A Sentinel is not checked.
 pub(crate) fn check(loaded: &mut Loaded, files: &dyn Files) {
-    let found: Vec<Problem> = if loaded.mode == Mode::Server {
+    let problems: Vec<Problem> = if loaded.mode == Mode::Server {
         [conflict(loaded), comment_in_bind(loaded), modules(loaded, files), users(loaded, files)]
             .into_iter()
             .flatten()
@@ -14,7 +14,7 @@ pub(crate) fn check(loaded: &mut Loaded, files: &dyn Files) {
     } else {
         Vec::new()
     };
-    loaded.problems.extend(found);
+    loaded.problems.extend(problems);
 }
 
 fn problem(applied: Option<&Applied>, message: String) -> Problem {
@@ -36,12 +36,13 @@ fn conflict(loaded: &Loaded) -> Option<Problem> {
     Some(problem(Some(line), format!("{}: it {reason}", line.name)))
 }
 
-/// `bind 127.0.0.1 # local` takes `#` for an address, and so is an address that begins with a dash behind the first.
+/// Returns a problem if `bind` has a comment or an option among its addresses. The server reads the `#` in `bind
+/// 127.0.0.1 # local` as an address.
 fn comment_in_bind(loaded: &Loaded) -> Option<Problem> {
     let bind = loaded.last("bind")?;
-    let wrong =
+    let bad_address =
         bind.words.iter().find(|word| word.bytes().first() == Some(&b'#') || word.bytes().starts_with(b"--"))?;
-    Some(problem(Some(bind), format!("bind: `{wrong}` is not an address; a comment needs a line of its own")))
+    Some(problem(Some(bind), format!("bind: `{bad_address}` is not an address; a comment needs a line of its own")))
 }
 
 fn modules(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {

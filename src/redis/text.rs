@@ -1,14 +1,15 @@
-//! The text that redis-server parses: the file, standard input and the options joined, and for each line where it came from.
+//! Joins the configuration file, standard input and the options into the text that redis-server parses, and tracks the
+//! origin of each line.
 
 use std::sync::Arc;
 
 use super::loaded::Origin;
 
-/// A joined text, split into lines.
+/// The concatenated configuration file, standard input and command-line options of a server.
 #[derive(Debug, Default)]
 pub(crate) struct Text {
     bytes: Vec<u8>,
-    /// Where each part starts, and what it is.
+    /// The byte offset at which each source starts in `bytes`, with that source.
     parts: Vec<(usize, Part)>,
 }
 
@@ -16,55 +17,58 @@ pub(crate) struct Text {
 pub(crate) enum Part {
     File(Arc<str>),
     Stdin,
-    /// The arguments that begin each line.
+    /// The command-line options, with the index of the argument that starts each line.
     Options(Vec<usize>),
 }
 
-/// redis-server reads files in pieces of this size.
+/// The size of the chunks in which redis-server reads a file.
 const PIECE: usize = 1024;
 
 impl Text {
-    /// Appends what a file or standard input holds, as C strings do: a NUL drops the rest of its piece, newline included.
-    pub(crate) fn push(&mut self, part: Part, content: &[u8]) {
-        self.parts.push((self.bytes.len(), part));
+    /// Appends the content of a file or of standard input. As in redis-server, a NUL byte drops the rest of its chunk,
+    /// including the newline.
+    pub(crate) fn push(&mut self, source: Part, content: &[u8]) {
+        self.parts.push((self.bytes.len(), source));
         if !content.contains(&0) {
             self.bytes.extend_from_slice(content);
             return;
         }
         for line in content.split_inclusive(|byte| *byte == b'\n') {
-            for piece in line.chunks(PIECE) {
-                let end = piece.iter().position(|byte| *byte == 0).unwrap_or(piece.len());
-                self.bytes.extend(piece.iter().take(end));
+            for chunk in line.chunks(PIECE) {
+                let end = chunk.iter().position(|byte| *byte == 0).unwrap_or(chunk.len());
+                self.bytes.extend(chunk.iter().take(end));
             }
         }
     }
 
     /// Appends the options of the command line, on lines of their own.
-    pub(crate) fn push_options(&mut self, options: &[u8], began: Vec<usize>) {
+    pub(crate) fn push_options(&mut self, options: &[u8], line_start_indexes: Vec<usize>) {
         self.bytes.push(b'\n');
-        self.parts.push((self.bytes.len(), Part::Options(began)));
+        self.parts.push((self.bytes.len(), Part::Options(line_start_indexes)));
         self.bytes.extend(options);
     }
 
-    /// Its lines, trimmed, with their numbers from 1 and their origins.
+    /// Returns each line, trimmed, with its number (starting at 1) and its origin.
     pub(crate) fn lines(&self) -> impl Iterator<Item = (u32, &[u8], Origin)> {
         let mut offset = 0;
-        let mut begun = 0;
+        let mut started_parts = 0;
         let mut line_in_part = 0u32;
         self.bytes.split(|byte| *byte == b'\n').enumerate().map(move |(index, line)| {
-            while self.parts.get(begun).is_some_and(|(start, _)| *start <= offset) {
-                begun += 1;
+            while self.parts.get(started_parts).is_some_and(|(start, _)| *start <= offset) {
+                started_parts += 1;
                 line_in_part = 0;
             }
             offset += line.len() + 1;
             line_in_part += 1;
-            // Options without a file come behind an empty line that is nobody's.
-            let part = begun.checked_sub(1).and_then(|part| self.parts.get(part));
+            // Without a file, the options follow an empty line that belongs to no source.
+            let part = started_parts.checked_sub(1).and_then(|part| self.parts.get(part));
             let origin = match part.map(|(_, part)| part) {
                 Some(Part::File(path)) => Origin::File { path: Arc::clone(path), line: line_in_part },
-                Some(Part::Options(began)) => {
+                Some(Part::Options(line_start_indexes)) => {
                     let index = usize::try_from(line_in_part).unwrap_or(1) - 1;
-                    Origin::Args { index: began.get(index).or(began.last()).copied().unwrap_or(0) }
+                    Origin::Args {
+                        index: line_start_indexes.get(index).or(line_start_indexes.last()).copied().unwrap_or(0),
+                    }
                 }
                 Some(Part::Stdin) | None => Origin::Stdin { line: line_in_part },
             };
@@ -73,7 +77,7 @@ impl Text {
     }
 }
 
-/// Without the blanks, tabs and line ends around it.
+/// Removes the spaces, tabs and line ends around `line`.
 fn trim(line: &[u8]) -> &[u8] {
     let blank = |byte: &u8| matches!(byte, b' ' | b'\t' | b'\r' | b'\n');
     let start = line.iter().position(|byte| !blank(byte)).unwrap_or(line.len());

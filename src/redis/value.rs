@@ -1,4 +1,4 @@
-//! The values of directives: whether a server takes them.
+//! Validates the values of directives as a server does.
 
 use std::net::IpAddr;
 
@@ -6,19 +6,20 @@ use super::kind::ValueKind;
 use super::memory::Bytes;
 use super::value_error::ValueError;
 
-/// Whether the words are a value of this kind; the error says what it takes, never what it found.
+/// Checks that `words` are a valid value of `kind`. The error describes the expected value and never quotes the actual
+/// value.
 pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), ValueError> {
     let first = words.first().map_or(&[] as &[u8], Vec::as_slice);
     match kind {
         ValueKind::Bool => one_of(first, &["yes", "no"]),
         ValueKind::OneOf(names) => one_of(first, names),
         ValueKind::SomeOf(names) => words.iter().try_for_each(|word| one_of(word, names)),
-        ValueKind::Int(least, most) => integer(first, *least, *most),
-        ValueKind::Octal(most) => octal(first, *most),
-        ValueKind::Memory(least, most) => memory(first, *least, *most),
-        ValueKind::LaxMemory(least, most) => memory(without_sign_of_zero(first), *least, *most),
+        ValueKind::Int(min, max) => integer(first, *min, *max),
+        ValueKind::Octal(max) => octal(first, *max),
+        ValueKind::Memory(min, max) => memory(first, *min, *max),
+        ValueKind::LaxMemory(min, max) => memory(without_sign_of_zero(first), *min, *max),
         ValueKind::MemoryOrPercent => memory_or_percent(first),
-        ValueKind::SignedMemory(least) => signed_memory(first, *least),
+        ValueKind::SignedMemory(min) => signed_memory(first, *min),
         ValueKind::SetText => set(first),
         ValueKind::FileName => file_name(first),
         ValueKind::SetFileName => set(first).and_then(|()| file_name(first)),
@@ -51,40 +52,40 @@ fn one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
     Err(ValueError::new(format!("must be one of {}", names.join(", "))))
 }
 
-/// A number as redis-server's `string2ll` takes it: no blank, `+`, leading zero or `-0`.
+/// Parses an integer as redis-server's `string2ll` does, which refuses whitespace, `+`, a leading zero and `-0`.
 pub(crate) fn number(word: &[u8]) -> Option<i64> {
     let text = std::str::from_utf8(word).ok()?;
     let digits = text.strip_prefix('-').unwrap_or(text);
-    let plain = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-    let leading = digits.starts_with('0') && (digits.len() > 1 || text.starts_with('-'));
-    if plain && !leading { text.parse().ok() } else { None }
+    let has_only_digits = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+    let has_leading_zero = digits.starts_with('0') && (digits.len() > 1 || text.starts_with('-'));
+    if has_only_digits && !has_leading_zero { text.parse().ok() } else { None }
 }
 
-fn integer(word: &[u8], least: i128, most: i128) -> Result<(), ValueError> {
+fn integer(word: &[u8], min: i128, max: i128) -> Result<(), ValueError> {
     match number(word).map(i128::from) {
-        Some(number) if (least..=most).contains(&number) => Ok(()),
-        Some(_) => Err(ValueError::new(format!("it takes a number from {least} to {most}"))),
+        Some(number) if (min..=max).contains(&number) => Ok(()),
+        Some(_) => Err(ValueError::new(format!("it takes a number from {min} to {max}"))),
         None => Err(ValueError::new(format!(
-            "it takes a plain number from {least} to {most}, without sign, unit or leading zero"
+            "it takes a plain number from {min} to {max}, without sign, unit or leading zero"
         ))),
     }
 }
 
-fn octal(word: &[u8], most: u32) -> Result<(), ValueError> {
+fn octal(word: &[u8], max: u32) -> Result<(), ValueError> {
     let number = std::str::from_utf8(word).ok().and_then(|text| i64::from_str_radix(text.trim_start(), 8).ok());
     match number {
-        Some(number) if (0..=i64::from(most)).contains(&number) => Ok(()),
-        _ => Err(ValueError::new(format!("it takes an octal number from 0 to {most:o}"))),
+        Some(number) if (0..=i64::from(max)).contains(&number) => Ok(()),
+        _ => Err(ValueError::new(format!("it takes an octal number from 0 to {max:o}"))),
     }
 }
 
-fn memory(word: &[u8], least: u64, most: u64) -> Result<(), ValueError> {
+fn memory(word: &[u8], min: u64, max: u64) -> Result<(), ValueError> {
     let size = Bytes::parse(word)
         .map_err(|_| ValueError::new("it takes a memory size such as `768mb` (b, k, kb, m, mb, g, gb)"))?;
-    if (least..=most).contains(&size.0) {
+    if (min..=max).contains(&size.0) {
         Ok(())
     } else {
-        Err(ValueError::new(format!("it takes a memory size from {least} bytes up")))
+        Err(ValueError::new(format!("it takes a memory size from {min} bytes up")))
     }
 }
 
@@ -92,9 +93,9 @@ fn without_sign_of_zero(word: &[u8]) -> &[u8] {
     word.strip_prefix(b"-").filter(|size| Bytes::parse(size) == Ok(Bytes(0))).unwrap_or(word)
 }
 
-fn signed_memory(word: &[u8], least: i128) -> Result<(), ValueError> {
+fn signed_memory(word: &[u8], min: i128) -> Result<(), ValueError> {
     match number(word).map(i128::from) {
-        Some(number) if number < 0 && number >= least => Ok(()),
+        Some(number) if number < 0 && number >= min => Ok(()),
         _ => memory(word, 0, i64::MAX.unsigned_abs()),
     }
 }
@@ -117,7 +118,8 @@ fn file_name(word: &[u8]) -> Result<(), ValueError> {
     if word.contains(&b'/') { Err(ValueError::new("it takes a file's name, not a path")) } else { Ok(()) }
 }
 
-/// As C's `strtoll`: leading blanks and a sign are taken, what follows the digits is left; `None` where no digit is.
+/// Parses an integer as C's `strtoll` does: leading whitespace and a sign are accepted, and text after the digits is
+/// ignored. Returns the number, or 0 without digits, and true if the whole word is a number.
 pub(crate) fn leading_number(word: &[u8]) -> (i64, bool) {
     let text = String::from_utf8_lossy(word);
     let text = text.trim_start();
@@ -134,29 +136,29 @@ pub(crate) fn leading_number(word: &[u8]) -> (i64, bool) {
 fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
     const TAKES: &str =
         "it takes pairs of seconds (from 1) and changes (from 0), or \"\"; a comment needs a line of its own";
-    if words.is_empty() || matches!(words, [one] if one.is_empty()) {
+    if words.is_empty() || matches!(words, [word] if word.is_empty()) {
         return Ok(());
     }
     if words.len() % 2 == 1 {
         return Err(ValueError::new(TAKES));
     }
     for (index, word) in words.iter().enumerate() {
-        let (number, whole) = leading_number(word);
-        if !whole || (index % 2 == 0 && number < 1) || number < 0 {
+        let (number, is_whole_word) = leading_number(word);
+        if !is_whole_word || (index % 2 == 0 && number < 1) || number < 0 {
             return Err(ValueError::new(TAKES));
         }
     }
     Ok(())
 }
 
-/// As before Redis 7.0: a pair counts, and any other number of words is nothing.
+/// Validates `save` as Redis before 7.0 does, which checks a single pair and ignores any other number of words.
 fn lax_save(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [seconds, changes] = words else { return Ok(()) };
-    let fits = leading_number(seconds).0 >= 1 && leading_number(changes).0 >= 0;
-    if fits { Ok(()) } else { Err(ValueError::new("it takes seconds (from 1) and changes (from 0)")) }
+    let is_valid = leading_number(seconds).0 >= 1 && leading_number(changes).0 >= 0;
+    if is_valid { Ok(()) } else { Err(ValueError::new("it takes seconds (from 1) and changes (from 0)")) }
 }
 
-/// The classes of clients in `client-output-buffer-limit`.
+/// Returns the index of a client class of `client-output-buffer-limit`: 0 for normal, 1 for replica and 2 for pubsub.
 pub(crate) fn client_class(word: &[u8]) -> Option<usize> {
     let class = word.to_ascii_lowercase();
     match class.as_slice() {
@@ -176,15 +178,15 @@ fn output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
         if client_class(class).is_none() {
             return Err(ValueError::new("its classes are normal, replica and pubsub"));
         }
-        let (seconds, whole) = leading_number(seconds);
-        if Bytes::parse(hard).is_err() || Bytes::parse(soft).is_err() || seconds < 0 || !whole {
+        let (seconds, is_whole_word) = leading_number(seconds);
+        if Bytes::parse(hard).is_err() || Bytes::parse(soft).is_err() || seconds < 0 || !is_whole_word {
             return Err(ValueError::new("its limits are memory sizes such as `256mb`, and then whole seconds"));
         }
     }
     Ok(())
 }
 
-/// As before Redis 7.0: sizes that are none read as 0.
+/// Validates `client-output-buffer-limit` as Redis before 7.0 does, which reads an invalid size as 0.
 fn lax_output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [class, _, _, seconds] = words else {
         return Err(ValueError::new("it takes a class, a hard limit, a soft limit and seconds"));
@@ -196,7 +198,7 @@ fn lax_output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
 }
 
 fn oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
-    // A later class must not be protected better than an earlier one is only a warning of the server's.
+    // The order of the three scores is not checked, because the server only warns about a wrong order.
     if words.len() == 3 && words.iter().all(|word| matches!(leading_number(word), (-2000..=2000, true))) {
         Ok(())
     } else {
@@ -216,8 +218,8 @@ fn replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if host.eq_ignore_ascii_case(b"no") && port.eq_ignore_ascii_case(b"one") {
         return Ok(());
     }
-    let (number, whole) = leading_number(port);
-    if whole && (0..=65535).contains(&number) {
+    let (number, is_whole_word) = leading_number(port);
+    if is_whole_word && (0..=65535).contains(&number) {
         Ok(())
     } else {
         Err(ValueError::new("it takes a port from 0 to 65535"))
@@ -225,7 +227,7 @@ fn replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
 }
 
 fn percentiles(words: &[Vec<u8>]) -> Result<(), ValueError> {
-    if matches!(words, [one] if one.is_empty()) {
+    if matches!(words, [word] if word.is_empty()) {
         return Ok(());
     }
     if words.iter().all(|word| is_percentile(word)) {
@@ -244,8 +246,8 @@ fn template(word: &[u8]) -> Result<(), ValueError> {
     const NAMES: [&str; 7] = ["title", "listen-addr", "server-mode", "port", "tls-port", "unixsocket", "config-file"];
     let text = String::from_utf8_lossy(word);
     let mut rest = text.as_ref();
-    while let Some((_, behind)) = rest.split_once('{') {
-        let Some((name, after)) = behind.split_once('}') else { break };
+    while let Some((_, after_brace)) = rest.split_once('{') {
+        let Some((name, after)) = after_brace.split_once('}') else { break };
         if !NAMES.contains(&name) {
             return Err(ValueError::new(format!("its parts are {{{}}}", NAMES.join("}, {"))));
         }

@@ -1,9 +1,9 @@
-//! Why a server does not take the value of a directive.
+//! The error for an invalid value of a directive.
 
 use std::borrow::Cow;
 
-/// Why a server does not take the value of a directive. It says what is expected, never what was found: that may be a
-/// password.
+/// The error for an invalid value of a directive. It describes the expected value and never quotes the actual value,
+/// which may be a password.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct ValueError(Cow<'static, str>);

@@ -1,14 +1,15 @@
-//! The versions whose directives we know, and what each takes: `versions.txt`, made from their own sources.
+//! Parses `versions.txt`, which lists the known releases and the directives that each accepts. The file is generated
+//! from the servers' sources.
 
 use std::sync::LazyLock;
 
 use super::kind::ValueKind;
 use super::line::Quotes;
 
-/// A version's numbers.
+/// A version as major, minor and patch number.
 pub(crate) type Version = [u16; 3];
 
-/// Who makes a server.
+/// A Redis-compatible server product.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Product {
     Redis,
@@ -17,7 +18,7 @@ pub(crate) enum Product {
 }
 
 impl Product {
-    /// Its name as its makers write it.
+    /// Returns the product's name in its official spelling.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Redis => "Redis",
@@ -27,31 +28,32 @@ impl Product {
     }
 }
 
-/// When a word with `--` begins an option.
+/// The rule by which a release decides whether an argument that starts with `--` is a new option or a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Options {
-    /// Always.
+    /// Every argument that starts with `--` is a new option.
     Each,
-    /// Behind an option that has a value in a word of its own.
+    /// An argument that starts with `--` is a new option only if the preceding option has its value in a separate
+    /// argument.
     Valued,
-    /// An option and its value may be one word, and `--save` may have none.
+    /// Like `ValueRequired`, but an option and its value may be one argument, and `--save` needs no value.
     Saved,
-    /// And `--sentinel` may have none.
+    /// Like `BareSave`, and `--sentinel` needs no value either.
     Free,
 }
 
-/// What a directive's name may be that the version does not know.
+/// The unknown directive names that a release accepts as the directives of a module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ModuleNames {
-    /// An error.
+    /// Every unknown directive is an error.
     None,
-    /// A module's, if it holds a dot.
+    /// An unknown directive may belong to a module if its name contains a dot.
     Dotted,
-    /// A module's.
+    /// Any unknown directive may belong to a module.
     Any,
 }
 
-/// Versions of one product that read alike.
+/// A range of versions of one product that parse their configuration identically.
 #[derive(Debug)]
 pub(crate) struct Release {
     pub(crate) product: Product,
@@ -59,14 +61,14 @@ pub(crate) struct Release {
     pub(crate) last: Version,
     pub(crate) options: Options,
     pub(crate) modules: ModuleNames,
-    /// Whether the words of a directive that takes several may be one word.
+    /// True if a directive with several values also accepts them in one argument, such as `"900 1"`.
     pub(crate) splits: bool,
-    /// Whether `include` takes a pattern.
+    /// True if `include` accepts a glob pattern.
     pub(crate) globs: bool,
     pub(crate) quotes: Quotes,
 }
 
-/// A set of releases: a bit for each, in the order of the file.
+/// A set of releases, with one bit for each release in the order of `versions.txt`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Releases(u64);
 
@@ -81,15 +83,15 @@ impl Releases {
         Self::which(|_| true)
     }
 
-    /// The releases of which a condition holds.
+    /// Returns the set of all known releases for which `condition` is true.
     pub(crate) fn which(condition: impl Fn(&Release) -> bool) -> Self {
-        let mut found = Self::NONE;
+        let mut matching = Self::NONE;
         for (index, release) in TABLE.releases.iter().enumerate() {
             if condition(release) {
-                found = found.with(Self::only(index));
+                matching = matching.with(Self::only(index));
             }
         }
-        found
+        matching
     }
 
     pub(crate) fn with(self, other: Self) -> Self {
@@ -108,12 +110,13 @@ impl Releases {
         self.0 == 0
     }
 
-    /// Whether some of these is newer than all of those; products come in the order of the file.
+    /// Returns true if the newest release that is in only one of the two sets is in `self`. Products are ordered as in
+    /// `versions.txt`.
     pub(crate) fn is_newer_than(self, other: Self) -> bool {
         self.0 > other.0
     }
 
-    /// Lists them by product and version.
+    /// Returns the releases of the set, ordered by product and version.
     pub(crate) fn iter(self) -> impl Iterator<Item = &'static Release> {
         let all = releases().iter().enumerate();
         all.filter(move |(index, _)| !self.and(Self::only(*index)).is_empty()).map(|(_, release)| release)
@@ -124,16 +127,16 @@ impl Releases {
     }
 }
 
-/// What some releases take for one name.
+/// One row of `versions.txt`: a directive, the type of its value, and the releases that accept it.
 #[derive(Debug)]
 pub(crate) struct Directive {
-    /// The name as written.
+    /// The name as it is written in redis.conf, which may be an alias.
     pub(crate) spelling: &'static str,
-    /// The name that we use: that of Redis 7.0.
+    /// The canonical name, which is the directive's name in Redis 7.0.
     pub(crate) name: &'static str,
     pub(crate) kind: ValueKind,
     pub(crate) releases: Releases,
-    /// The value where nobody sets one, as `CONFIG GET` shows it; nothing where it was not told.
+    /// The default value, as `CONFIG GET` shows it; `None` if `versions.txt` does not have it.
     #[cfg(test)]
     pub(crate) default: Option<String>,
 }
@@ -141,24 +144,25 @@ pub(crate) struct Directive {
 #[derive(Debug, Default)]
 struct Table {
     releases: Vec<Release>,
-    /// Sorted by spelling.
+    /// All rows for directives, sorted by `spelling`.
     directives: Vec<Directive>,
 }
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| read_table(include_str!("versions.txt")));
 
-/// All releases, by product and version.
+/// Returns all releases in `versions.txt`, ordered by product and version.
 pub(crate) fn releases() -> &'static [Release] {
     &TABLE.releases
 }
 
-/// Whether any release knows a name.
+/// Returns true if any known release has a directive called `name`.
 #[must_use]
 pub fn is_directive(name: &str) -> bool {
     !directives(&name.to_ascii_lowercase()).is_empty()
 }
 
-/// What the releases take that know a name, in lower case; several where they differ.
+/// Returns the rows of `versions.txt` for the lower-case name `spelling`. There are several rows if releases differ in
+/// the values that they accept.
 pub(crate) fn directives(spelling: &str) -> &'static [Directive] {
     let all = TABLE.directives.as_slice();
     let start = all.partition_point(|directive| directive.spelling < spelling);
@@ -166,19 +170,21 @@ pub(crate) fn directives(spelling: &str) -> &'static [Directive] {
     all.get(start..start + count).unwrap_or_default()
 }
 
-/// Every line of the table.
+/// Returns every directive row of `versions.txt`.
 pub(crate) fn all_directives() -> &'static [Directive] {
     &TABLE.directives
 }
 
-/// What a name's values look like in most releases that know it.
+/// Returns the type of the directive's value: the first type in `versions.txt` that Plimsoll validates, or else the
+/// first type listed.
 pub(crate) fn usual_kind(spelling: &str) -> Option<&'static ValueKind> {
     let kinds = || directives(spelling).iter().map(|directive| &directive.kind);
     let checked = kinds().find(|kind| !matches!(kind, ValueKind::Lax | ValueKind::Ignored | ValueKind::Unsure));
     checked.or_else(|| kinds().next())
 }
 
-/// The name that Redis 7.0 has for a directive that may be given by another one; any other name as it is.
+/// Returns the canonical name, that of Redis 7.0, if `name` is an alias of a directive. Returns any other name
+/// unchanged.
 #[must_use]
 pub fn directive_name(name: &str) -> &str {
     directives(name).first().map_or(name, |directive| directive.name)
@@ -266,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_has_one_line_for_a_name() {
+    fn each_release_has_at_most_one_row_per_directive() {
         for directive in &TABLE.directives {
             let same = directives(directive.spelling)
                 .iter()
@@ -276,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_a_name_of_its_own() {
+    fn a_canonical_name_maps_to_itself() {
         for directive in &TABLE.directives {
             assert_eq!(directive_name(directive.name), directive.name, "{}", directive.spelling);
         }

@@ -1,4 +1,5 @@
-//! The words of a directive. What may be a password is kept, since a server would read it, but never shown.
+//! The arguments of a directive. A word that may be a password is stored, because a server would read it, but is never
+//! printed.
 
 use std::fmt;
 
@@ -6,7 +7,7 @@ use serde::{Serialize, Serializer};
 
 use super::redacted::HIDDEN;
 
-/// One word of a directive.
+/// One argument of a directive, which is printed as `(redacted)` if it may be a password.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Word {
     bytes: Vec<u8>,
@@ -18,13 +19,13 @@ impl Word {
         Self { bytes, secret }
     }
 
-    /// The word as text; nothing where it is a secret or no UTF-8.
+    /// Returns the word as text; `None` if it is a secret or not valid UTF-8.
     #[must_use]
     pub fn text(&self) -> Option<&str> {
         if self.secret { None } else { std::str::from_utf8(&self.bytes).ok() }
     }
 
-    /// The word as the server reads it, secrets included: for comparisons inside this module only.
+    /// Returns the bytes of the word, even if it is a secret. Use them only for comparisons inside the `redis` module.
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes
     }

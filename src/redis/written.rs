@@ -1,7 +1,8 @@
-//! Directives as Plimsoll writes them, where a name and a value are not one word each.
+//! Formats and parses the directives that Plimsoll writes, whose name or value may have several words.
 //!
-//! `client-output-buffer-limit` takes a line for each class of clients, and the lines add up. So the class counts as part of
-//! the name. Each word is an argument of its own, since Redis 6.2 and 7.0.0 refuse several in one.
+//! `client-output-buffer-limit` has one line for each client class, and the lines accumulate. So Plimsoll treats the
+//! class as part of the name. Each word becomes a separate argument, because Redis 6.2 and 7.0.0 refuse several words
+//! in one argument.
 
 use super::loaded::{Loaded, Origin};
 use super::memory::Bytes;
@@ -14,25 +15,26 @@ const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 pub(crate) const REPLICA_BUFFER: &str = "client-output-buffer-limit replica";
 /// The name of the limit on a subscriber's output buffer.
 pub(crate) const SUBSCRIBER_BUFFER: &str = "client-output-buffer-limit pubsub";
-/// The empty word, as redis.conf and a shell spell it.
+/// An empty argument, in the syntax of both redis.conf and the shell.
 pub(crate) const EMPTY_WORD: &str = "\"\"";
 
-/// Returns the class of clients in a name; `None` for any other directive.
+/// Returns the index of the client class in a name such as `client-output-buffer-limit replica`; `None` for any other
+/// directive.
 fn class_in(name: &str) -> Option<usize> {
     client_class(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
 }
 
-/// Returns true for the name of one class's output buffer limit.
+/// Returns true if `name` is `client-output-buffer-limit` followed by a client class.
 pub(crate) fn is_buffer_limit(name: &str) -> bool {
     class_in(name).is_some()
 }
 
-/// Returns a name without its class of clients.
+/// Removes the client class from a name such as `client-output-buffer-limit replica`. Returns other names unchanged.
 pub(crate) fn without_class(name: &str) -> &str {
     if is_buffer_limit(name) { BUFFER_LIMIT } else { name }
 }
 
-/// Splits a line into its name and its value.
+/// Splits a line of redis.conf into the directive's name, which includes any client class, and its value.
 pub(crate) fn split_directive(line: &str) -> Option<(&str, &str)> {
     let (first, rest) = line.split_once(' ')?;
     match rest.split_once(' ') {
@@ -41,7 +43,8 @@ pub(crate) fn split_directive(line: &str) -> Option<(&str, &str)> {
     }
 }
 
-/// Splits the words of a line into the replicas' and the subscribers' limits, each with its name. Other lines have none.
+/// Returns the name and value of each limit for replicas or subscribers in a `client-output-buffer-limit` line. The
+/// result is empty if `name` is another directive.
 pub(crate) fn split_buffer_limits(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
     let mut limits = Vec::new();
     for (class, values) in words.chunks(4).filter_map(<[String]>::split_first).filter(|_| name == BUFFER_LIMIT) {
@@ -52,13 +55,13 @@ pub(crate) fn split_buffer_limits(name: &str, words: &[String]) -> Vec<(&'static
     limits
 }
 
-/// Returns the arguments that give a server a directive.
+/// Returns the command-line arguments that set the directive `name` to `value`.
 pub(crate) fn to_arguments(name: &str, value: &str) -> Vec<String> {
     let line = format!("--{name} {value}");
     line.split(' ').map(|word| if word == EMPTY_WORD { String::new() } else { word.to_owned() }).collect()
 }
 
-/// Returns true if these words of a command line may set a directive.
+/// Returns true if the command-line arguments `words` may set the directive `name`.
 pub(crate) fn has_option<'w>(words: impl Iterator<Item = &'w str>, name: &str) -> bool {
     let class = class_in(name);
     let mut is_within = false;
@@ -66,7 +69,7 @@ pub(crate) fn has_option<'w>(words: impl Iterator<Item = &'w str>, name: &str) -
         if let Some(option) = word.strip_prefix("--") {
             is_within = option.eq_ignore_ascii_case(without_class(name));
         }
-        // A variable may hold any class.
+        // A variable may expand to any client class.
         if is_within && (class.is_none() || word.contains('$') || client_class(word.as_bytes()) == class) {
             return true;
         }
@@ -75,22 +78,23 @@ pub(crate) fn has_option<'w>(words: impl Iterator<Item = &'w str>, name: &str) -
 }
 
 impl Server {
-    /// Returns true if it reads an argument of two quotes as the empty word, which a variable that is split at blanks can't hold.
+    /// Returns true if every possible release parses the argument `""` as an empty value. A variable that the shell
+    /// splits at whitespace can't pass a really empty argument.
     pub(crate) fn reads_quoted_argument(&self) -> bool {
         !self.releases.any(|release| !release.splits)
     }
 }
 
 impl Loaded {
-    /// Returns the limits of one class of clients, and the line that gives them last. A line with a placeholder may be for any
-    /// class, and is returned whole.
+    /// Returns the output buffer limits for the client class in `name`, and the origin of the last line that sets them.
+    /// A line with a placeholder may be for any class, and is returned whole.
     pub(super) fn buffer_setting(&self, name: &str) -> Option<(String, &Origin)> {
         let class = class_in(name)?;
-        let mut found = None;
+        let mut setting = None;
         for applied in self.all(BUFFER_LIMIT) {
             let words: Vec<String> = applied.words.iter().map(ToString::to_string).collect();
             if words.iter().any(|word| has_placeholder(word.as_bytes())) {
-                found = Some((words.join(" "), &applied.origin));
+                setting = Some((words.join(" "), &applied.origin));
                 continue;
             }
             for limits in words.chunks(4) {
@@ -98,11 +102,11 @@ impl Loaded {
                     && client_class(written.as_bytes()) == Some(class)
                 {
                     let [hard, soft] = [hard, soft].map(|size| Bytes::parse(size.as_bytes()).unwrap_or(Bytes(0)));
-                    found = Some((format!("{hard} {soft} {seconds}"), &applied.origin));
+                    setting = Some((format!("{hard} {soft} {seconds}"), &applied.origin));
                 }
             }
         }
-        found
+        setting
     }
 }
 
@@ -120,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn an_option_for_another_class_leaves_this_one_free() {
+    fn ignores_an_option_for_another_client_class() {
         let has = |line: &str| has_option(line.split(' '), REPLICA_BUFFER);
         assert!(has("--client-output-buffer-limit normal 0 0 0 SLAVE 1mb 0 0"));
         assert!(has("--client-output-buffer-limit $(LIMITS)"));

@@ -1,5 +1,4 @@
-//! Every case of the oracle: what a real redis-server 7.0.15 and other servers did, against what we make of the same files
-//! and arguments.
+//! Compares the loader with the recorded behaviour of Redis 7.0.15 and other servers on the same files and arguments.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -12,10 +11,10 @@ use crate::redis::{Server, load};
 
 const DIR: &str = "/oracle";
 
-/// Values of which the cases of other servers than 7.0.15 tell.
+/// The directives whose values were recorded for servers other than Redis 7.0.15.
 const COMPARED: [&str; 4] = ["maxmemory", "maxmemory-policy", "appendonly", "save"];
 
-/// Cases that need more than a grammar: what only a live directory, a module or a start shows.
+/// The skipped cases, with reasons. A parser can't decide them, because they need a real directory, module or startup.
 const LEFT_OUT: &[(&str, &str)] = &[
     ("modules/two-missing", "needs a module: a name without folder is looked for in the system's library folders"),
     ("modules/not-a-module", "needs a module: the file is there and is none"),
@@ -26,7 +25,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
     ("stdin/dev-stdin", "needs a live directory: /dev"),
 ];
 
-/// What of other servers is left out.
+/// The prefixes of the cases that are skipped for servers other than Redis 7.0.15, with reasons.
 const LEFT_OUT_ELSEWHERE: &[(&str, &str)] = &[
     ("memory/1", "no maxmemory is beyond 2^63: servers stop, wrap or refuse there"),
     ("memory/8589934592gb", "the same"),
@@ -66,39 +65,40 @@ impl Files for Folder {
     }
 }
 
-fn expand(text: &str) -> Vec<u8> {
+fn expand_dir_variable(text: &str) -> Vec<u8> {
     text.replace("$DIR", DIR).into_bytes()
 }
 
-fn decode(value: &Value) -> String {
+fn decode_string_or_base64(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
-        other => String::from_utf8_lossy(&bytes(&other["base64"])).into_owned(),
+        other => String::from_utf8_lossy(&decode_base64(&other["base64"])).into_owned(),
     }
 }
 
-fn bytes(base64: &Value) -> Vec<u8> {
+fn decode_base64(base64: &Value) -> Vec<u8> {
     base64::engine::general_purpose::STANDARD.decode(base64.as_str().unwrap()).unwrap()
 }
 
-/// What we make of a case.
-fn read(case: &Value, server: &Server) -> Loaded {
+/// Loads the files and arguments of a recorded case as `server` would.
+fn load_case(case: &Value, server: &Server) -> Loaded {
     let mut files = HashMap::new();
     for (name, text) in case["files"].as_object().into_iter().flatten() {
-        files.insert(format!("{DIR}/{name}"), expand(text.as_str().unwrap()));
+        files.insert(format!("{DIR}/{name}"), expand_dir_variable(text.as_str().unwrap()));
     }
     for (name, text) in case["files_base64"].as_object().into_iter().flatten() {
-        files.insert(format!("{DIR}/{name}"), bytes(text));
+        files.insert(format!("{DIR}/{name}"), decode_base64(text));
     }
     let args: Vec<Vec<u8>> =
-        case["args"].as_array().unwrap().iter().map(|word| expand(word.as_str().unwrap())).collect();
+        case["args"].as_array().unwrap().iter().map(|word| expand_dir_variable(word.as_str().unwrap())).collect();
     let stdin = case["stdin"].as_str().unwrap_or_default().as_bytes();
     let argv0 = case["argv0"].as_str().unwrap_or("redis-server");
     load(&Start { server, argv0, args: &args, working_dir: DIR, stdin: Some(stdin), files: &Folder(files) })
 }
 
-/// What is wrong with how we say that a case ends, if anything.
-fn judge_end(loaded: &Loaded, expect: &Value) -> Result<(), String> {
+/// Checks that the loader predicts the recorded outcome of a case: startup, exit or error. The error describes the
+/// difference.
+fn compare_startup_outcome(loaded: &Loaded, expect: &Value) -> Result<(), String> {
     let first = loaded.problems.first();
     match expect["outcome"].as_str().unwrap() {
         "exit" if loaded.exits => Ok(()),
@@ -112,7 +112,7 @@ fn judge_end(loaded: &Loaded, expect: &Value) -> Result<(), String> {
                 Stage::Start => "start",
                 Stage::Crash => "crash",
             };
-            // From 8.0 on what no directive is comes to its end when no module has claimed it.
+            // From Redis 8.0 on, an unknown directive fails only at startup, when no module has claimed it.
             let is_claimed_late = matches!(problem.kind, ProblemKind::UnknownDirective | ProblemKind::Arity);
             if expect["stage"] == "start" && is_claimed_late && problem.certain {
                 return Ok(());
@@ -130,8 +130,9 @@ fn judge_end(loaded: &Loaded, expect: &Value) -> Result<(), String> {
     }
 }
 
-/// What is wrong with the values that we read from a case, if anything; `names` are those that are compared.
-fn judge_values(
+/// Checks that the loaded settings equal the recorded settings. If `names` is given, only those directives are
+/// compared.
+fn compare_settings(
     loaded: &Loaded,
     expect: &Value,
     defaults: &serde_json::Map<String, Value>,
@@ -139,92 +140,96 @@ fn judge_values(
 ) -> Result<(), String> {
     let Some(config) = expect["config"].as_object() else { return Ok(()) };
     let is_asked = |name: &str| names.is_none_or(|names| names.contains(&name)) && !is_secret_directive(name);
-    let mut expected: BTreeMap<String, String> =
-        config.iter().map(|(name, value)| (name.clone(), decode(value).replace("$DIR", DIR))).collect();
+    let mut expected: BTreeMap<String, String> = config
+        .iter()
+        .map(|(name, value)| (name.clone(), decode_string_or_base64(value).replace("$DIR", DIR)))
+        .collect();
     expected.retain(|name, _| is_asked(name));
-    let mut found = loaded.settings();
-    found.retain(|name, value| {
-        is_asked(name) && defaults.get(name).is_none_or(|default| decode(default).replace("$DIR", DIR) != *value)
+    let mut actual = loaded.settings();
+    actual.retain(|name, value| {
+        is_asked(name)
+            && defaults.get(name).is_none_or(|default| decode_string_or_base64(default).replace("$DIR", DIR) != *value)
     });
-    if found == expected { Ok(()) } else { Err(format!("settings {found:?}, expected {expected:?}")) }
+    if actual == expected { Ok(()) } else { Err(format!("settings {actual:?}, expected {expected:?}")) }
 }
 
 #[test]
-fn every_case_is_as_the_real_server_has_it() {
+fn matches_redis_7_0_15_in_every_recorded_case() {
     let data: Value = serde_json::from_str(include_str!("../../../tests/data/redis-conf/cases.json")).unwrap();
     let defaults = data["defaults"].as_object().unwrap();
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     let cases = data["cases"].as_array().unwrap();
     for case in cases {
         let name = case["name"].as_str().unwrap();
-        let left_out = LEFT_OUT.iter().any(|(case, _)| *case == name);
-        let loaded = read(case, &Server::of_image("redis:7.0.15"));
+        let skipped = LEFT_OUT.iter().any(|(case, _)| *case == name);
+        let loaded = load_case(case, &Server::of_image("redis:7.0.15"));
         let expect = &case["expect"];
-        match judge_end(&loaded, expect).and_then(|()| judge_values(&loaded, expect, defaults, None)) {
-            Ok(()) if left_out => wrong.push(format!("{name}: passes, take it off the list")),
-            Err(why) if !left_out => wrong.push(format!("{name}: {why}\n    {case}")),
+        match compare_startup_outcome(&loaded, expect).and_then(|()| compare_settings(&loaded, expect, defaults, None))
+        {
+            Ok(()) if skipped => mismatches.push(format!("{name}: passes, take it off the list")),
+            Err(difference) if !skipped => mismatches.push(format!("{name}: {difference}\n    {case}")),
             _ => {}
         }
     }
     println!("{} cases, {} left out", cases.len(), LEFT_OUT.len());
-    assert!(wrong.is_empty(), "{} wrong:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} wrong:\n{}", mismatches.len(), mismatches.join("\n"));
 }
 
 #[test]
-fn every_case_is_as_each_other_server_has_it() {
+fn matches_each_other_server_in_every_recorded_case() {
     let data: Value = serde_json::from_str(include_str!("../../../tests/data/redis-conf/cases.json")).unwrap();
     let others: Value = serde_json::from_str(include_str!("../../../tests/data/redis-conf/versions.json")).unwrap();
     let defaults = data["defaults"].as_object().unwrap();
-    let is_left_out = |name: &str| {
+    let is_skipped = |name: &str| {
         LEFT_OUT.iter().any(|(case, _)| *case == name)
             || LEFT_OUT_ELSEWHERE.iter().any(|(start, _)| name.starts_with(start))
     };
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     for (name, differing) in others["servers"].as_object().unwrap() {
         let server = super::answers::server(name);
         for case in data["cases"].as_array().unwrap() {
             let case_name = case["name"].as_str().unwrap();
-            if is_left_out(case_name) || case.get("argv0").is_some() {
+            if is_skipped(case_name) || case.get("argv0").is_some() {
                 continue;
             }
             let expect = differing.get(case_name).unwrap_or(&case["expect"]);
-            let loaded = read(case, &server);
+            let loaded = load_case(case, &server);
             if loaded.mode == Mode::Sentinel {
                 continue;
             }
-            let judged =
-                judge_end(&loaded, expect).and_then(|()| judge_values(&loaded, expect, defaults, Some(&COMPARED)));
-            if let Err(why) = judged {
-                wrong.push(format!("{name} {case_name}: {why}\n    {case}\n    {expect}"));
+            let judged = compare_startup_outcome(&loaded, expect)
+                .and_then(|()| compare_settings(&loaded, expect, defaults, Some(&COMPARED)));
+            if let Err(difference) = judged {
+                mismatches.push(format!("{name} {case_name}: {difference}\n    {case}\n    {expect}"));
             }
         }
     }
-    assert!(wrong.is_empty(), "{} wrong:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} wrong:\n{}", mismatches.len(), mismatches.join("\n"));
 }
 
-/// What a server took is refused with certainty for none of the names that it may go by.
+/// A configuration that a real server accepted must not have a certain problem under any image tag of that server.
 #[test]
-fn what_a_server_takes_is_never_certain_to_be_refused() {
+fn an_accepted_configuration_never_has_a_certain_problem() {
     let data: Value = serde_json::from_str(include_str!("../../../tests/data/redis-conf/cases.json")).unwrap();
     let others: Value = serde_json::from_str(include_str!("../../../tests/data/redis-conf/versions.json")).unwrap();
     let same = Value::Object(serde_json::Map::new());
     let mut servers: Vec<(&str, &Value)> = vec![("redis-7.0.15", &same)];
     servers.extend(others["servers"].as_object().unwrap().iter().map(|(name, differing)| (name.as_str(), differing)));
-    let mut wrong = Vec::new();
+    let mut mismatches = Vec::new();
     for (name, differing) in servers {
         for case in data["cases"].as_array().unwrap() {
             let case_name = case["name"].as_str().unwrap();
             let expect = differing.get(case_name).unwrap_or(&case["expect"]);
-            let is_left_out = LEFT_OUT.iter().any(|(left_out, _)| *left_out == case_name);
-            if is_left_out || expect["outcome"] == "fatal" || (case.get("argv0").is_some() && name != "redis-7.0.15") {
+            let is_skipped = LEFT_OUT.iter().any(|(skipped, _)| *skipped == case_name);
+            if is_skipped || expect["outcome"] == "fatal" || (case.get("argv0").is_some() && name != "redis-7.0.15") {
                 continue;
             }
             for server in super::answers::names_of(name) {
-                if let Some(problem) = read(case, &server).problems.iter().find(|problem| problem.certain) {
-                    wrong.push(format!("{name} {case_name} as {server:?}: {problem:?}"));
+                if let Some(problem) = load_case(case, &server).problems.iter().find(|problem| problem.certain) {
+                    mismatches.push(format!("{name} {case_name} as {server:?}: {problem:?}"));
                 }
             }
         }
     }
-    assert!(wrong.is_empty(), "{} wrong:\n{}", wrong.len(), wrong.join("\n"));
+    assert!(mismatches.is_empty(), "{} wrong:\n{}", mismatches.len(), mismatches.join("\n"));
 }

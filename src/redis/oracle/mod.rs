@@ -1,4 +1,4 @@
-//! What real servers answered, against what we make of the same.
+//! Tests that compare the parser with the recorded answers of real servers.
 
 mod answers;
 mod cases;

@@ -1,11 +1,12 @@
-//! Replays the day on which each release came out: its table and all later ones are hidden, and its valid lines must pass.
+//! Tests that the valid lines of each release would not have been refused with certainty on the day it came out, when
+//! `versions.txt` lacked that release and all later releases.
 
 use super::tags::start;
 use crate::redis::Server;
 use crate::redis::kind::ValueKind;
 use crate::redis::versions::{Directive, Product, Release, Releases, all_directives, releases};
 
-/// Values for the kinds that list none. Each counts only where the release's own table takes it.
+/// Sample values for the types that list no choices. A sample is used only if the release under test accepts it.
 const SAMPLES: [&str; 16] = [
     "yes",
     "no",
@@ -25,15 +26,15 @@ const SAMPLES: [&str; 16] = [
     "normal 0 0 0 replica 256mb 64mb 60",
 ];
 
-fn list_values(directive: &Directive) -> Vec<String> {
+fn list_sample_values(directive: &Directive) -> Vec<String> {
     let mut values: Vec<String> = match &directive.kind {
         ValueKind::OneOf(names) => names.iter().map(ToString::to_string).collect(),
         ValueKind::SomeOf(names) => names.iter().map(ToString::to_string).chain([names.join(" ")]).collect(),
-        ValueKind::Int(least, most) => vec![least.to_string(), most.to_string()],
-        ValueKind::Memory(least, most) | ValueKind::LaxMemory(least, most) => vec![least.to_string(), most.to_string()],
+        ValueKind::Int(min, max) => vec![min.to_string(), max.to_string()],
+        ValueKind::Memory(min, max) | ValueKind::LaxMemory(min, max) => vec![min.to_string(), max.to_string()],
         ValueKind::Events(letters) => vec![(*letters).to_owned()],
         ValueKind::Bool => vec!["yes".to_owned(), "no".to_owned()],
-        // Their tables take anything, which their servers do not.
+        // Plimsoll accepts any value for these types, but real servers do not, so no sample is known to be valid.
         ValueKind::Unsure | ValueKind::Lax => Vec::new(),
         ValueKind::Ignored => vec!["yes".to_owned(), "1000".to_owned()],
         _ => SAMPLES.map(str::to_owned).to_vec(),
@@ -42,8 +43,8 @@ fn list_values(directive: &Directive) -> Vec<String> {
     values
 }
 
-/// Lists the images that can hold a release, its own tag first.
-fn list_images(release: &Release) -> Vec<String> {
+/// Lists the images that can contain `release`, starting with its exact tag.
+fn list_images_for_release(release: &Release) -> Vec<String> {
     let [major, minor, patch] = release.first;
     let (official, name) = match release.product {
         Product::Redis => ("redis", "redis"),
@@ -61,7 +62,7 @@ fn list_images(release: &Release) -> Vec<String> {
 }
 
 #[test]
-fn no_line_of_a_release_was_denied_before_it_had_a_table() {
+fn valid_lines_of_a_release_are_not_refused_while_it_is_unlisted() {
     let mut denied = Vec::new();
     for (index, release) in releases().iter().enumerate() {
         let hidden = Releases::which(|other| other.product == release.product && other.first >= release.first);
@@ -69,15 +70,15 @@ fn no_line_of_a_release_was_denied_before_it_had_a_table() {
         if !known.any(|other| other.product == release.product) {
             continue;
         }
-        let images = list_images(release);
-        let own = Server::of_image(&images[0]);
+        let images = list_images_for_release(release);
+        let current = Server::of_image(&images[0]);
         let earlier: Vec<Server> = images.iter().map(|image| Server::of_image_among(image, known)).collect();
         assert!(earlier.iter().all(|server| server.releases.and(hidden).is_empty()), "{}", images[0]);
         let mut replayed = 0;
         for directive in all_directives().iter().filter(|row| !row.releases.and(Releases::only(index)).is_empty()) {
-            for value in list_values(directive) {
+            for value in list_sample_values(directive) {
                 let line = format!("{} {value}", directive.spelling);
-                if !start(&own, &["/redis.conf"], Some(&line)).problems.is_empty() {
+                if !start(&current, &["/redis.conf"], Some(&line)).problems.is_empty() {
                     continue;
                 }
                 replayed += 1;

@@ -1,11 +1,12 @@
-//! Lists that can be shown whole, because their passwords come from variables or files.
+//! Recognises lists that can be shown unredacted, because their passwords come from variables or files.
 
 use serde_json::Value;
 
 use super::object::redact_value;
 use super::words::names_secret;
 
-/// Returns true if a list of arguments, directives or variables holds no password, though it may name one.
+/// Returns true if a list of arguments, directives or variables contains no password. It may refer to a variable or
+/// file that has a password.
 pub(crate) fn holds_no_secret(list: &Value) -> bool {
     let Some(list) = list.as_array() else { return redact_value(list) == *list };
     let mut doubtful = Vec::new();
@@ -18,7 +19,8 @@ pub(crate) fn holds_no_secret(list: &Value) -> bool {
     redact_value(&doubtful) == doubtful
 }
 
-/// Returns true for an option that sounds like a password, but only has variables, a user's name or a path as its values.
+/// Returns true if the values of a command-line option are only variables, a user name or a path, even if the option's
+/// name suggests a password.
 fn is_harmless_option(option: &[Value]) -> bool {
     let words: Vec<&str> = option.iter().filter_map(Value::as_str).flat_map(str::split_whitespace).collect();
     match words.as_slice() {
@@ -41,7 +43,7 @@ pub(super) fn is_variable(word: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 
-/// Spells each variable in the form that the check of a line accepts.
+/// Replaces each variable reference with `$(PASSWORD)` or `$(X)`, which the redaction of lines recognises as variables.
 fn with_plain_variables(value: &Value) -> Value {
     match value {
         Value::String(text) => {
@@ -67,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_is_open_only_if_all_its_passwords_come_from_elsewhere() {
+    fn shows_a_list_only_if_all_passwords_come_from_variables_or_files() {
         for list in [
             json!(["--save", "", "--requirepass", "$(REDISCLI_AUTH)", "--maxmemory", "768mb"]),
             json!(["redis-server", "--requirepass $(pw_2)", "--masteruser", "copy", "--masterauth", "$(pw_2)"]),

@@ -1,5 +1,5 @@
-//! What may be shown: [`Redacted`] holds JSON in which nothing looks like a password. It hides too much rather than too
-//! little. All words that tell of a password stand in `words.rs`.
+//! Redacts passwords from JSON and from source lines, and in doubt hides too much. `words.rs` lists the names and
+//! options that indicate a password.
 
 mod lists;
 mod object;
@@ -19,31 +19,32 @@ pub(crate) use self::source_line::{ELLIPSIS, find_harmless, find_last_key};
 pub use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};
 
-/// JSON without what looks like a password. Its shape is that of the original.
+/// JSON in which everything that looks like a password is replaced. The structure is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
 pub struct Redacted(Value);
 
 impl Redacted {
-    /// An object, or any part of one.
+    /// Redacts a Kubernetes object, or any part of an object.
     #[must_use]
     pub fn object(object: &Value) -> Self {
         Self(object::redact_value(object))
     }
 
-    /// A probe as a container declares it. Variables such as `$REDIS_PASSWORD` stay: they name a password and hold none.
+    /// Redacts a container's probe. Variables such as `$REDIS_PASSWORD` are kept, because they only refer to a
+    /// password.
     #[must_use]
     pub fn probe(declared: &Value) -> Self {
         Self(probe::redact_probe(declared))
     }
 
-    /// What may be shown.
+    /// Returns a reference to the redacted JSON.
     #[must_use]
     pub fn value(&self) -> &Value {
         &self.0
     }
 
-    /// What may be shown.
+    /// Returns the redacted JSON.
     #[must_use]
     pub fn into_value(self) -> Value {
         self.0

@@ -1,4 +1,4 @@
-//! Objects without anything that looks like a password.
+//! Redacts everything that looks like a password from a Kubernetes object.
 
 use serde_json::{Map, Value};
 
@@ -7,10 +7,10 @@ use super::references::refers_to_secrets_only;
 use super::renames::{RENAME, Renames};
 use super::words::{HIDDEN, NAME_PARTS, OPTIONS_IN_LINE, names_secret, takes_secret};
 
-/// Holds the whole manifest, passwords included, on one line.
+/// The annotation that contains the whole manifest on one line, including its passwords.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// The object without its secrets. Its shape stays.
+/// Returns a copy of `value` with the same structure, in which the secrets are replaced.
 pub(super) fn redact_value(value: &Value) -> Value {
     match value {
         Value::Object(map) => Value::Object(redact_members(map)),
@@ -22,13 +22,13 @@ pub(super) fn redact_value(value: &Value) -> Value {
 }
 
 fn redact_members(map: &Map<String, Value>) -> Map<String, Value> {
-    let has_telling_name = map.get("name").and_then(Value::as_str).is_some_and(names_secret);
+    let has_secret_name = map.get("name").and_then(Value::as_str).is_some_and(names_secret);
     let mut shown = Map::new();
     for (key, value) in map {
-        let is_secret = names_secret(key) || key == LAST_APPLIED || (has_telling_name && key == "value");
+        let is_secret = names_secret(key) || key == LAST_APPLIED || (has_secret_name && key == "value");
         let value = match value {
             value if is_secret && !holds_more(value) => HIDDEN.into(),
-            // A RedisFailover's `customCommandRenames`.
+            // In a RedisFailover's `customCommandRenames`, `to` is the new name of a command, which acts as a password.
             Value::String(name) if key == "to" && map.contains_key("from") && !name.is_empty() => HIDDEN.into(),
             value if key == RENAME => redact_renames(value),
             Value::Object(_) if key.ends_with("Probe") => redact_probe(value),
@@ -39,7 +39,7 @@ fn redact_members(map: &Map<String, Value>) -> Map<String, Value> {
     shown
 }
 
-/// Redacts the arguments of a `rename-command` that is written as a key.
+/// Redacts the new command names in the value of a JSON key `rename-command`.
 fn redact_renames(value: &Value) -> Value {
     match value {
         Value::Array(items) => items.iter().map(redact_renames).collect(),
@@ -54,8 +54,8 @@ fn holds_more(value: &Value) -> bool {
     matches!(value, Value::Object(_) | Value::Array(_) | Value::Bool(_) | Value::Null)
 }
 
-/// The elements of a list. After an option that takes a password, the next word, even if it looks like an option, and all
-/// up to the next option are hidden.
+/// Redacts a list of arguments. After an option that takes a password, the next argument is hidden even if it looks
+/// like an option, and so are all arguments up to the next option.
 fn redact_words(list: &[Value]) -> Value {
     let (mut hides_next, mut hides_rest) = (false, false);
     let (mut shown, mut renames) = (Vec::new(), Renames::default());
@@ -65,7 +65,7 @@ fn redact_words(list: &[Value]) -> Value {
             continue;
         };
         let is_option = text.starts_with('-');
-        // A new name that follows its directive in one text is hidden there.
+        // If `rename-command` and the new name are in the same argument, `redact_line` hides only the name.
         let has_new_name =
             renames.find_new_name(text).is_some_and(|start| Renames::default().find_new_name(text) != Some(start));
         if std::mem::take(&mut hides_next) || has_new_name || (hides_rest && !is_option) {
@@ -79,10 +79,10 @@ fn redact_words(list: &[Value]) -> Value {
     Value::Array(shown)
 }
 
-/// One line of a text: everything after the word that tells of a password is hidden, and what a URL holds before its
-/// host. JSON may hold the password before the word: it is hidden whole.
+/// Hides the rest of a line after the first word that indicates a password, and the credentials in URLs. A line of JSON
+/// with such a word is hidden completely, because the password may precede the word.
 fn redact_line(text: &str) -> String {
-    let lower = text.to_ascii_lowercase(); // As long as the text, whatever it holds.
+    let lower = text.to_ascii_lowercase(); // ASCII lowercasing keeps all byte offsets.
     if lower.trim_start().starts_with(['{', '[']) && names_secret(text) {
         return HIDDEN.to_owned();
     }
@@ -94,37 +94,38 @@ fn redact_line(text: &str) -> String {
     }
 }
 
-/// Where the first password of a line in lower case may begin.
-fn start_of_secret(line: &str) -> Option<usize> {
+/// Returns the byte offset at which the first password in `lowercase_line` may begin.
+fn start_of_secret(lowercase_line: &str) -> Option<usize> {
     let mut starts = Vec::new();
     for part in NAME_PARTS {
-        starts.extend(line.find(part).map(|at| end_of_name(line, at + part.len())));
+        starts.extend(lowercase_line.find(part).map(|offset| end_of_name(lowercase_line, offset + part.len())));
     }
     for option in OPTIONS_IN_LINE {
-        starts.extend(line.find(option).map(|at| at + option.len()));
+        starts.extend(lowercase_line.find(option).map(|offset| offset + option.len()));
     }
-    let directive = line.trim_start();
+    let directive = lowercase_line.trim_start();
     if directive.starts_with("user ") {
-        starts.push(line.len() - directive.len() + "user".len());
+        starts.push(lowercase_line.len() - directive.len() + "user".len());
     }
     starts.into_iter().min()
 }
 
-/// A name may go on after its telling part, as `REDIS_PASSWORD_FILE` does.
-fn end_of_name(line: &str, at: usize) -> usize {
-    let rest = line.get(at..).unwrap_or_default();
-    at + rest.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(rest.len())
+/// Returns the byte offset at which the identifier at `offset` ends. A name such as `REDIS_PASSWORD_FILE` continues
+/// after the part that indicates a password.
+fn end_of_name(line: &str, offset: usize) -> usize {
+    let rest = line.get(offset..).unwrap_or_default();
+    offset + rest.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(rest.len())
 }
 
 fn redact_url(text: &str) -> String {
-    let (mut redacted, mut left) = (String::new(), text);
-    while let Some((before, rest)) = left.split_once("://") {
+    let (mut redacted, mut remaining) = (String::new(), text);
+    while let Some((before, rest)) = remaining.split_once("://") {
         let host = rest.find(['/', ' ', '\'', '"']).unwrap_or(rest.len());
         let user_ends = rest[..host].rfind('@');
         redacted.extend([before, "://", user_ends.map_or("", |_| HIDDEN)]);
-        left = &rest[user_ends.unwrap_or(0)..];
+        remaining = &rest[user_ends.unwrap_or(0)..];
     }
-    redacted + left
+    redacted + remaining
 }
 
 #[cfg(test)]
@@ -133,7 +134,7 @@ mod tests {
     use serde_json::json;
 
     #[track_caller]
-    fn hides(value: &Value) {
+    fn assert_hides_password(value: &Value) {
         let shown = redact_value(value).to_string();
         assert!(!shown.contains("hunter2"), "{shown}");
         assert!(shown.contains(HIDDEN), "{shown}");
@@ -141,29 +142,29 @@ mod tests {
 
     #[test]
     fn passwords_are_never_shown() {
-        hides(&json!({"env": [{"name": "REDIS_PASSWORD", "value": "hunter2"}]}));
-        hides(&json!({"env": [{"value": "hunter2", "name": "authToken"}]}));
-        hides(&json!({"args": ["--requirepass", "hunter2", "--port", "6379"]}));
-        hides(&json!({"args": ["--user", "default", "on", ">hunter2"]}));
-        hides(&json!({"args": ["--sentinel", "auth-pass", "cart", "hunter2"]}));
-        hides(&json!({"args": ["--requirepass hunter2"]}));
-        hides(&json!({"args": ["--requirepass=hunter2"]}));
-        hides(&json!({"command": ["redis-cli", "-a", "hunter2", "ping"]}));
-        hides(&json!({"command": ["sh", "-c", "redis-cli -a hunter2 ping"]}));
-        hides(&json!({"command": ["sh", "-c", "set -e\nexec redis-server --masterauth hunter2"]}));
-        hides(&json!({"redis.conf": "port 6379\nrequirepass hunter2\nmasterauth hunter2\n"}));
-        hides(&json!({"redis.conf": "user default on >hunter2 ~* +@all\n"}));
-        hides(&json!({"sentinel.conf": "SENTINEL AUTH-PASS cart hunter2"}));
-        hides(&json!({"value": "redis://:hunter2@cart:6379/0 redis://:hunter2@cart:6379"}));
-        hides(&json!({"annotations": {LAST_APPLIED: "{\"a\":\"hunter2\"}"}}));
-        hides(&json!({"args": ["--requirepass", "--hunter2", "--port", "6379"]}));
-        hides(&json!({"annotations": {"mine": "{\"value\":\"hunter2\",\"name\":\"REDIS_PASSWORD\"}"}}));
-        hides(&json!({"tls.key": "-----BEGIN PRIVATE KEY-----\nhunter2\n"}));
-        hides(&json!({"spec": {"password": "hunter2"}}));
+        assert_hides_password(&json!({"env": [{"name": "REDIS_PASSWORD", "value": "hunter2"}]}));
+        assert_hides_password(&json!({"env": [{"value": "hunter2", "name": "authToken"}]}));
+        assert_hides_password(&json!({"args": ["--requirepass", "hunter2", "--port", "6379"]}));
+        assert_hides_password(&json!({"args": ["--user", "default", "on", ">hunter2"]}));
+        assert_hides_password(&json!({"args": ["--sentinel", "auth-pass", "cart", "hunter2"]}));
+        assert_hides_password(&json!({"args": ["--requirepass hunter2"]}));
+        assert_hides_password(&json!({"args": ["--requirepass=hunter2"]}));
+        assert_hides_password(&json!({"command": ["redis-cli", "-a", "hunter2", "ping"]}));
+        assert_hides_password(&json!({"command": ["sh", "-c", "redis-cli -a hunter2 ping"]}));
+        assert_hides_password(&json!({"command": ["sh", "-c", "set -e\nexec redis-server --masterauth hunter2"]}));
+        assert_hides_password(&json!({"redis.conf": "port 6379\nrequirepass hunter2\nmasterauth hunter2\n"}));
+        assert_hides_password(&json!({"redis.conf": "user default on >hunter2 ~* +@all\n"}));
+        assert_hides_password(&json!({"sentinel.conf": "SENTINEL AUTH-PASS cart hunter2"}));
+        assert_hides_password(&json!({"value": "redis://:hunter2@cart:6379/0 redis://:hunter2@cart:6379"}));
+        assert_hides_password(&json!({"annotations": {LAST_APPLIED: "{\"a\":\"hunter2\"}"}}));
+        assert_hides_password(&json!({"args": ["--requirepass", "--hunter2", "--port", "6379"]}));
+        assert_hides_password(&json!({"annotations": {"mine": "{\"value\":\"hunter2\",\"name\":\"REDIS_PASSWORD\"}"}}));
+        assert_hides_password(&json!({"tls.key": "-----BEGIN PRIVATE KEY-----\nhunter2\n"}));
+        assert_hides_password(&json!({"spec": {"password": "hunter2"}}));
     }
 
     #[test]
-    fn the_rest_stays() {
+    fn keeps_values_that_are_not_secret() {
         let plain = json!({
             "args": ["/etc/redis/redis.conf", "--maxmemory", "768mb"],
             "env": [{"name": "REDIS_PASSWORD", "valueFrom": {"secretKeyRef": {"name": "cart", "key": "redis"}}}],

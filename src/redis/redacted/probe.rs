@@ -1,20 +1,20 @@
-//! Passwords that stand in a probe's command or headers, taken out before it is shown.
+//! Redacts the passwords in a probe's command and HTTP headers.
 //!
-//! A password has no shape of its own, so a command is shown up to the first word that is not known to be none: programs,
-//! options, commands of Redis and their answers, paths of scripts, variables.
+//! A password can look like anything, so a command is shown only up to the first word that is not known to be safe.
+//! Safe words are programs, options, Redis commands and replies, paths of scripts, and variables.
 
 use serde_json::Value;
 
 use super::words::{HIDDEN, PROBE_OPTIONS, PROBE_WORDS};
 
-/// Where a word of a shell ends.
+/// The characters that end a word in a shell command.
 const SEPARATORS: &str = " \t\n\"'`;|&()<>=![]{},";
-/// Words behind which a command begins.
+/// The shell keywords after which a new command begins.
 const OPENERS: [&str; 7] = ["if", "then", "else", "do", "while", "until", "elif"];
-/// Words behind which a number stands that is no password, but for options, scripts and other numbers.
+/// The words after which a number is not a password. A number is also safe after an option, a script or another number.
 const COUNTED: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
 
-/// A probe as declared, without passwords.
+/// Returns a copy of the probe `declared` without passwords.
 pub(super) fn redact_probe(declared: &Value) -> Value {
     let mut shown = declared.clone();
     if let Some(command) = shown.pointer_mut("/exec/command").and_then(Value::as_array_mut) {
@@ -29,54 +29,58 @@ pub(super) fn redact_probe(declared: &Value) -> Value {
 }
 
 fn redact_words(command: &mut [Value]) {
-    let mut before = String::new();
+    let mut previous_word = String::new();
     for word in command {
         let Some(text) = word.as_str().map(str::to_owned) else { continue };
         // Without a shell only `$(NAME)` is a variable.
         let reference = text.strip_prefix("$(").and_then(|text| text.strip_suffix(')'));
         if !reference.is_some_and(is_name) {
-            *word = if text.starts_with('$') { HIDDEN.into() } else { redact_line(&text, &before).into() };
+            *word = if text.starts_with('$') { HIDDEN.into() } else { redact_line(&text, &previous_word).into() };
         }
-        before = text;
+        previous_word = text;
     }
 }
 
-/// A word, or a line of a shell, up to the first word that may be a password. `before` is the word in front of it.
-fn redact_line(text: &str, before: &str) -> String {
-    // Only a script assigns variables; a password may look like it.
-    let mut begins_command = before.starts_with('-') && before.ends_with('c');
-    let mut before = before;
-    let mut at = 0;
+/// Returns `text`, an argument or a shell script, up to the first word that may be a password. `previous_word` is the
+/// argument before `text`.
+fn redact_line(text: &str, previous_word: &str) -> String {
+    // `NAME=` is an assignment only in a script after `-c`. Elsewhere it may be part of a password.
+    let mut begins_command = previous_word.starts_with('-') && previous_word.ends_with('c');
+    let mut previous_word = previous_word;
+    let mut offset = 0;
     for piece in text.split_inclusive(|letter: char| SEPARATORS.contains(letter)) {
         let word = piece.trim_end_matches(|letter: char| SEPARATORS.contains(letter));
         let end = piece.get(word.len()..).unwrap_or_default();
         if !word.is_empty() {
             let is_assigned = begins_command && end == "=" && is_name(word);
-            if !is_assigned && !is_harmless(word, before) {
-                let kept = text.get(..at).unwrap_or_default().trim_end_matches(['"', '\'']);
+            if !is_assigned && !is_harmless(word, previous_word) {
+                let kept = text.get(..offset).unwrap_or_default().trim_end_matches(['"', '\'']);
                 return format!("{kept}{HIDDEN}");
             }
-            before = word;
+            previous_word = word;
             begins_command = OPENERS.contains(&word);
         }
         begins_command |= end.starts_with([';', '|', '&', '(', '\n']);
-        at += piece.len();
+        offset += piece.len();
     }
     text.to_owned()
 }
 
-/// Whether a word is certainly no password, behind this one.
-fn is_harmless(word: &str, before: &str) -> bool {
+/// Returns true if `word` is certainly not a password when it follows `previous_word`.
+fn is_harmless(word: &str, previous_word: &str) -> bool {
     if word.starts_with('$') {
         return word.chars().skip(1).all(|letter| letter.is_ascii_alphanumeric() || "_?#@*".contains(letter));
     }
-    if PROBE_OPTIONS.contains(&before) {
+    if PROBE_OPTIONS.contains(&previous_word) {
         return false;
     }
-    let counts = before.starts_with('-') || before.ends_with(".sh") || COUNTED.contains(&before) || is_number(before);
+    let expects_number = previous_word.starts_with('-')
+        || previous_word.ends_with(".sh")
+        || COUNTED.contains(&previous_word)
+        || is_number(previous_word);
     let name = word.rsplit('/').next().unwrap_or_default();
     let is_path = word.starts_with('/') && (name.ends_with(".sh") || PROBE_WORDS.contains(&name));
-    (is_number(word) && counts) || is_path || PROBE_WORDS.contains(&word) || PROBE_OPTIONS.contains(&word)
+    (is_number(word) && expects_number) || is_path || PROBE_WORDS.contains(&word) || PROBE_OPTIONS.contains(&word)
 }
 
 fn is_number(word: &str) -> bool {
@@ -94,31 +98,43 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn shows(command: &Value, expected: &Value) {
+    fn assert_redacts_to(command: &Value, expected: &Value) {
         assert_eq!(redact_probe(&json!({"exec": {"command": command}}))["exec"]["command"], *expected);
     }
 
     #[test]
     fn hides_what_follows_an_option() {
-        shows(&json!(["redis-cli", "-a", "$hunter2", "ping"]), &json!(["redis-cli", "-a", HIDDEN, "ping"]));
-        shows(&json!(["sh", "-c", "redis-cli -a 'hunter 2' ping"]), &json!(["sh", "-c", "redis-cli -a (redacted)"]));
-        shows(&json!(["sh", "-c", "REDISCLI_AUTH=x redis-cli ping"]), &json!(["sh", "-c", "REDISCLI_AUTH=(redacted)"]));
-        shows(&json!(["sh", "-c", "redis-cli -a\"x y\" ping"]), &json!(["sh", "-c", "redis-cli -a(redacted)"]));
-        shows(&json!(["sh", "-c", "redis-cli -ax ping"]), &json!(["sh", "-c", "redis-cli (redacted)"]));
-        shows(&json!(["sh", "-c", "P=x; redis-cli -a $P ping"]), &json!(["sh", "-c", "P=(redacted)"]));
-        shows(&json!(["sh", "-c", "echo 12345 | redis-cli -x auth"]), &json!(["sh", "-c", "(redacted)"]));
-        shows(
+        assert_redacts_to(&json!(["redis-cli", "-a", "$hunter2", "ping"]), &json!(["redis-cli", "-a", HIDDEN, "ping"]));
+        assert_redacts_to(
+            &json!(["sh", "-c", "redis-cli -a 'hunter 2' ping"]),
+            &json!(["sh", "-c", "redis-cli -a (redacted)"]),
+        );
+        assert_redacts_to(
+            &json!(["sh", "-c", "REDISCLI_AUTH=x redis-cli ping"]),
+            &json!(["sh", "-c", "REDISCLI_AUTH=(redacted)"]),
+        );
+        assert_redacts_to(
+            &json!(["sh", "-c", "redis-cli -a\"x y\" ping"]),
+            &json!(["sh", "-c", "redis-cli -a(redacted)"]),
+        );
+        assert_redacts_to(&json!(["sh", "-c", "redis-cli -ax ping"]), &json!(["sh", "-c", "redis-cli (redacted)"]));
+        assert_redacts_to(&json!(["sh", "-c", "P=x; redis-cli -a $P ping"]), &json!(["sh", "-c", "P=(redacted)"]));
+        assert_redacts_to(&json!(["sh", "-c", "echo 12345 | redis-cli -x auth"]), &json!(["sh", "-c", "(redacted)"]));
+        assert_redacts_to(
             &json!(["sh", "-c", "redis-cli -a $0 ping", "12345"]),
             &json!(["sh", "-c", "redis-cli -a $0 ping", HIDDEN]),
         );
-        shows(&json!(["redis-cli", "-u", "redis://u:p@h"]), &json!(["redis-cli", "-u", HIDDEN]));
+        assert_redacts_to(&json!(["redis-cli", "-u", "redis://u:p@h"]), &json!(["redis-cli", "-u", HIDDEN]));
         for password in ["aHVudGVy=", "aHVu=dGVy"] {
-            shows(&json!(["redis-cli", "-a", password, "ping"]), &json!(["redis-cli", "-a", HIDDEN, "ping"]));
+            assert_redacts_to(
+                &json!(["redis-cli", "-a", password, "ping"]),
+                &json!(["redis-cli", "-a", HIDDEN, "ping"]),
+            );
         }
     }
 
     #[test]
-    fn keeps_what_holds_no_password() {
+    fn keeps_commands_without_a_password() {
         for command in [
             json!(["sh", "-c", "redis-cli -h localhost -a \"$REDIS_PASSWORD\" ping"]),
             json!(["redis-cli", "-a", "$(REDIS_PASSWORD)", "ping"]),
@@ -128,7 +144,7 @@ mod tests {
             json!(["redis-cli", "-h", "localhost", "-p", "6379", "ping"]),
             json!(["sh", "-c", "R=$(timeout -s 3 5 redis-cli ping); if [ \"$R\" != \"PONG\" ]; then exit 1; fi"]),
         ] {
-            shows(&command, &command);
+            assert_redacts_to(&command, &command);
         }
     }
 

@@ -1,8 +1,8 @@
-//! Lines of a script that take their passwords from variables or files. They hold no secret, and may be shown.
+//! Recognises script lines that take their passwords from variables or files, and so can be shown unredacted.
 
 use super::words::{OPTIONS_IN_LINE, names_secret};
 
-/// Returns true if a variable or a file follows each word of a line that tells of a password, and there is such a word.
+/// Returns true if `line` has a word that indicates a password, and a variable or a file follows each such word.
 pub(super) fn refers_to_secrets_only(line: &str) -> bool {
     let mut words = line.split_whitespace().peekable();
     let mut has_reference = false;
@@ -14,13 +14,13 @@ pub(super) fn refers_to_secrets_only(line: &str) -> bool {
             continue;
         }
         let next = words.peek().copied().unwrap_or_default();
-        let is_open = match word.split_once('=') {
+        let is_safe = match word.split_once('=') {
             Some((_, value)) => is_reference(value),
-            None if is_reference(word) => !next.ends_with('='), // A test compares it with the password.
+            None if is_reference(word) => !next.ends_with('='), // In a test such as `[ $PW = x ]`, the password follows.
             None if word.trim_start_matches('"').starts_with('/') => word.trim_end_matches(['"', ';']).ends_with(')'),
             None => is_reference(next) && !word.contains(['$', ':']),
         };
-        if !is_open {
+        if !is_safe {
             return false;
         }
         has_reference = true;
@@ -28,7 +28,7 @@ pub(super) fn refers_to_secrets_only(line: &str) -> bool {
     has_reference
 }
 
-/// Returns true for `${NAME}`, `$(NAME)`, a `$NAME` that tells of a password, and the start of `$(cat FILE)`.
+/// Returns true for `${NAME}`, `$(NAME)`, a `$NAME` whose name indicates a password, and the start of `$(cat FILE)`.
 fn is_reference(word: &str) -> bool {
     let Some(rest) = word.trim_matches(['"', ';']).strip_prefix('$') else { return false };
     if matches!(rest, "(cat" | "(<") {
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_open_only_if_all_its_passwords_come_from_elsewhere() {
+    fn shows_a_line_only_if_all_passwords_come_from_variables_or_files() {
         for line in [
             "exec valkey-server \"$FILE\" --requirepass \"${VALKEY_PASSWORD}\" --maxmemory 384mb",
             "redis-server --requirepass $REDIS_PASSWORD --masterauth $(PW)",

@@ -1,29 +1,29 @@
-//! The new name in `rename-command`. It acts as a password, unless it is empty.
+//! Finds the new name in a `rename-command` directive. That name acts as a password, unless it is empty.
 
 pub(super) const RENAME: &str = "rename-command";
 
-/// Follows the words of a line, or of a list of arguments.
+/// A scanner that finds the new name of `rename-command` in a line or a list of arguments.
 #[derive(Default)]
 pub(super) struct Renames {
-    /// The number of words before the new name; `None` outside the directive.
+    /// The number of words that remain before the new name; `None` outside a `rename-command` directive.
     left: Option<u8>,
     is_after_sentinel: bool,
 }
 
 impl Renames {
-    /// Reads the next text, and returns where the first new name in it starts.
+    /// Scans `text`, the next line or argument, and returns the byte offset of the first new command name in it.
     pub(super) fn find_new_name(&mut self, text: &str) -> Option<usize> {
         if text.is_empty() {
             self.left = None;
         }
-        let (mut start, mut found) = (0, None);
+        let (mut start, mut first_offset) = (0, None);
         for word in text.to_ascii_lowercase().split([' ', '\t', '\n', '\r', ',']) {
             if !word.is_empty() && self.is_new_name(word) {
-                found = found.or(Some(start));
+                first_offset = first_offset.or(Some(start));
             }
             start += word.len() + 1;
         }
-        found
+        first_offset
     }
 
     fn is_new_name(&mut self, word: &str) -> bool {
@@ -31,16 +31,16 @@ impl Renames {
         let is_name = self.left == Some(0) && !is_empty_name(word);
         self.left = match word.split_once(RENAME) {
             Some((_, rest)) if rest.starts_with('=') => Some(0),
-            // Sentinel's directive names the master first.
+            // In `sentinel rename-command`, the master's name comes before the command.
             Some(("", _)) if is_after_sentinel => Some(2),
             Some(_) => Some(1),
-            None => self.left.and_then(|left| left.checked_sub(1)),
+            None => self.left.and_then(|remaining| remaining.checked_sub(1)),
         };
         is_name
     }
 }
 
-/// Returns true for `""` and `''`, also with the escapes and the closing signs of a script or list.
+/// Returns true for `""` and `''`, also with backslashes and a closing `;`, `]` or `)`.
 fn is_empty_name(word: &str) -> bool {
     word.matches(['"', '\'']).count() >= 2 && word.chars().all(|letter| "\"'\\;])".contains(letter))
 }

@@ -1,32 +1,34 @@
-//! Values that sound like a password, but only say where one is. A diff must show them, or it can't be applied.
+//! Recognises values that only refer to a password, such as the name of a Secret. A diff must show them, or it can't be
+//! applied.
 
 use serde_json::Value;
 
 use super::lists::is_variable;
 use super::probe::redact_probe;
 
-/// Puts variables and the names of Secrets and files back into the redacted form of a value.
-pub(crate) fn show_secret_names(written: &Value, shown: &mut Value) {
-    match (written, shown) {
-        (Value::Object(members), Value::Object(shown)) => {
+/// Copies variable references and the names of Secrets and files from `original` back into its `redacted` form.
+pub(crate) fn show_secret_names(original: &Value, redacted: &mut Value) {
+    match (original, redacted) {
+        (Value::Object(members), Value::Object(redacted)) => {
             for (key, member) in members {
                 let name = members.get("name").and_then(Value::as_str).filter(|_| key == "value").unwrap_or(key);
-                match shown.get_mut(key) {
-                    Some(shown) if names_place(name, member) => shown.clone_from(member),
-                    Some(shown) => show_secret_names(member, shown),
+                match redacted.get_mut(key) {
+                    Some(redacted) if names_place(name, member) => redacted.clone_from(member),
+                    Some(redacted) => show_secret_names(member, redacted),
                     None => {}
                 }
             }
         }
-        (Value::Array(items), Value::Array(shown)) => {
-            items.iter().zip(shown).for_each(|(item, shown)| show_secret_names(item, shown));
+        (Value::Array(items), Value::Array(redacted)) => {
+            items.iter().zip(redacted).for_each(|(item, redacted)| show_secret_names(item, redacted));
         }
-        (Value::String(text), shown) if text.is_empty() || is_variable(text) => shown.clone_from(written),
+        (Value::String(text), redacted) if text.is_empty() || is_variable(text) => redacted.clone_from(original),
         _ => {}
     }
 }
 
-/// Returns true if the value of a key or of a variable only says where a password is, or that there is none.
+/// Returns true if the `value` of the key or variable `name` only gives the location of a password, or states that
+/// there is no password.
 fn names_place(name: &str, value: &Value) -> bool {
     let name = name.to_ascii_lowercase();
     let Some(text) = value.as_str() else { return name.ends_with("probe") && has_only_variables(value) };
@@ -34,13 +36,15 @@ fn names_place(name: &str, value: &Value) -> bool {
     is_file || ["existingsecret", "secretname", "allow_empty"].iter().any(|part| name.contains(part))
 }
 
-/// The redaction of probes knows a variable only without braces.
+/// Returns true if redaction would not change the exec probe. `${NAME}` is rewritten first, because `redact_probe`
+/// recognises only `$NAME`.
 fn has_only_variables(probe: &Value) -> bool {
     let plain = serde_json::from_str::<Value>(&probe.to_string().replace("${", "$"));
     plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)
 }
 
-/// Returns true for a line of a template that names a Secret, or whose value is a variable or an action without a literal.
+/// Returns true if a line of a Helm template names a Secret, or if its value is a variable or a `{{ }}` action without
+/// a literal.
 pub(crate) fn is_secret_name_line(line: &str) -> bool {
     let entry = line.trim().trim_start_matches("- ");
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphabetic());
@@ -59,7 +63,7 @@ mod tests {
     use super::{is_secret_name_line, show_secret_names};
     use crate::redis::Redacted;
 
-    fn show(written: &Value) -> Value {
+    fn redact_and_restore(written: &Value) -> Value {
         let mut shown = Redacted::object(written).into_value();
         show_secret_names(written, &mut shown);
         shown
@@ -78,7 +82,7 @@ mod tests {
             json!(["--requirepass", "$(REDIS_PASSWORD)"]),
             probe("redis-cli -a \"${REDIS_PASSWORD}\" ping\n"),
         ] {
-            assert_eq!(show(&written), written);
+            assert_eq!(redact_and_restore(&written), written);
         }
         for line in ["  valueFrom:", "- name: REDIS_PASSWORD", "key: password", "value: {{ .Values.password | quote }}"]
         {
@@ -95,7 +99,7 @@ mod tests {
             probe("redis-cli -a ${REDIS_PASSWORD:-hunter2} ping"),
             probe("redis-cli -a ${REDIS_PASSWORD}hunter2 ping"),
         ] {
-            assert!(!show(&written).to_string().contains("hunter2"), "{written}");
+            assert!(!redact_and_restore(&written).to_string().contains("hunter2"), "{written}");
         }
         for line in
             ["value: hunter2", "- hunter2", "value: {{ .Values.a | default \"hunter2\" }}", "name: a, value: hunter2"]

@@ -1,8 +1,8 @@
-//! The part of a line of YAML, JSON or redis.conf that an excerpt may show.
+//! Finds the part of a line of YAML, JSON or redis.conf that a source excerpt may show.
 //!
-//! A password has no shape of its own, and its name may be on another line. So a line is shown only up to the first word
-//! that is not known to be harmless: keys, the values of some fields, switches, small numbers, references to variables, and
-//! directives without a password.
+//! A password can look like anything, and its name may be on another line. So a line is shown only up to the first word
+//! that is not known to be safe. Safe words are keys, the values of some fields, booleans, small numbers, references to
+//! variables, and directives without a password.
 
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ use super::renames::RENAME;
 use super::words::{HIDDEN, is_secret_directive, names_secret};
 use crate::redis::versions::is_directive;
 
-/// Stands for the rest of a line that is not known to be harmless.
+/// The marker that replaces the rest of a line if that rest is not known to be free of passwords.
 pub(crate) const ELLIPSIS: &str = "…";
 
 /// Fields whose values are never passwords.
@@ -20,87 +20,88 @@ const FIELDS: &str = "accessModes apiVersion app architecture claimName clusterI
     podManagementPolicy port protocol publishNotReadyAddresses quorum readOnly readOnlyRootFilesystem registry replicaCount \
     replicas repository resourcesPreset role runAsUser serviceName shards size sizeLimit storage storageClass storageClassName \
     subPath tag targetPort topologyKey type updateMode";
-/// The ends of the names of more such fields.
+/// The suffixes of further field names whose values are never passwords.
 const FIELD_ENDS: &str =
     "Class Count Limit Mode Name Path Percent Policy Port Preset Seconds Size Strategy Type Version";
-/// Programs and their words.
+/// The names of programs, and their common arguments, that are safe to show.
 const PROGRAMS: &str = "redis-server redis-sentinel redis-cli valkey-server valkey-sentinel valkey-cli keydb-server exec sh \
     bash -c -ec echo ping";
-/// Words of YAML and shells that hold no data.
+/// The punctuation of YAML and the shell, which contains no data.
 const SIGNS: &str = ": - --- | |- |+ > >- >> && ; \\";
-/// Directives that the table of versions does not list.
+/// The keywords of redis.conf that `versions.txt` does not list.
 const STATEMENTS: &str = "include loadmodule rename-command sentinel user";
 
-/// The harmless start of a text.
+/// The start of a line that contains no password and so may be shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Harmless {
-    /// Its length in bytes.
+    /// The length of the prefix in bytes.
     pub(crate) length: usize,
-    /// The marker for the rest; `None` if nothing is left out.
+    /// The marker that replaces the rest of the line; `None` if the whole line is shown.
     pub(crate) rest: Option<&'static str>,
 }
 
-/// The meaning of the next word.
+/// The kind of word that the scanner expects next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Next {
     Anything,
-    /// The value of a variable, whose name may follow it.
+    /// The `value` of an environment variable, whose `name` may come later.
     Variable,
-    /// The value of one of [`FIELDS`].
+    /// The value of a field in [`SAFE_FIELDS`], which is never a password.
     Field,
-    /// So many more words of a directive; numbers may follow them.
+    /// An argument of a directive, with the number of arguments that remain. Numbers may follow the last argument.
     Arguments(u8),
-    /// So many more words of `rename-command` before the new name, which acts as a password.
+    /// An argument of `rename-command`, with the number of words before the new name, which acts as a password.
     Rename(u8),
-    /// A password, unless it is a key: an earlier name or line tells of one.
+    /// A word that follows a mention of a password. It is treated as a password unless it is a key.
     MaybePassword,
     Password,
     Comment,
 }
 
-/// Returns the harmless start of `text`, which is part of one line. `before` is the text that precedes it in its file, and
-/// `quoted` a word that the finding's message shows anyway.
-pub(crate) fn find_harmless(before: &str, text: &str, quoted: Option<&str>) -> Harmless {
-    let mut next = after_last_word(before);
+/// Returns the prefix of `text`, a part of one line, that is safe to show. `preceding_text` is the text before it in
+/// the file, and `word_in_message` is a word that the finding's message shows anyway.
+pub(crate) fn find_harmless(preceding_text: &str, text: &str, word_in_message: Option<&str>) -> Harmless {
+    let mut expected = after_last_word(preceding_text);
     let mut length = text.len() - text.trim_start_matches([' ', '\t']).len();
     for range in split_words(text) {
         let word = &text[range.clone()];
         let key = read_key(text, &range);
-        if next == Next::Rename(0) && has_empty_word(text.get(length..range.start).unwrap_or_default()) {
-            next = Next::Anything;
+        if expected == Next::Rename(0) && has_empty_word(text.get(length..range.start).unwrap_or_default()) {
+            expected = Next::Anything;
         }
-        let after = match (&key, next) {
+        let after = match (&key, expected) {
             (None, Next::Password | Next::MaybePassword) if is_pod_variable(word) => Some(Next::Anything),
             (_, Next::Password | Next::Comment | Next::Rename(0)) => None,
-            (Some((key, _)), _) => Some(after_key(key, next)),
-            (None, _) if quoted.is_some_and(|quoted| quoted.eq_ignore_ascii_case(word)) => Some(Next::Comment),
-            (None, _) => after_word(word, next),
+            (Some((key, _)), _) => Some(after_key(key, expected)),
+            (None, _) if word_in_message.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => Some(Next::Comment),
+            (None, _) => after_word(word, expected),
         };
         let Some(after) = after else {
-            let is_password = matches!(next, Next::Password | Next::MaybePassword | Next::Rename(0));
+            let is_password = matches!(expected, Next::Password | Next::MaybePassword | Next::Rename(0));
             return Harmless { length, rest: Some(if is_password { HIDDEN } else { ELLIPSIS }) };
         };
-        next = after;
+        expected = after;
         length = key.map_or(range.end, |(_, end)| end);
     }
-    // A password may consist of separators.
-    let has_rest = next == Next::Password && !text[length..].trim().is_empty();
+    // A password may consist only of separator characters, which `split_into_word_ranges` skips.
+    let has_rest = expected == Next::Password && !text[length..].trim().is_empty();
     if has_rest { Harmless { length, rest: Some(HIDDEN) } } else { Harmless { length: text.len(), rest: None } }
 }
 
-/// Returns true if the separators between two words hold `""` or `''`.
+/// Returns true if `gap`, the text between two words, contains `""` or `''`.
 fn has_empty_word(gap: &str) -> bool {
     ["\"\"", "''", "\\\"\\\""].iter().any(|empty| gap.contains(empty))
 }
 
-/// Returns where the key starts whose value follows `text`; `None` if `text` does not end in a key.
+/// Returns the byte offset of the mapping key at the end of `text`; `None` if `text` does not end in a key.
 pub(crate) fn find_last_key(text: &str) -> Option<usize> {
     let range = split_words(text).pop()?;
     read_key(text, &range)?;
     Some(range.start - usize::from(text[..range.start].ends_with(['"', '\''])))
 }
 
-/// Reads the last word that holds data: `- --requirepass` tells what the next line is.
+/// Returns the kind of word that follows `text`, from its last word other than punctuation. For example, a password
+/// follows `- --requirepass`.
 fn after_last_word(text: &str) -> Next {
     let words = split_words(text);
     let Some(range) = words.iter().rfind(|range| !is_listed(SIGNS, &text[(*range).clone()])) else {
@@ -112,12 +113,12 @@ fn after_last_word(text: &str) -> Next {
     }
     match word.strip_prefix("--").and_then(after_directive) {
         Some(Next::Arguments(_)) => Next::Arguments(1),
-        Some(next @ Next::Rename(_)) => next,
+        Some(expected @ Next::Rename(_)) => expected,
         _ => Next::Anything,
     }
 }
 
-fn after_key(key: &str, next: Next) -> Next {
+fn after_key(key: &str, expected: Next) -> Next {
     if tells_of_password(key) && key != "a" {
         Next::Password
     } else if is_listed(FIELDS, key)
@@ -126,31 +127,31 @@ fn after_key(key: &str, next: Next) -> Next {
     {
         Next::Field
     } else if key == "value" {
-        if next == Next::MaybePassword { Next::Password } else { Next::Variable }
+        if expected == Next::MaybePassword { Next::Password } else { Next::Variable }
     } else {
         after_directive(key).unwrap_or(Next::Anything)
     }
 }
 
-/// Returns the meaning of the word after this one; `None` if this one may not be shown.
-fn after_word(word: &str, next: Next) -> Option<Next> {
+/// Returns the kind of word that follows `word`; `None` if `word` itself is not safe to show.
+fn after_word(word: &str, expected: Next) -> Option<Next> {
     if is_listed(SIGNS, word) {
-        return Some(next);
+        return Some(expected);
     }
     if word == "#" {
         return Some(Next::Comment);
     }
-    match next {
+    match expected {
         _ if word.contains("://") => None,
         Next::Field if tells_of_password(word) => Some(Next::MaybePassword),
         Next::Field => Some(Next::Anything),
         Next::Arguments(3) if word.eq_ignore_ascii_case(RENAME) => Some(Next::Rename(2)),
-        Next::Rename(left) => left.checked_sub(1).map(Next::Rename),
-        Next::Arguments(left @ 1..) if !word.starts_with("--") && !word.contains('=') => {
-            Some(if tells_of_password(word) { Next::Password } else { Next::Arguments(left - 1) })
+        Next::Rename(remaining) => remaining.checked_sub(1).map(Next::Rename),
+        Next::Arguments(remaining @ 1..) if !word.starts_with("--") && !word.contains('=') => {
+            Some(if tells_of_password(word) { Next::Password } else { Next::Arguments(remaining - 1) })
         }
-        Next::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => Some(next),
-        Next::Arguments(0) if is_address(word) => Some(next),
+        Next::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => Some(expected),
+        Next::Arguments(0) if is_address(word) => Some(expected),
         Next::MaybePassword if !word.starts_with("--") => None,
         Next::Variable if !word.starts_with("--") && !is_size(word) => None,
         _ if is_size(word) || is_program(word) || is_plain_value(word) || is_reference(word) => Some(Next::Anything),
@@ -161,7 +162,7 @@ fn after_word(word: &str, next: Next) -> Option<Next> {
     }
 }
 
-/// Returns the meaning of the word after a directive's name; `None` if this is not one.
+/// Returns the kind of word that follows the directive name `word`; `None` if `word` is not a directive.
 fn after_directive(word: &str) -> Option<Next> {
     let name = word.to_ascii_lowercase();
     if !is_directive(&name) && !is_listed(STATEMENTS, &name) {
@@ -186,7 +187,7 @@ fn is_size(word: &str) -> bool {
     unit.len() < word.len() && ["kb", "mb", "gb", "Ki", "Mi", "Gi"].iter().any(|known| known.eq_ignore_ascii_case(unit))
 }
 
-/// Returns true for a switch, or for a number that is too short for a password: `50`, `250m`, `30s`, `75%`.
+/// Returns true for a boolean, `null`, or a number that is too short for a password: `50`, `250m`, `30s`, `75%`.
 fn is_plain_value(word: &str) -> bool {
     let number = word.strip_suffix(['m', 's', '%']).unwrap_or(word);
     matches!(word, "yes" | "no" | "true" | "false" | "null")
@@ -203,7 +204,7 @@ fn is_pod_variable(word: &str) -> bool {
     word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')')).is_some_and(is_variable_name)
 }
 
-/// Returns true for a variable of the Pod or of a shell.
+/// Returns true for a reference to a variable: Kubernetes' `$(NAME)`, or the shell's `$NAME`, `$@` or `$1`.
 fn is_reference(word: &str) -> bool {
     let name = word.strip_prefix('$').unwrap_or_default();
     is_pod_variable(word) || is_variable_name(name) || matches!(name.as_bytes(), [b'@' | b'0'..=b'9'])
@@ -213,13 +214,13 @@ fn is_variable_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
 }
 
-/// Returns true for the parts of `--maxmemory=1gb`.
+/// Returns true if `option=value` sets a directive to a size, a boolean or a short number, as `--maxmemory=1gb` does.
 fn is_harmless_option(option: &str, value: &str) -> bool {
     option.strip_prefix("--").and_then(after_directive) == Some(Next::Arguments(1))
         && (is_size(value) || is_plain_value(value))
 }
 
-/// Returns true for a program, or the path of a script or configuration file.
+/// Returns true for a known program, or for the path of a `.sh` or `.conf` file.
 fn is_program(word: &str) -> bool {
     let name = word.rsplit('/').next().unwrap_or(word);
     let is_file = matches!(name.rsplit_once('.'), Some((_, "conf" | "sh")));
@@ -234,7 +235,7 @@ fn is_of_name(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._/-".contains(&byte)
 }
 
-/// Reads a word as `key:` or `"key":`. Returns the key and the end of its colon.
+/// Parses the range `word` of `text` as `key:` or `"key":`. Returns the key and the byte offset after its colon.
 fn read_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> {
     let written = &text[word.clone()];
     let (key, end) = if text[..word.start].ends_with(['"', '\'']) {
@@ -248,28 +249,29 @@ fn read_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> 
     (!key.is_empty() && key.bytes().all(is_of_name)).then_some((key, end))
 }
 
-/// Splits at spaces, the punctuation of flow style, the colon after a quoted key, and escapes such as `\n`.
+/// Returns the byte ranges of the words in `text`. Words are separated by whitespace, the punctuation of YAML's flow
+/// style, the colon after a quoted key, and escapes such as `\n`.
 fn split_words(text: &str) -> Vec<Range<usize>> {
     let bytes = text.as_bytes();
-    let (mut words, mut start, mut at) = (Vec::new(), 0, 0);
-    while at < bytes.len() {
-        let gap = match &bytes[at..] {
+    let (mut words, mut start, mut offset) = (Vec::new(), 0, 0);
+    while offset < bytes.len() {
+        let gap = match &bytes[offset..] {
             [b'\\', b'n' | b'r' | b't' | b'"', ..] | [b'"' | b'\'', b':', ..] => 2,
             [b'"' | b'\'', b' ', b':', ..] => 3,
             [byte, ..] if byte.is_ascii_whitespace() || b",[]{}\"'".contains(byte) => 1,
             _ => {
-                at += 1;
+                offset += 1;
                 continue;
             }
         };
-        if start < at {
-            words.push(start..at);
+        if start < offset {
+            words.push(start..offset);
         }
-        at += gap;
-        start = at;
+        offset += gap;
+        start = offset;
     }
-    if start < at {
-        words.push(start..at);
+    if start < offset {
+        words.push(start..offset);
     }
     words
 }
@@ -278,7 +280,7 @@ fn split_words(text: &str) -> Vec<Range<usize>> {
 mod tests {
     use super::*;
 
-    fn show(before: &str, text: &str) -> String {
+    fn redact_excerpt(before: &str, text: &str) -> String {
         let Harmless { length, rest } = find_harmless(before, text, None);
         format!("{}{}", &text[..length], rest.map_or(String::new(), |rest| format!(" {rest}")))
     }
@@ -304,10 +306,10 @@ mod tests {
             "redisConfig: {maxMemoryPercentOfLimit: 50, podAntiAffinityPreset: soft}",
             "command: [sh, -c, /health/ready.sh 1]",
         ] {
-            assert_eq!(show("", line), line);
+            assert_eq!(redact_excerpt("", line), line);
         }
-        assert_eq!(show("- --maxmemory\n", "- \"9000000000\""), "- \"9000000000\"");
-        assert_eq!(show("key: password\n", "resources: {}"), "resources: {}");
+        assert_eq!(redact_excerpt("- --maxmemory\n", "- \"9000000000\""), "- \"9000000000\"");
+        assert_eq!(redact_excerpt("key: password\n", "resources: {}"), "resources: {}");
     }
 
     #[test]
@@ -335,7 +337,7 @@ mod tests {
             ("- --requirepass\n", "- yes", "- (redacted)"),
             ("- name: REDIS_PASSWORD\n", "  value: 12gb", "  value: (redacted)"),
         ] {
-            assert_eq!(show(before, line), shown);
+            assert_eq!(redact_excerpt(before, line), shown);
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The words that tell of a password: names of directives, variables and keys, options of commands.
+//! The names of directives, variables, keys and command-line options that indicate a password.
 
-/// Stands where a password would.
+/// The text that replaces a password in output.
 pub(crate) const HIDDEN: &str = "(redacted)";
 
-/// What a name or a line speaks of when a password stands near. In lower case.
+/// The lower-case substrings that indicate a password in a name or a line.
 pub(super) const NAME_PARTS: [&str; 14] = [
     "requirepass",
     "masterauth",
@@ -21,14 +21,14 @@ pub(super) const NAME_PARTS: [&str; 14] = [
     "_pwd",
 ];
 
-/// Options that a password follows in a list of words, whatever else their names tell.
+/// The options in a list of arguments whose value may be a password, regardless of their names.
 const OPTIONS: [&str; 6] = ["-a", "-u", "--pass", "--user", "--sentinel", "--tls-key-file-pass"];
-/// The same in a line of a shell.
+/// The options in a shell script whose value may be a password, with their surrounding spaces.
 pub(super) const OPTIONS_IN_LINE: [&str; 3] = [" -a ", " -u ", "--user "];
 
-/// What a password follows in a probe's command, as a word of its own or in a line of a shell.
+/// The words that precede a password in a probe's command, as separate arguments or within a shell script.
 pub(super) const PROBE_OPTIONS: [&str; 7] = ["-a", "--pass", "--user", "-u", "AUTH", "auth", "--password"];
-/// Words of probes that are no passwords: programs, options, commands of Redis and what they answer.
+/// The words in probes that are never passwords: programs, options, Redis commands and their replies.
 pub(super) const PROBE_WORDS: [&str; 77] = [
     "sh",
     "bash",
@@ -112,26 +112,26 @@ pub(super) const PROBE_WORDS: [&str; 77] = [
 /// Fields of a container whose values may be passwords.
 const FIELDS: [&str; 3] = ["command", "args", "env"];
 
-/// Whether a name speaks of a password.
+/// Returns true if `name` contains a word that indicates a secret, such as `password` or `token`.
 pub(super) fn names_secret(name: &str) -> bool {
     let name = name.to_lowercase();
     NAME_PARTS.iter().any(|part| name.contains(part))
 }
 
-/// Whether a password follows an option.
+/// Returns true if the value of the command-line option may be a password.
 pub(super) fn takes_secret(option: &str) -> bool {
     OPTIONS.contains(&option) || names_secret(option)
 }
 
-/// Whether the value at a path in a container, such as `args.0`, may be a password.
+/// Returns true if the value at `path` in a container, such as `args.0`, may be a password.
 #[must_use]
 pub fn may_hold_secret(path: &str) -> bool {
     path.split('.').any(|field| FIELDS.contains(&field))
 }
 
-/// Whether the values of a directive may not be shown: passwords and what holds one.
+/// Returns true if the value of the directive `name` must not be shown, because it may contain credentials.
 pub(crate) fn is_secret_directive(name: &str) -> bool {
-    // All of them hold one of these, and nearly no other name does.
+    // Fast path: every secret directive contains `pass`, `auth` or `user`, and few other names do.
     if !name.as_bytes().windows(4).any(|part| matches!(part, b"pass" | b"auth" | b"user")) {
         return false;
     }
