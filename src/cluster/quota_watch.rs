@@ -41,7 +41,10 @@ impl QuotaWatch {
     /// Returns the cached resource quotas of `namespace`; `None` if the cache may be stale.
     pub(crate) fn look(&self, namespace: &str) -> Option<Seen<Vec<Arc<Value>>>> {
         let observed = self.quotas.borrow();
-        let quotas = observed.objects.as_ref().filter(|_| observed.trouble.is_none())?;
+        if observed.trouble.is_some() {
+            return None;
+        }
+        let quotas = observed.objects.as_ref()?;
         let first_key = (namespace.to_owned(), String::new());
         let in_namespace =
             quotas.range(first_key..).take_while(|((quota_namespace, _), _)| quota_namespace == namespace);

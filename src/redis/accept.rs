@@ -95,7 +95,9 @@ impl TargetServer<'_> {
             self.ask_those_that_know_no_such(name, words, unknown, &mut answers);
         }
         let mut answer = answers.together(self.server);
-        if let Some(refused) = answer.refused.as_mut().filter(|_| name.contains([':', '='])) {
+        if name.contains([':', '='])
+            && let Some(refused) = &mut answer.refused
+        {
             // No version has a directive with `:` or `=` in its name, so the error is certain.
             refused.certain = true;
         }
@@ -125,7 +127,7 @@ impl TargetServer<'_> {
         if refusing.is_empty() {
             return;
         }
-        let module = self.server.module_directive(refusing, name).filter(|_| !words.is_empty());
+        let module = if words.is_empty() { None } else { self.server.module_directive(refusing, name) };
         let is_dotted = name.contains('.');
         let answer = match module {
             Some(ModuleDirective::Bundled) => Ok(Accepted::OfModule(words)),

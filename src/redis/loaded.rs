@@ -229,8 +229,10 @@ impl Loaded {
     #[must_use]
     pub fn is_certain(&self, directive: &str) -> bool {
         let is_single = usual_kind(directive).is_some_and(|kind| !kind.is_multi());
-        let Some(index) = self.applied.iter().rposition(|applied| applied.name == directive).filter(|_| is_single)
-        else {
+        if !is_single {
+            return false;
+        }
+        let Some(index) = self.applied.iter().rposition(|applied| applied.name == directive) else {
             return false;
         };
         let is_option = self.applied.get(index).is_some_and(|last| matches!(last.origin, Origin::Args { .. }));

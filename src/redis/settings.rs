@@ -28,7 +28,7 @@ pub(crate) fn save_points(loaded: &Loaded) -> String {
         is_first_line = false;
         for pair in words.chunks(2).filter(|pair| pair.len() == 2) {
             let numbers: Vec<String> =
-                pair.iter().map(|word| super::value::leading_number(word.as_bytes()).0.to_string()).collect();
+                pair.iter().map(|word| super::value::leading_number(word.as_bytes()).value.to_string()).collect();
             if !points.is_empty() {
                 points.push(' ');
             }

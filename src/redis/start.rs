@@ -71,7 +71,10 @@ fn users(loaded: &Loaded, files: &dyn Files) -> Option<Problem> {
             return Some(problem(Some(applied), "user: a category that redis-server 7.0 does not have".to_owned()));
         }
     }
-    let aclfile = loaded.last("aclfile").filter(|_| !first(loaded, "aclfile").is_empty())?;
+    if first(loaded, "aclfile").is_empty() {
+        return None;
+    }
+    let aclfile = loaded.last("aclfile")?;
     let path = aclfile.words.first()?.text()?;
     match files.read(path) {
         FileSeen::Text(text) if files.take_room(4 * text.len()) => {

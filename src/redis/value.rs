@@ -118,9 +118,17 @@ fn file_name(word: &[u8]) -> Result<(), ValueError> {
     if word.contains(&b'/') { Err(ValueError::new("it takes a file's name, not a path")) } else { Ok(()) }
 }
 
+/// The integer at the start of a word.
+pub(crate) struct LeadingInteger {
+    /// The integer, or 0 if the word does not start with one.
+    pub(crate) value: i64,
+    /// True if the word has digits and no text after them.
+    is_whole_word: bool,
+}
+
 /// Parses an integer as C's `strtoll` does: leading whitespace and a sign are accepted, and text after the digits is
-/// ignored. Returns the number, or 0 without digits, and true if the whole word is a number.
-pub(crate) fn leading_number(word: &[u8]) -> (i64, bool) {
+/// ignored.
+pub(crate) fn leading_number(word: &[u8]) -> LeadingInteger {
     let text = String::from_utf8_lossy(word);
     let text = text.trim_start();
     let (negative, digits) = match text.strip_prefix('-') {
@@ -130,7 +138,7 @@ pub(crate) fn leading_number(word: &[u8]) -> (i64, bool) {
     let end = digits.bytes().take_while(u8::is_ascii_digit).count();
     let value = digits.get(..end).and_then(|digits| digits.parse::<i64>().ok());
     let value = value.unwrap_or(if end == 0 { 0 } else { i64::MAX });
-    (if negative { -value } else { value }, end == digits.len() && end > 0)
+    LeadingInteger { value: if negative { -value } else { value }, is_whole_word: end == digits.len() && end > 0 }
 }
 
 fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
@@ -143,7 +151,7 @@ fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
         return Err(ValueError::new(TAKES));
     }
     for (index, word) in words.iter().enumerate() {
-        let (number, is_whole_word) = leading_number(word);
+        let LeadingInteger { value: number, is_whole_word } = leading_number(word);
         if !is_whole_word || (index % 2 == 0 && number < 1) || number < 0 {
             return Err(ValueError::new(TAKES));
         }
@@ -154,7 +162,7 @@ fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
 /// Validates `save` as Redis before 7.0 does, which checks a single pair and ignores any other number of words.
 fn lax_save(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [seconds, changes] = words else { return Ok(()) };
-    let is_valid = leading_number(seconds).0 >= 1 && leading_number(changes).0 >= 0;
+    let is_valid = leading_number(seconds).value >= 1 && leading_number(changes).value >= 0;
     if is_valid { Ok(()) } else { Err(ValueError::new("it takes seconds (from 1) and changes (from 0)")) }
 }
 
@@ -178,7 +186,7 @@ fn output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
         if client_class(class).is_none() {
             return Err(ValueError::new("its classes are normal, replica and pubsub"));
         }
-        let (seconds, is_whole_word) = leading_number(seconds);
+        let LeadingInteger { value: seconds, is_whole_word } = leading_number(seconds);
         if Bytes::parse(hard).is_err() || Bytes::parse(soft).is_err() || seconds < 0 || !is_whole_word {
             return Err(ValueError::new("its limits are memory sizes such as `256mb`, and then whole seconds"));
         }
@@ -194,12 +202,16 @@ fn lax_output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if client_class(class).is_none() {
         return Err(ValueError::new("its classes are normal, replica and pubsub"));
     }
-    if leading_number(seconds).0 < 0 { Err(ValueError::new("its seconds start at 0")) } else { Ok(()) }
+    if leading_number(seconds).value < 0 { Err(ValueError::new("its seconds start at 0")) } else { Ok(()) }
 }
 
 fn oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
     // The order of the three scores is not checked, because the server only warns about a wrong order.
-    if words.len() == 3 && words.iter().all(|word| matches!(leading_number(word), (-2000..=2000, true))) {
+    if words.len() == 3
+        && words
+            .iter()
+            .all(|word| matches!(leading_number(word), LeadingInteger { value: -2000..=2000, is_whole_word: true }))
+    {
         Ok(())
     } else {
         Err(ValueError::new("it takes three numbers from -2000 to 2000"))
@@ -218,7 +230,7 @@ fn replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if host.eq_ignore_ascii_case(b"no") && port.eq_ignore_ascii_case(b"one") {
         return Ok(());
     }
-    let (number, is_whole_word) = leading_number(port);
+    let LeadingInteger { value: number, is_whole_word } = leading_number(port);
     if is_whole_word && (0..=65535).contains(&number) {
         Ok(())
     } else {

@@ -46,8 +46,11 @@ pub(crate) fn split_directive(line: &str) -> Option<(&str, &str)> {
 /// Returns the name and value of each limit for replicas or subscribers in a `client-output-buffer-limit` line. The
 /// result is empty if `name` is another directive.
 pub(crate) fn split_buffer_limits(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
+    if name != BUFFER_LIMIT {
+        return Vec::new();
+    }
     let mut limits = Vec::new();
-    for (class, values) in words.chunks(4).filter_map(<[String]>::split_first).filter(|_| name == BUFFER_LIMIT) {
+    for (class, values) in words.chunks(4).filter_map(<[String]>::split_first) {
         let class = client_class(class.as_bytes());
         let name = [REPLICA_BUFFER, SUBSCRIBER_BUFFER].into_iter().find(|name| class_in(name) == class);
         limits.extend(name.map(|name| (name, values.join(" "))));
