@@ -1,24 +1,25 @@
-//! Paths relative to the root of a repository.
+//! Converts file paths into paths relative to the root of a repository.
 
 use std::path::{Component, Path, PathBuf};
 
 /// The repository in which a command runs.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Checkout {
-    /// Its root.
+    /// The root folder of the repository.
     pub(crate) root: PathBuf,
     /// The folder that relative paths start from.
     pub(crate) current: PathBuf,
 }
 
 impl Checkout {
-    /// Returns the path of a file from the root, without `.` and `..`. A file outside the repository keeps its own start.
+    /// Returns the path of `file` relative to the repository root, with `.` and `..` resolved. A file outside the
+    /// repository keeps the path that the user gave.
     pub(super) fn path_of(&self, file: &str) -> String {
         if file == "<stdin>" {
             return file.to_owned();
         }
-        let whole = normalize(&self.current.join(file));
-        let path = whole.strip_prefix(&self.root).map_or_else(|_| normalize(Path::new(file)), Path::to_path_buf);
+        let full_path = normalize(&self.current.join(file));
+        let path = full_path.strip_prefix(&self.root).map_or_else(|_| normalize(Path::new(file)), Path::to_path_buf);
         path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
     }
 }

@@ -1,4 +1,4 @@
-//! CSV: a line for each finding, for spreadsheets.
+//! Writes a report as CSV for spreadsheets, with one row for each finding.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
@@ -51,9 +51,10 @@ pub(super) fn write(
     table.flush()
 }
 
-/// A cell of the row for a Redis that was not read: without one the table would look clean.
-fn fill_unread(unread: &SavedUnread, column: &str) -> String {
-    match column {
+/// Returns one cell of the row for an unreadable input that may contain Redis. Without such a row the table would
+/// suggest that the input has no problem.
+fn fill_unread(unread: &SavedUnread, column_name: &str) -> String {
+    match column_name {
         "severity" => "high".to_owned(),
         "rule" => UNREAD_REDIS.to_owned(),
         "message" => unread.why.clone(),
@@ -63,8 +64,8 @@ fn fill_unread(unread: &SavedUnread, column: &str) -> String {
     }
 }
 
-/// In the order of the columns.
-fn build_row(finding: &SavedFinding, forecast: &Forecast, incident: &str, team: &str) -> [String; 18] {
+/// Returns the cells of a finding's row, in the order of `COLUMNS`.
+fn build_row(finding: &SavedFinding, forecast: &Forecast, incident_description: &str, team: &str) -> [String; 18] {
     let number = |number: Option<usize>| number.map_or(String::new(), |number| number.to_string());
     [
         finding.severity.name().to_owned(),
@@ -83,16 +84,18 @@ fn build_row(finding: &SavedFinding, forecast: &Forecast, incident: &str, team: 
         format!("{} {}", finding.object, finding.at),
         finding.suppressed_by.clone().unwrap_or_default(),
         finding.fingerprint.clone(),
-        incident.to_owned(),
+        incident_description.to_owned(),
         team.to_owned(),
     ]
 }
 
-/// Puts an apostrophe before a formula, which makes it text. In many locales a spreadsheet starts a new cell after `;` too.
+/// Puts an apostrophe before text that a spreadsheet would run as a formula. Text after `;` is escaped too, because in
+/// many locales `;` starts a new cell.
 fn escape_formula(cell: &str) -> String {
     let mut escaped = String::with_capacity(cell.len());
     for part in printable(cell).split_inclusive(';') {
-        // Some spreadsheets skip blanks and quotes before they look, and take the wide forms too.
+        // Some spreadsheets ignore leading blanks and quotes, and also start a formula at a full-width `＝`, `＋`, `－` or
+        // `＠`.
         let start = part.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '"');
         if start.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) {
             escaped.push('\'');
@@ -107,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn formulas_are_text() {
+    fn escapes_cells_that_start_a_formula() {
         for (cell, written) in [
             ("=HYPERLINK(\"http://a\")", "'=HYPERLINK(\"http://a\")"),
             ("\t=1+1", "' =1+1"),

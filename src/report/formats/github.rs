@@ -1,4 +1,5 @@
-//! Workflow commands of GitHub Actions: a line of the log that becomes an annotation at a line of a file.
+//! Writes a report as workflow commands of GitHub Actions. Each command is a log line that GitHub shows as an
+//! annotation on a line of a file.
 
 use std::io::{self, Write};
 
@@ -10,7 +11,8 @@ use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport};
 use crate::rules::Severity;
 
-/// What is suppressed or could not be seen makes no annotation: GitHub shows ten of each kind for a step.
+/// Writes the annotations of a report. Suppressed findings and unknown facts get none, because GitHub shows only ten
+/// annotations of each level for a step.
 pub(super) fn write(
     out: &mut dyn Write,
     report: &SavedReport,
@@ -30,7 +32,7 @@ pub(super) fn write(
     annotate(out, report.counted().filter(|finding| !finding.is_unknown()), forecast, checkout)
 }
 
-/// An annotation for each of these findings.
+/// Writes an annotation for each of `findings`, except for repeats of an earlier finding.
 pub(super) fn annotate<'a>(
     out: &mut dyn Write,
     findings: impl IntoIterator<Item = &'a SavedFinding>,
@@ -59,7 +61,8 @@ fn choose_command(severity: Severity) -> &'static str {
     }
 }
 
-/// GitHub matches only a plain path from the top of the repository to the files of a pull request.
+/// Formats the `file=` property. GitHub matches an annotation to a pull request's file only if the path is normalized
+/// and relative to the repository root.
 fn name_file(file: &str, checkout: &Checkout) -> String {
     format!("file={}", escape_property(&checkout.path_of(file)))
 }
@@ -71,7 +74,7 @@ fn format_properties(finding: &SavedFinding, checkout: &Checkout) -> String {
         for (name, number) in [("line", finding.line), ("endLine", finding.end_line)] {
             properties.extend(number.map(|number| format!("{name}={number}")));
         }
-        // GitHub takes columns only where a finding is on one line.
+        // GitHub accepts columns only if the annotation starts and ends on the same line.
         if finding.line == finding.end_line {
             for (name, number) in [("col", finding.column), ("endColumn", finding.end_column)] {
                 properties.extend(number.map(|number| format!("{name}={number}")));
@@ -87,12 +90,12 @@ fn format_message(finding: &Numbered<SavedFinding>, forecast: &Forecast, repeats
     format!("{}: {}{advice}", finding.workload, repeats.message(finding))
 }
 
-/// Text behind the last `::`: a new line would start another command.
+/// Escapes the message of a workflow command, in which a line break would start another command.
 fn escape_data(text: &str) -> String {
     printable(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
 }
 
-/// The value of a property: it ends at a comma, and all end at `::`.
+/// Escapes the value of a workflow command's property, in which a comma would end the value and `::` all properties.
 fn escape_property(text: &str) -> String {
     escape_data(text).replace(':', "%3A").replace(',', "%2C")
 }
@@ -102,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_text_ends_its_command() {
+    fn escapes_characters_that_end_a_workflow_command() {
         assert_eq!(escape_data("a\n::error::b 100%"), "a%0A::error::b 100%25");
         assert_eq!(escape_property("a,line=1::x\r"), "a%2Cline=1%3A%3Ax%0D");
     }

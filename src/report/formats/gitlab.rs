@@ -1,4 +1,4 @@
-//! A Code Quality report of GitLab: the widget of a merge request shows what it brings and what it fixes.
+//! Builds a GitLab Code Quality report, from which a merge request shows the findings that it adds and fixes.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -33,7 +33,8 @@ struct Lines {
     begin: usize,
 }
 
-/// Without suppressed findings and unknown facts: GitLab has no word for either.
+/// Builds the issues of a report. Suppressed findings and unknown facts are omitted, because GitLab's format can't
+/// express either.
 pub(super) fn issues<'a>(report: &'a SavedReport, forecast: &Forecast, checkout: &Checkout) -> Vec<Issue<'a>> {
     let findings = number(report.counted(), 0);
     let repeats = Repeats::of_saved(&findings);
@@ -60,22 +61,23 @@ fn build_issue<'a>(
     repeats: &Repeats,
 ) -> Issue<'a> {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("; {advice}"));
-    let given = finding.path();
-    let path = finding.real_file().map_or_else(|| given.clone(), |file| checkout.path_of(file));
-    // An absolute path differs from runner to runner, and would make every issue new.
-    let stable = if Path::new(&given).is_absolute() { &path } else { &given };
+    let given_path = finding.path();
+    let path = finding.real_file().map_or_else(|| given_path.clone(), |file| checkout.path_of(file));
+    // An absolute path differs between CI runners, so a fingerprint of it would make every issue look new.
+    let stable_path = if Path::new(&given_path).is_absolute() { &path } else { &given_path };
     Issue {
         description: format!("{}: {}{advice}", finding.workload, repeats.message(finding)),
         check_name: &finding.item.rule,
-        fingerprint: compute_fingerprint(&finding.fingerprint, stable),
+        fingerprint: compute_fingerprint(&finding.fingerprint, stable_path),
         severity: map_severity(finding.severity),
         location: Location { path, lines: Lines { begin: finding.line.unwrap_or(1) } },
     }
 }
 
-/// GitLab shows one issue for a fingerprint, and overlays may hold the same workload in several files.
-fn compute_fingerprint(identity: &str, path: &str) -> String {
-    let digest = Sha256::digest(format!("{identity}\0{path}").as_bytes());
+/// Hashes an issue's identity with its path. GitLab shows only one issue for each fingerprint, and overlays may define
+/// the same workload in several files.
+fn compute_fingerprint(issue_identity: &str, path: &str) -> String {
+    let digest = Sha256::digest(format!("{issue_identity}\0{path}").as_bytes());
     digest.iter().take(16).fold(String::new(), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");
         text

@@ -1,4 +1,4 @@
-//! The XML of `JUnit`, as CI servers read it: a suite for each workload, a case for each finding.
+//! Writes a report as `JUnit` XML for CI servers, with a test suite for each workload and a test case for each finding.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
@@ -12,30 +12,30 @@ use crate::report::gate::Gate;
 use crate::report::numbered::{Numbered, number};
 use crate::report::saved::{FindingGroups, SavedFinding, SavedReport, SavedUnread};
 
-/// A suite: the subject of its findings.
+/// A `JUnit` test suite: the findings on one workload, or on all exceptions.
 struct Suite<'a> {
     name: String,
     file: Option<&'a str>,
     findings: Vec<Numbered<'a, SavedFinding>>,
 }
 
-/// How a finding counts.
+/// The result of the `JUnit` test case that represents a finding.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Outcome {
-    /// It fails the run.
+    /// The finding fails the run.
     Failed,
-    /// It is suppressed, or says that something could not be seen.
+    /// The finding is suppressed, or only reports an unknown fact.
     Skipped,
-    /// It is below what fails the run.
+    /// The finding is below the threshold that fails the run.
     Passed,
 }
 
-/// The names that were given. GitLab keeps one case of each name in a class.
+/// The number of times that each test name was used. GitLab keeps only one test case of each name in a class.
 #[derive(Default)]
 struct Names(HashMap<String, usize>);
 
 impl Names {
-    /// Returns the name, numbered if it was given before.
+    /// Returns `name`, with a suffix such as ` #2` if the name was used before.
     fn give(&mut self, name: &str) -> String {
         let name = sanitize_text(name);
         let count = self.0.entry(name.clone()).or_default();
@@ -52,7 +52,7 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
         number(&report.findings, 0).iter().map(|finding| classify_finding(report, finding, gate)).collect();
     let mut xml = Writer::new_with_indent(out, b' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
-    let (of_redis, others) = report.split_unread();
+    let (unread_redis, others) = report.split_unread();
     let incidents = report.incident_notes();
     let cases: usize = suites.iter().map(|suite| suite.findings.len().max(1)).sum::<usize>()
         + report.unread.len()
@@ -62,13 +62,13 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
         + others.len()
         + incidents.len()
         + report.not_judged.len();
-    let failed = outcomes.iter().filter(|outcome| **outcome == Outcome::Failed).count() + of_redis.len();
+    let failed = outcomes.iter().filter(|outcome| **outcome == Outcome::Failed).count() + unread_redis.len();
     let element = xml.create_element("testsuites").with_attribute(("name", "plimsoll"));
     let element = element.with_attribute(("tests", cases.to_string().as_str()));
     let element = element.with_attribute(("failures", failed.to_string().as_str()));
     element.with_attribute(("skipped", skipped.to_string().as_str())).write_inner_content(|xml| {
         write_unread(xml, "incidents", &incidents, 0)?;
-        write_unread(xml, "could not be read", &report.unread, of_redis.len())?;
+        write_unread(xml, "could not be read", &report.unread, unread_redis.len())?;
         write_unread(xml, "not judged", &report.not_judged, 0)?;
         for suite in &suites {
             write_suite(xml, report, suite, forecast, gate)?;
@@ -97,7 +97,7 @@ fn build_suites(report: &SavedReport) -> Vec<Suite<'_>> {
     if !others.is_empty() {
         suites.push(Suite { name: "exceptions".to_owned(), file: None, findings: others });
     }
-    // Jenkins fails a step whose report has no case.
+    // Jenkins fails a step whose report has no test case.
     if suites.is_empty() && report.unread.is_empty() && report.not_judged.is_empty() {
         suites.push(Suite { name: "plimsoll".to_owned(), file: None, findings: Vec::new() });
     }
@@ -126,7 +126,8 @@ fn write_suite(xml: &mut Xml, report: &SavedReport, suite: &Suite, forecast: &Fo
     let element = element.with_attribute(("failures", count_outcomes(&outcomes, Outcome::Failed).as_str()));
     let element = element.with_attribute(("skipped", count_outcomes(&outcomes, Outcome::Skipped).as_str()));
     element.write_inner_content(|xml| {
-        // A suite without cases looks as if nobody had looked.
+        // A workload without findings gets one passing test case, because an empty suite looks as if it was not
+        // checked.
         if suite.findings.is_empty() {
             let case = xml.create_element("testcase").with_attribute(("name", "nothing found"));
             case.with_attribute(("classname", name.as_str())).write_empty()?;
@@ -141,25 +142,26 @@ fn write_suite(xml: &mut Xml, report: &SavedReport, suite: &Suite, forecast: &Fo
     Ok(())
 }
 
-/// Writes a suite of input without findings: the first `of_redis` fail, as they fail the run, and the others are skipped.
-fn write_unread(xml: &mut Xml, suite: &str, unread: &[SavedUnread], of_redis: usize) -> io::Result<()> {
+/// Writes a suite with one test case for each input that has no findings to show, such as an unreadable file. The first
+/// `failing_count` cases fail, as they fail the run, and the others are skipped.
+fn write_unread(xml: &mut Xml, suite_name: &str, unread: &[SavedUnread], failing_count: usize) -> io::Result<()> {
     if unread.is_empty() {
         return Ok(());
     }
     let count = unread.len().to_string();
-    let element = xml.create_element("testsuite").with_attribute(("name", suite));
+    let element = xml.create_element("testsuite").with_attribute(("name", suite_name));
     let element = element.with_attribute(("tests", count.as_str()));
-    let element = element.with_attribute(("failures", of_redis.to_string().as_str()));
-    let element = element.with_attribute(("skipped", (unread.len() - of_redis).to_string().as_str()));
+    let element = element.with_attribute(("failures", failing_count.to_string().as_str()));
+    let element = element.with_attribute(("skipped", (unread.len() - failing_count).to_string().as_str()));
     element.write_inner_content(|xml| {
         let mut names = Names::default();
         for (index, unread) in unread.iter().enumerate() {
             let name = names.give(unread.file.as_deref().unwrap_or("cluster"));
             let case = xml.create_element("testcase").with_attribute(("name", name.as_str()));
-            let case = case.with_attribute(("classname", suite));
+            let case = case.with_attribute(("classname", suite_name));
             case.write_inner_content(|xml| {
                 let why = sanitize_text(&unread.text());
-                let outcome = if index < of_redis { "failure" } else { "skipped" };
+                let outcome = if index < failing_count { "failure" } else { "skipped" };
                 xml.create_element(outcome).with_attribute(("message", why.as_str())).write_empty()?;
                 Ok(())
             })?;
@@ -171,12 +173,12 @@ fn write_unread(xml: &mut Xml, suite: &str, unread: &[SavedUnread], of_redis: us
 
 fn write_case(
     xml: &mut Xml,
-    (suite, name): (&Suite, &str),
+    (suite, case_name): (&Suite, &str),
     forecast: &Forecast,
     finding: &SavedFinding,
     outcome: Outcome,
 ) -> io::Result<()> {
-    let mut case = xml.create_element("testcase").with_attribute(("name", name));
+    let mut case = xml.create_element("testcase").with_attribute(("name", case_name));
     case = case.with_attribute(("classname", suite.name.as_str()));
     if let Some(file) = finding.file.as_deref().or(suite.file) {
         case = case.with_attribute(("file", sanitize_text(file).as_str()));
@@ -184,23 +186,23 @@ fn write_case(
     if let Some(line) = finding.line {
         case = case.with_attribute(("line", line.to_string().as_str()));
     }
-    let said = sanitize_text(&finding.message);
+    let message = sanitize_text(&finding.message);
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let severity = finding.severity.name();
-    let whole = sanitize_text(&format!("{severity}: {}\n{}{advice}", finding.message, finding.place()));
+    let details = sanitize_text(&format!("{severity}: {}\n{}{advice}", finding.message, finding.place()));
     case.write_inner_content(|xml| {
         match outcome {
             Outcome::Failed => {
                 let failure = xml.create_element("failure").with_attribute(("type", severity));
-                failure.with_attribute(("message", said.as_str())).write_text_content(BytesText::new(&whole))?;
+                failure.with_attribute(("message", message.as_str())).write_text_content(BytesText::new(&details))?;
             }
             Outcome::Skipped => {
                 let by = finding.suppressed_by.as_ref().map(|by| sanitize_text(&format!("suppressed by {by}")));
-                let why = by.as_deref().unwrap_or(&said);
+                let why = by.as_deref().unwrap_or(&message);
                 xml.create_element("skipped").with_attribute(("message", why)).write_empty()?;
             }
             Outcome::Passed => {
-                xml.create_element("system-out").write_text_content(BytesText::new(&whole))?;
+                xml.create_element("system-out").write_text_content(BytesText::new(&details))?;
             }
         }
         Ok(())
@@ -208,7 +210,7 @@ fn write_case(
     Ok(())
 }
 
-/// Without the characters that XML 1.0 can't hold, not even escaped.
+/// Replaces the characters that XML 1.0 does not allow, even in escaped form.
 fn sanitize_text(text: &str) -> String {
     printable_lines(text).replace(['\u{fffe}', '\u{ffff}'], " ")
 }

@@ -1,4 +1,4 @@
-//! Markdown as GitHub and GitLab show it, for comments on a change and for the summary of a run.
+//! Writes a report in the Markdown of GitHub and GitLab, for comments on a pull request and for CI job summaries.
 
 use std::io::{self, Write};
 
@@ -12,21 +12,22 @@ use crate::report::repeats::Repeats;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, describe_unread_redis};
 use crate::report::tally::Tally;
 
-/// What joins two characters without a width: behind it neither a name nor a number is a mention or a link.
+/// An invisible character. After `@`, `#` or `!` it keeps a name or number from becoming a mention or a link.
 const WORD_JOINER: char = '\u{2060}';
 
-/// Bytes for the tables of findings, and for each list after them: a comment on GitHub holds 65,536 characters.
+/// The byte budget for the tables of findings. A comment on GitHub is limited to 65,536 characters.
 const MAX_BYTES: usize = 50_000;
+/// The byte budget for each list after the tables of findings.
 const MAX_LIST_BYTES: usize = 6_000;
 
 /// The part of `MAX_BYTES` for the lines of `check --before`.
 const MAX_CHANGE_BYTES: usize = 15_000;
-/// The head of a table of findings.
+/// The header of a table of findings.
 const COLUMNS: &str = "| Severity | Rule | What is wrong | Where | At admission |\n|---|---|---|---|---|\n";
-/// The head of a table of a difference.
+/// The header of a table in the difference between two reports.
 const CHANGE_COLUMNS: &str = "| Severity | Rule | Workload | What is wrong |\n|---|---|---|---|\n";
 
-/// The bytes that are left for lines, and the number of lines that did not fit.
+/// The remaining byte budget for output lines, and the number of lines that did not fit.
 struct Room {
     bytes: usize,
     left_out: usize,
@@ -37,33 +38,33 @@ impl Room {
         Self { bytes, left_out: 0 }
     }
 
-    /// Writes the lines that fit, under `head` if there are any.
-    fn write(&mut self, out: &mut dyn Write, mut head: &str, lines: impl Iterator<Item = String>) -> io::Result<()> {
+    /// Writes the lines that fit into the budget. `heading` is written before the first of them.
+    fn write(&mut self, out: &mut dyn Write, mut heading: &str, lines: impl Iterator<Item = String>) -> io::Result<()> {
         for line in lines {
-            let Some(left) = self.bytes.checked_sub(head.len() + line.len() + 1) else {
+            let Some(remaining) = self.bytes.checked_sub(heading.len() + line.len() + 1) else {
                 self.left_out += 1;
                 continue;
             };
-            writeln!(out, "{head}{line}")?;
-            (self.bytes, head) = (left, "");
+            writeln!(out, "{heading}{line}")?;
+            (self.bytes, heading) = (remaining, "");
         }
         Ok(())
     }
 
-    /// Counts the lines that did not fit.
-    fn finish(self, out: &mut dyn Write, format: &str) -> io::Result<()> {
+    /// Writes how many lines did not fit, if any, and suggests `-o` with `complete_format` to see them all.
+    fn finish(self, out: &mut dyn Write, complete_format: &str) -> io::Result<()> {
         if self.left_out == 0 {
             return Ok(());
         }
-        writeln!(out, "\nThere is no room here for {} more; `-o {format}` shows all.", self.left_out)
+        writeln!(out, "\nThere is no room here for {} more; `-o {complete_format}` shows all.", self.left_out)
     }
 }
 
 pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Forecast) -> io::Result<()> {
     let groups = report.group_findings();
-    let mut counting = number(&report.findings, 0);
-    counting.retain(|finding| finding.counts());
-    let repeats = Repeats::of_saved(&counting).with_saved_causes(report, &groups);
+    let mut unsuppressed = number(&report.findings, 0);
+    unsuppressed.retain(|finding| finding.counts());
+    let repeats = Repeats::of_saved(&unsuppressed).with_saved_causes(report, &groups);
     writeln!(out, "## Plimsoll: {}", format_headline(report))?;
     let mut bytes = MAX_BYTES;
     if let Some(comparison) = &report.sections.comparison {
@@ -71,15 +72,15 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
         bytes -= MAX_CHANGE_BYTES;
     }
     let sections = groups.workloads.into_iter().map(|(workload, findings)| (workload.title(), findings));
-    let mut room = Room::new(bytes);
+    let mut budget = Room::new(bytes);
     let incidents = report.incident_notes().into_iter().map(|note| format!("- {}", escape_markdown(&note.why)));
-    room.write(out, "\n### What has happened\n\n", incidents)?;
+    budget.write(out, "\n### What has happened\n\n", incidents)?;
     for (title, findings) in sections.chain([("Exceptions".to_owned(), groups.others)]) {
         let shown = findings.iter().filter(|finding| is_shown(finding) && repeats.is_first(finding));
         let rows = shown.map(|finding| format_row(finding, forecast, &repeats));
-        room.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
+        budget.write(out, &format!("\n### {}\n\n{COLUMNS}", escape_markdown(&title)), rows)?;
     }
-    room.finish(out, "html")?;
+    budget.finish(out, "html")?;
     write_unread(out, "Could not be read", &report.unread)?;
     write_unread(out, "Not judged", &report.not_judged)?;
     write_unseen(out, report)
@@ -87,12 +88,12 @@ pub(super) fn write(out: &mut dyn Write, report: &SavedReport, forecast: &Foreca
 
 fn write_changes(out: &mut dyn Write, comparison: &Comparison) -> io::Result<()> {
     writeln!(out, "\n### {}", escape_markdown(&comparison.title()))?;
-    let mut room = Room::new(MAX_CHANGE_BYTES);
-    room.write(out, "\n", comparison.lines().map(|line| format!("- {}", escape_markdown(&line))))?;
-    room.finish(out, "text")
+    let mut budget = Room::new(MAX_CHANGE_BYTES);
+    budget.write(out, "\n", comparison.lines().map(|line| format!("- {}", escape_markdown(&line))))?;
+    budget.finish(out, "text")
 }
 
-/// What has changed between two reports: what is new first, what is unchanged as a number.
+/// Writes the difference between two reports. New findings come first, and unchanged findings are only counted.
 pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> io::Result<()> {
     let incidents = difference.list_new_incidents();
     let mut counts = Vec::from_iter((!incidents.is_empty()).then(|| counted(incidents.len(), "new incident")));
@@ -102,10 +103,10 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
     }
     let counts = if counts.is_empty() { "nothing found in either".to_owned() } else { counts.join(", ") };
     writeln!(out, "## Plimsoll: {}{counts}", format_failure(difference.new))?;
-    let mut room = Room::new(MAX_BYTES);
+    let mut budget = Room::new(MAX_BYTES);
     let warnings = difference.new.compare_runs(difference.old);
-    room.write(out, "\n", warnings.iter().map(|warning| format!("**Warning:** {}.", escape_markdown(warning))))?;
-    room.write(
+    budget.write(out, "\n", warnings.iter().map(|warning| format!("**Warning:** {}.", escape_markdown(warning))))?;
+    budget.write(
         out,
         "\n### What has happened\n\n",
         incidents.iter().map(|line| format!("- {}", escape_markdown(line))),
@@ -116,9 +117,9 @@ pub(super) fn write_difference(out: &mut dyn Write, difference: &Difference) -> 
         let repeats = Repeats::of_saved(&findings);
         findings.retain(|finding| repeats.is_first(finding));
         let head = format!("\n### {}\n\n{CHANGE_COLUMNS}", status.title());
-        room.write(out, &head, findings.iter().map(|finding| format_change(finding, &repeats)))?;
+        budget.write(out, &head, findings.iter().map(|finding| format_change(finding, &repeats)))?;
     }
-    room.finish(out, "text")
+    budget.finish(out, "text")
 }
 
 fn format_change(finding: &Numbered<SavedFinding>, repeats: &Repeats) -> String {
@@ -130,7 +131,7 @@ fn is_shown(finding: &SavedFinding) -> bool {
     finding.counts() && !finding.is_unknown()
 }
 
-/// `2 high, 1 low on 3 Redis workloads`.
+/// Formats the headline of a report, such as `2 high, 1 low on 3 Redis workloads`.
 fn format_headline(report: &SavedReport) -> String {
     let mut parts = Vec::new();
     let incidents = report.incident_notes().len();
@@ -147,7 +148,8 @@ fn format_headline(report: &SavedReport) -> String {
     format!("{}{} on {}", format_failure(report), parts.join(", "), counted(summary.workloads, "Redis workload"))
 }
 
-/// The start of a headline, if a Redis may be unread.
+/// Returns the prefix `failed, …; ` for a headline if a Redis may not have been read or compared; otherwise an empty
+/// string.
 fn format_failure(report: &SavedReport) -> String {
     if report.sections.comparison.as_ref().is_some_and(|comparison| !comparison.is_complete()) {
         return "failed, not everything was compared; ".to_owned();
@@ -167,13 +169,13 @@ fn format_row(finding: &Numbered<SavedFinding>, forecast: &Forecast, repeats: &R
 }
 
 fn write_unread(out: &mut dyn Write, title: &str, unread: &[SavedUnread]) -> io::Result<()> {
-    let mut room = Room::new(MAX_LIST_BYTES);
+    let mut budget = Room::new(MAX_LIST_BYTES);
     let lines = unread.iter().map(|unread| format!("- {}", escape_markdown(&unread.text())));
-    room.write(out, &format!("\n### {title}\n\n"), lines)?;
-    room.finish(out, "html")
+    budget.write(out, &format!("\n### {title}\n\n"), lines)?;
+    budget.finish(out, "html")
 }
 
-/// Lists the unknown facts, folded away: they are neither right nor wrong.
+/// Lists the unknown facts in a collapsed section, because they are neither passes nor failures.
 fn write_unseen(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     let unknown: Vec<&SavedFinding> = report.counted().filter(|finding| finding.is_unknown()).collect();
     if unknown.is_empty() {
@@ -181,19 +183,19 @@ fn write_unseen(out: &mut dyn Write, report: &SavedReport) -> io::Result<()> {
     }
     writeln!(out, "\n<details><summary>{} could not be determined</summary>\n", counted(unknown.len(), "fact"))?;
     let lines = unknown.iter().map(|finding| format!("{}: {}", finding.workload, finding.message));
-    let mut room = Room::new(MAX_LIST_BYTES);
-    room.write(out, "", lines.map(|line| format!("- {}", escape_markdown(&line))))?;
-    room.finish(out, "html")?;
+    let mut budget = Room::new(MAX_LIST_BYTES);
+    budget.write(out, "", lines.map(|line| format!("- {}", escape_markdown(&line))))?;
+    budget.finish(out, "html")?;
     writeln!(out, "\n</details>")
 }
 
-/// Text that is nothing but text: no markup, no HTML, no link, no mention, no end of a table's cell.
+/// Escapes `text` so that it can't form markup, HTML, a link or a mention, and can't end a table cell.
 fn escape_markdown(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for (at, letter) in text.char_indices() {
         match letter {
             '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '$' => escaped.extend(['\\', letter]),
-            // `http://…` and `www.…` are links by themselves.
+            // Markdown renderers turn a bare `http://…` or `www.…` into a link.
             ':' if text.get(at..).is_some_and(|rest| rest.starts_with("://")) => escaped.push_str("\\:"),
             '.' if escaped.ends_with("www") => escaped.push_str("\\."),
             '@' | '#' | '!' => escaped.extend(['\\', letter, WORD_JOINER]),
@@ -209,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_stays_text() {
+    fn escapes_markup_links_and_mentions() {
         for (text, written) in [
             ("a|b\nc", "a\\|b c"),
             ("<img src=x>", "\\<img src=x\\>"),

@@ -1,5 +1,5 @@
-//! The formats of findings: each is a function of the report as it is saved, in a file of its own. Names in manifests may
-//! hold anything; each format makes them harmless in its own way.
+//! The output formats of findings. Each format has its own module, and is made from the `SavedReport`. Names in
+//! manifests may contain any characters, so each format must escape them.
 
 mod checkout;
 mod csv;
@@ -48,16 +48,16 @@ pub enum FindingsFormat {
     Gitlab,
 }
 
-/// The options of single formats.
+/// The options that apply only to some output formats.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FormatOptions {
-    /// Keep suppressed, fixed and unknown results in SARIF.
+    /// True if SARIF output keeps suppressed findings, fixed findings and unknown facts.
     pub(crate) sarif_all: bool,
-    /// The repository, at whose top the paths for GitHub and GitLab start.
+    /// The repository to whose root the paths for GitHub and GitLab are relative.
     pub(crate) checkout: Checkout,
-    /// The label that names a workload's team, if the user has named it.
+    /// The key of the label that gives a workload's team; `None` if the user has not chosen one.
     pub(crate) team_label: Option<String>,
-    /// The change since the report before, for the page.
+    /// The changes since the previous report, for the HTML page.
     pub(crate) progress: Option<Progress>,
 }
 
@@ -76,28 +76,28 @@ impl FormatOptions {
     }
 }
 
-/// Findings, ready for every format.
+/// The findings of a run, with all inputs that the output formats need.
 pub struct Findings<'a> {
-    /// What is printed for people at a terminal.
+    /// The report that the text format prints.
     pub text: &'a dyn ToText,
-    /// What every other format is made of.
+    /// The report from which every format other than text is made.
     pub saved: &'a SavedReport,
-    /// What counts as a failure.
+    /// The threshold at which a finding fails the run.
     pub gate: Gate,
-    /// It and the reports before it, the oldest first; empty where there are none.
+    /// One point for this report and for each earlier report, the oldest first; empty if there is no earlier report.
     pub trend: &'a [TrendPoint],
 }
 
 impl Findings<'_> {
-    /// Writes them in a format.
+    /// Writes the findings in `format`.
     ///
     /// # Errors
-    /// When the page can't be written to.
+    /// Fails if writing to `page` fails.
     pub fn write(&self, format: FindingsFormat, page: &mut Page<'_>) -> io::Result<()> {
         self.write_with(format, &FormatOptions::default(), page)
     }
 
-    /// Writes them in a format, with its options.
+    /// Writes the findings in `format`, with the given format options.
     pub(crate) fn write_with(
         &self,
         format: FindingsFormat,
@@ -145,15 +145,15 @@ pub enum DifferenceFormat {
 }
 
 impl Difference<'_> {
-    /// Writes it in a format. `gate` says what counts as a failure.
+    /// Writes the difference in `format`. `gate` is the threshold at which a finding counts as a failure.
     ///
     /// # Errors
-    /// When the page can't be written to.
+    /// Fails if writing to `page` fails.
     pub fn write(&self, format: DifferenceFormat, gate: Gate, page: &mut Page<'_>) -> io::Result<()> {
         self.write_with(format, gate, &FormatOptions::default(), page)
     }
 
-    /// Writes it in a format, with its options.
+    /// Writes the difference in `format`, with the given format options.
     pub(crate) fn write_with(
         &self,
         format: DifferenceFormat,
@@ -182,13 +182,18 @@ impl Difference<'_> {
         }
     }
 
-    /// The later report with only the findings that are new or worse.
+    /// Returns the later report with only the findings that are new or worse.
     pub(crate) fn report_added(&self) -> SavedReport {
         let SavedReport { summary, time, unread, not_judged, .. } = self.new;
-        // Of the other workloads a format would say that nothing was found.
-        let named: HashSet<_> = self.added().map(|finding| (&finding.workload, &finding.workload_file)).collect();
-        let workloads =
-            self.new.workloads.iter().filter(|saved| named.contains(&(&saved.object, &saved.file))).cloned().collect();
+        // Workloads without a new or worse finding are omitted, because a format would report them as free of findings.
+        let affected: HashSet<_> = self.added().map(|finding| (&finding.workload, &finding.workload_file)).collect();
+        let workloads = self
+            .new
+            .workloads
+            .iter()
+            .filter(|saved| affected.contains(&(&saved.object, &saved.file)))
+            .cloned()
+            .collect();
         let mut added = SavedReport::of_findings(self.added().cloned().collect(), workloads, summary.objects, *time);
         added.countings = self.number_added().iter().map(|finding| self.new.find_counting(finding)).collect();
         added.sections.namespace_labels.clone_from(&self.new.sections.namespace_labels);

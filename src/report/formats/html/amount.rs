@@ -1,9 +1,9 @@
-//! Memory for people.
+//! Formats amounts of memory in MiB and GiB.
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 
-/// Bytes with at most one decimal: `768 MiB`, `1.5 GiB`.
+/// Formats bytes with at most one decimal, such as `768 MiB` or `1.5 GiB`.
 pub(super) fn amount(bytes: u64) -> String {
     match bytes {
         0 => "0".to_owned(),
@@ -13,8 +13,8 @@ pub(super) fn amount(bytes: u64) -> String {
     }
 }
 
-fn format_tenths(bytes: u64, unit: u64) -> String {
-    let tenths = (u128::from(bytes) * 10 + u128::from(unit / 2)) / u128::from(unit);
+fn format_tenths(bytes: u64, unit_bytes: u64) -> String {
+    let tenths = (u128::from(bytes) * 10 + u128::from(unit_bytes / 2)) / u128::from(unit_bytes);
     if tenths.is_multiple_of(10) { (tenths / 10).to_string() } else { format!("{}.{}", tenths / 10, tenths % 10) }
 }
 
@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_short() {
+    fn rounds_bytes_to_mib_or_gib() {
         for (bytes, text) in [
             (0, "0"),
             (1000, "less than 1 MiB"),

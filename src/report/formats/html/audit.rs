@@ -1,4 +1,4 @@
-//! The parts of the page that only an audit has: its cluster, what has happened, and the next steps.
+//! Renders the parts of the HTML page that only an audit has: the cluster's name, the incidents and the next steps.
 
 use maud::{Markup, html};
 
@@ -26,7 +26,7 @@ impl Audited<'_> {
                 @if let Some(used) = server.used_memory {
                     p.facts {
                         bdi { (server.name) } " uses " (amount(used))
-                        @if let Some(most) = server.maxmemory.filter(|most| *most > 0) { " of maxmemory " (amount(most)) } "."
+                        @if let Some(maxmemory) = server.maxmemory.filter(|maxmemory| *maxmemory > 0) { " of maxmemory " (amount(maxmemory)) } "."
                     }
                 }
             }
@@ -38,7 +38,7 @@ pub(super) fn name_cluster(report: &SavedReport) -> Option<&str> {
     report.sections.audit.as_ref()?.cluster.as_deref()
 }
 
-/// Renders the cluster, and the part of it that the page shows.
+/// Renders the name of the cluster, and the namespace and other conditions to which the report is restricted.
 pub(super) fn render_scope(report: &SavedReport) -> Markup {
     html! {
         @if let Some(cluster) = name_cluster(report) { "Cluster " strong { bdi { (cluster) } } " · " }

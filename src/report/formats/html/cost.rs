@@ -1,4 +1,5 @@
-//! What it costs to fix what was found: memory, work, and what enforcing the policies would do.
+//! Renders the cost of fixing the findings: the added memory, the manual work, and the effect of enforcing the
+//! policies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,8 @@ pub(super) fn cost(report: &SavedReport, rows: &[Row], forecast: &Forecast) -> M
     if groups.is_empty() {
         return html! {};
     }
-    // Earlier releases saved neither gaps nor, for manifests, the raised requests.
+    // A report without the section `gaps` comes from an earlier release, which did not save how much the fixes of
+    // manifests raise the memory requests.
     let lacks_requests = groups.contains_key(&Outlook::FixedAtCreation) && report.sections.gaps.is_none();
     html! {
         section aria-labelledby="cost" {
@@ -82,16 +84,16 @@ fn render_requests(report: &SavedReport) -> Markup {
     }
 }
 
-/// Renders how much higher the limits must be to hold every peak.
+/// Renders the total by which the memory limits must rise to cover the peak memory of every server.
 fn memory_to_add(rows: &[Row]) -> Markup {
     let (mut missing, mut pods) = (0_u64, 0_u64);
     for row in rows {
-        let lacks =
+        let missing_per_pod =
             row.standing.workload.servers.iter().filter_map(SavedServer::missing_bytes).fold(0, u64::saturating_add);
-        // What runs on each node is counted once: nobody knows the nodes.
+        // A workload with one Pod on each node counts as one replica, because the number of nodes is unknown.
         let replicas = row.standing.workload.replicas.unwrap_or(1);
-        if lacks > 0 && replicas > 0 {
-            missing = missing.saturating_add(lacks.saturating_mul(replicas));
+        if missing_per_pod > 0 && replicas > 0 {
+            missing = missing.saturating_add(missing_per_pod.saturating_mul(replicas));
             pods = pods.saturating_add(replicas);
         }
     }
@@ -124,7 +126,7 @@ fn render_rollouts(report: &SavedReport) -> Markup {
     }
 }
 
-/// The memory requests that enforcing adds, against quotas.
+/// Renders a table of the memory requests that enforcing the policies adds to each namespace, and the remaining quota.
 fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
     let has_quotas = namespaces.iter().any(|namespace| !namespace.quotas.is_empty());
     html! {
@@ -143,18 +145,18 @@ fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
     }
 }
 
-/// What the nodes have, and what is left of it then.
+/// Renders the allocatable memory of the nodes, and how much of it remains after the next rollouts.
 fn render_nodes(report: &SavedReport) -> Markup {
     let Some(nodes) = report.sections.nodes else { return html! {} };
-    let left = nodes.left_after(sum_added(report));
+    let remaining_bytes = nodes.left_after(sum_added(report));
     html! {
         p {
             "The schedulable nodes have " (amount(nodes.allocatable)) " of memory, of which " (amount(nodes.requested))
             " is requested now"
             @if nodes.left_after(0) < 0 { ", so " (amount(nodes.left_after(0).unsigned_abs())) " is missing already" }
             ". After these rollouts "
-            @if left < 0 { strong { (amount(left.unsigned_abs())) " will be missing" } }
-            @else { (amount(left.unsigned_abs())) " will be left" }
+            @if remaining_bytes < 0 { strong { (amount(remaining_bytes.unsigned_abs())) " will be missing" } }
+            @else { (amount(remaining_bytes.unsigned_abs())) " will be left" }
             "."
         }
     }
@@ -177,8 +179,9 @@ fn render_quotas(namespace: &SavedNamespace) -> Markup {
             p {
                 bdi { (quota.name) } ": "
                 @match (quota.left_bytes, &quota.undecided) {
-                    (Some(left), _) => {
-                        @if left < 0 { strong { (format_signed(left)) ": Pods will be refused" } } @else { (format_signed(left)) }
+                    (Some(remaining_bytes), _) => {
+                        @if remaining_bytes < 0 { strong { (format_signed(remaining_bytes)) ": Pods will be refused" } }
+                        @else { (format_signed(remaining_bytes)) }
                     }
                     (None, why) => { "unknown" @if let Some(why) = why { ": " (why) } }
                 }

@@ -1,4 +1,5 @@
-//! The controls that filter and group the table, and the links that set them. `page.js` makes them work.
+//! Renders the controls that filter and group the table of workloads, and builds links that set these controls.
+//! `page.js` implements their behaviour.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -8,14 +9,14 @@ use maud::{Markup, html};
 use super::row::Row;
 use crate::report::summary::Totals;
 
-/// Returns the name of a namespace or a team, which may be missing.
+/// Returns the name of a namespace or a team, or `(none)` if the name is empty.
 pub(super) fn name_group(name: &str) -> &str {
     if name.is_empty() { "(none)" } else { name }
 }
 
-/// Returns a link that sets one control, and resets the others.
-pub(super) fn link_to(control: &str, value: &str) -> String {
-    let mut link = format!("#{control}=");
+/// Returns a URL fragment that sets the filter `control_id` to `value`, and resets the other filters.
+pub(super) fn link_to(control_id: &str, value: &str) -> String {
+    let mut link = format!("#{control_id}=");
     for byte in value.bytes() {
         if byte.is_ascii_alphanumeric() || byte == b'-' {
             link.push(char::from(byte));
@@ -32,7 +33,8 @@ pub(super) fn render_filters(rows: &[Row], totals: &Totals, team_label: &str, gr
         rows.iter().map(|row| name_group(&row.standing.workload.object.namespace)).collect();
     let teams: BTreeSet<&str> = rows.iter().map(|row| name_group(row.team)).collect();
     html! {
-        // Without scripts the browser's own search finds everything.
+        // The filters need JavaScript, so they start hidden. Without it, the browser's own search still finds every
+        // row.
         div #filters hidden {
             input #search type="search" autocomplete="off" spellcheck="false" aria-label="Search"
                 placeholder="Search name, label, rule";
@@ -64,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_sets_no_other_control() {
+    fn percent_encodes_the_value_of_a_filter_link() {
         assert_eq!(link_to("team", "a-b&show=ü"), "#team=a-b%26show%3D%C3%BC");
     }
 }

@@ -1,4 +1,5 @@
-//! The memory of a server as a bar. Every bar has its limit at the same place, so that the rows can be compared.
+//! Renders the memory of a server as a bar. Every bar draws the memory limit at the same position, so that the rows can
+//! be compared.
 
 use maud::{Markup, html};
 
@@ -6,21 +7,22 @@ use super::amount::amount;
 use crate::report::saved::{Headroom, SavedPeak, SavedServer};
 use crate::rules::maxmemory::headroom::BorneRate;
 
-/// The width of a bar and the place of its limit, in hundredths of a percent.
+/// The full width of a memory bar, in hundredths of a percent.
 const WHOLE: u64 = 10_000;
+/// The position of the memory limit in a bar, in hundredths of a percent.
 const LIMIT: u64 = 7_000;
 
-/// A piece of the bar.
+/// A segment of the memory bar: its CSS class and the bytes that it represents.
 struct Part {
     class: &'static str,
     bytes: u64,
 }
 
-/// The classes of the pieces with their names, in the order of the bar.
+/// The CSS class and the label of each segment of the memory bar, from left to right.
 const PARTS: [(&str, &str); 4] =
     [("data", "data (maxmemory)"), ("overhead", "server overhead"), ("fork", "snapshot"), ("buffer", "output buffer")];
 
-/// Returns the risk in a few words.
+/// Returns a short label for the server's risk of running out of memory.
 pub(super) fn verdict(server: &SavedServer) -> &'static str {
     match server.headroom() {
         Headroom::Unbounded => "no maxmemory",
@@ -34,7 +36,7 @@ pub(super) fn verdict(server: &SavedServer) -> &'static str {
     }
 }
 
-/// Returns the risk in a sentence.
+/// Returns a sentence that explains the server's risk of running out of memory.
 pub(super) fn explain(server: &SavedServer) -> String {
     let limit = server.limit_bytes.map_or(String::new(), amount);
     match server.headroom() {
@@ -59,7 +61,7 @@ pub(super) fn explain(server: &SavedServer) -> String {
     }
 }
 
-/// Returns true if only the buffer of a replica takes the peak above the limit.
+/// Returns true if the data and a snapshot fit the memory limit, and only a replica's output buffer exceeds it.
 pub(super) fn holds_snapshot(server: &SavedServer) -> bool {
     forks(server)
         && server.missing_bytes().zip(server.peak).is_some_and(|(missing, peak)| missing <= peak.replica_buffer_bytes)
@@ -69,10 +71,10 @@ fn forks(server: &SavedServer) -> bool {
     server.peak.is_some_and(|peak| peak.fork_bytes > 0)
 }
 
-/// Returns the numbers of a bar, such as `peak 892 MiB, limit 1 GiB`.
+/// Formats the server's peak memory and its limit, such as `peak 892 MiB, limit 1 GiB`.
 pub(super) fn figures(server: &SavedServer) -> String {
     let peak = match peak_bytes(server) {
-        // Rounded alike, the two would not show which is larger.
+        // If the peak and the limit round to the same text, the peak is shown in MiB to reveal which is larger.
         Some(bytes) if server.limit_bytes.map(amount) == Some(amount(bytes)) => format!("peak {} MiB", bytes >> 20),
         Some(bytes) => format!("peak {}", amount(bytes)),
         None if server.needs.is_some() => "peak unknown".to_owned(),
@@ -85,7 +87,7 @@ pub(super) fn figures(server: &SavedServer) -> String {
     }
 }
 
-/// Returns the peak as a share of the limit, for sorting; 0 if either is missing.
+/// Returns the ratio of peak memory to limit, scaled to an integer for sorting; 0 if either is missing.
 pub(super) fn load(server: &SavedServer) -> u64 {
     peak_bytes(server).zip(server.limit_bytes).map_or(0, |(peak, limit)| scale(peak, limit))
 }
@@ -100,12 +102,12 @@ fn split_peak(server: &SavedServer) -> Option<Vec<Part>> {
     Some(PARTS.into_iter().zip(amounts).map(|((class, _), bytes)| Part { class, bytes }).collect())
 }
 
-/// Returns the width of so many bytes in a bar with this limit.
-fn scale(bytes: u64, limit: u64) -> u64 {
-    u64::try_from(u128::from(bytes) * u128::from(LIMIT) / u128::from(limit.max(1))).unwrap_or(u64::MAX)
+/// Returns the width of `bytes` in hundredths of a percent, in the bar of a server whose limit is `limit_bytes`.
+fn scale(bytes: u64, limit_bytes: u64) -> u64 {
+    u64::try_from(u128::from(bytes) * u128::from(LIMIT) / u128::from(limit_bytes.max(1))).unwrap_or(u64::MAX)
 }
 
-/// Renders the bar. It ends at the right edge, however far the peak exceeds the limit.
+/// Renders the server's memory bar. The bar is cut at the right edge, however far the peak exceeds the limit.
 pub(super) fn bar(server: &SavedServer) -> Markup {
     let limit = server.limit_bytes.or_else(|| peak_bytes(server)).unwrap_or_default();
     let mut pieces = Vec::new();
@@ -131,7 +133,7 @@ pub(super) fn bar(server: &SavedServer) -> Markup {
     }
 }
 
-/// Renders the key to all bars.
+/// Renders the legend that explains the colours of all memory bars.
 pub(super) fn key() -> Markup {
     html! {
         ul.legend aria-hidden="true" {
@@ -142,9 +144,9 @@ pub(super) fn key() -> Markup {
     }
 }
 
-/// Renders the amounts of one bar.
-pub(super) fn legend(server: &SavedServer, borne: Option<BorneRate>) -> Markup {
-    let (Some(parts), Some(taken), Some(peak)) = (split_peak(server), peak_bytes(server), server.peak) else {
+/// Renders the size of each segment of a server's memory bar, and the write load that its snapshot is estimated with.
+pub(super) fn legend(server: &SavedServer, max_write_rate: Option<BorneRate>) -> Markup {
+    let (Some(parts), Some(used_at_peak), Some(peak)) = (split_peak(server), peak_bytes(server), server.peak) else {
         return html! {};
     };
     html! {
@@ -153,17 +155,17 @@ pub(super) fn legend(server: &SavedServer, borne: Option<BorneRate>) -> Markup {
                 li { span.swatch.(part.class) {} (name) " " strong { (amount(part.bytes)) } }
             }
             @if let Some(limit) = server.limit_bytes {
-                @if taken > limit {
-                    li { "above the limit " strong { (amount(taken - limit)) } }
+                @if used_at_peak > limit {
+                    li { "above the limit " strong { (amount(used_at_peak - limit)) } }
                 } @else {
-                    li { span.swatch.room {} "free " strong { (amount(limit - taken)) } }
+                    li { span.swatch.room {} "free " strong { (amount(limit - used_at_peak)) } }
                 }
             }
         }
         @if peak.fork_bytes > 0 {
             p.facts {
                 "A snapshot is counted with " (peak.writes_per_second) " writes a second for " (peak.snapshot_seconds) " s."
-                @if let Some(borne) = borne { " Under this limit " (borne.to_string()) "." }
+                @if let Some(max_write_rate) = max_write_rate { " Under this limit " (max_write_rate.to_string()) "." }
             }
         }
     }

@@ -1,5 +1,5 @@
-//! One page that needs no network: a summary, and a table of the workloads, worst first, to filter, to print and to read
-//! on a phone. Names are text wherever they appear (`maud` escapes them), and the page runs no script but its own.
+//! Writes a report as one self-contained HTML page: a summary and a table of the workloads, worst first. The page can
+//! be filtered, printed and read on a phone. `maud` escapes all names, and the page runs no script but its own.
 
 mod amount;
 mod audit;
@@ -32,12 +32,12 @@ use crate::report::trend::TrendPoint;
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
-/// The inputs of the page beside its report.
+/// The inputs of the HTML page other than the report.
 pub(super) struct PageOptions<'a> {
     pub(super) trend: &'a [TrendPoint],
     pub(super) progress: Option<&'a Progress>,
     pub(super) team_label: &'a str,
-    /// True if the table opens in groups.
+    /// True if the table of workloads is grouped by team when the page opens.
     pub(super) groups_by_team: bool,
 }
 
@@ -54,7 +54,7 @@ fn render_page(report: &SavedReport, forecast: &Forecast, options: &PageOptions)
     let standings = list_standings(report);
     let totals = count_totals(report, &standings);
     let rows = build_rows(report, &standings, options.team_label);
-    let (_, others) = report.by_workload();
+    let (_, exception_findings) = report.by_workload();
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -79,7 +79,7 @@ fn render_page(report: &SavedReport, forecast: &Forecast, options: &PageOptions)
                     (audit::render_steps(report))
                     (cost::cost(report, &rows, forecast))
                     (trend::trend(options.trend))
-                    (workload::render_others(&others, forecast))
+                    (workload::render_others(&exception_findings, forecast))
                     (render_unread(report))
                 }
                 footer { (how_counted()) }
@@ -89,7 +89,8 @@ fn render_page(report: &SavedReport, forecast: &Forecast, options: &PageOptions)
     }
 }
 
-/// The page loads, sends and embeds nothing. Only its own scripts and styles apply, whatever a name injects.
+/// Builds a Content Security Policy that forbids all network access and embedding. Only the page's own script and style
+/// apply, even if a name injects markup.
 fn build_content_security_policy() -> String {
     let hash = |text: &str| STANDARD.encode(Sha256::digest(text.as_bytes()));
     format!(
@@ -116,7 +117,7 @@ fn render_table(rows: &[Row], totals: &Totals, forecast: &Forecast, options: &Pa
     if rows.is_empty() {
         return html! {};
     }
-    // Stages of one application repeat names, and only their files tell them apart.
+    // Environments of one application repeat workload names, so a row shows its file if its name is not unique.
     let mut namesakes: HashMap<(&ObjectRef, Option<&str>), usize> = HashMap::new();
     for row in rows {
         *namesakes.entry((&row.standing.workload.object, row.standing.workload.component())).or_default() += 1;

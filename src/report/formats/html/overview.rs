@@ -1,4 +1,5 @@
-//! The first screen: the worst news, the totals, what has changed, and what helps most.
+//! Renders the top of the HTML page: the worst problem, the totals, the changes since the previous report, and the most
+//! helpful tasks.
 
 use maud::{Markup, html};
 
@@ -12,15 +13,15 @@ use crate::report::summary::{Concern, Progress, Standing, TaskSubject, Totals, c
 use crate::report::tally::{Counts, Tally};
 use crate::report::triage::Risk;
 
-/// Returns the worst news in one sentence.
+/// Returns one sentence that states the worst problem in the report and the number of workloads that have it.
 pub(super) fn headline(report: &SavedReport, rows: &[Row], totals: &Totals) -> String {
     if let Some(why) = describe_unread_redis(report.unread_redis) {
         return format!("Incomplete: {why}");
     }
     let with_risk = |risk| rows.iter().filter(|row| row.standing.risk() == risk).count();
     let denied = rows.iter().filter(|row| row.standing.list_known().any(SavedFinding::is_denied)).count();
-    // Each count has its words for one workload and for several.
-    let news = [
+    // Each entry is a count of workloads with its phrase in the singular and in the plural, the worst problem first.
+    let problems = [
         (totals.count(Concern::Down), "is down", "are down"),
         (with_risk(Risk::Dying), "is dying now", "are dying now"),
         (totals.count(Concern::CannotServe), "would not serve", "would not serve"),
@@ -36,27 +37,28 @@ pub(super) fn headline(report: &SavedReport, rows: &[Row], totals: &Totals) -> S
         (with_risk(Risk::Endangered), "is at risk", "are at risk"),
         (denied, "breaks the policy", "break the policy"),
     ];
-    let of = counted(rows.len(), "workload");
-    match news.into_iter().find(|(count, ..)| *count > 0) {
-        Some((1, words, _)) => format!("1 of {of} {words}"),
-        Some((count, _, words)) => format!("{count} of {of} {words}"),
-        None => describe_memory(report, rows, &of),
+    let workload_total = counted(rows.len(), "workload");
+    match problems.into_iter().find(|(count, ..)| *count > 0) {
+        Some((1, phrase, _)) => format!("1 of {workload_total} {phrase}"),
+        Some((count, _, phrase)) => format!("{count} of {workload_total} {phrase}"),
+        None => describe_memory(report, rows, &workload_total),
     }
 }
 
 /// Returns the headline of a report in which no workload is at risk.
-fn describe_memory(report: &SavedReport, rows: &[Row], of: &str) -> String {
+fn describe_memory(report: &SavedReport, rows: &[Row], workload_total: &str) -> String {
     let count = |headroom| rows.iter().filter(|row| row.standing.headroom == Some(headroom)).count();
     let (tight, unknown) = (count(Headroom::Tight) + count(Headroom::NoLimit), count(Headroom::Unknown));
-    // The recommended maxmemory leaves no room for the whole buffer of a replica, so that is no cause for alarm.
+    // Even the recommended maxmemory leaves too little memory for a replica's full output buffer, so that alone is no
+    // cause for alarm.
     let slow_replicas = rows.iter().filter(|row| row.lacks_only_replica_buffer()).count();
     let with_findings = rows.iter().filter(|row| row.counts.high + row.counts.medium + row.counts.low > 0).count();
     match rows {
         [] if report.summary.unreadable > 0 => "No Redis workload was read".to_owned(),
         [] => "No Redis workload was found".to_owned(),
-        _ if tight > slow_replicas => format!("{tight} of {of} may run short of memory under load"),
-        _ if unknown > 0 => format!("The memory of {unknown} of {of} is unknown"),
-        _ if with_findings > 0 => format!("Findings remain in {with_findings} of {of}"),
+        _ if tight > slow_replicas => format!("{tight} of {workload_total} may run short of memory under load"),
+        _ if unknown > 0 => format!("The memory of {unknown} of {workload_total} is unknown"),
+        _ if with_findings > 0 => format!("Findings remain in {with_findings} of {workload_total}"),
         _ if rows.iter().all(|row| row.standing.headroom.is_none()) => "No workload runs a Redis server".to_owned(),
         _ if report.summary.unreadable + report.summary.not_judged > 0 => {
             "Every server that was checked fits its memory limit".to_owned()
@@ -109,28 +111,30 @@ fn render_refusals(report: &SavedReport) -> Markup {
     }
 }
 
-fn render_tiles(totals: &Totals, before: Option<&Totals>) -> Markup {
+fn render_tiles(totals: &Totals, previous: Option<&Totals>) -> Markup {
     html! {
         ul.tiles {
             li { a href=(link_to("show", "")) {
                 strong { (totals.workloads) } " " span { @if totals.workloads == 1 { "Redis workload" } @else { "Redis workloads" } }
-                (render_change(totals.workloads, before.map(|before| before.workloads)))
+                (render_change(totals.workloads, previous.map(|previous| previous.workloads)))
             } }
             @for (concern, count) in &totals.counts {
                 li class=(if *count == 0 { "zero" } else { "deadly" }) { a href=(link_to("show", concern.name())) {
                     strong { (count) } " " span { (concern.words()) }
-                    (render_change(*count, before.and_then(|before| before.counts.get(concern).copied())))
+                    (render_change(*count, previous.and_then(|previous| previous.counts.get(concern).copied())))
                 } }
             }
         }
     }
 }
 
-fn render_change(now: usize, before: Option<usize>) -> Markup {
-    let Some(before) = before else { return html! {} };
+fn render_change(count: usize, previous_count: Option<usize>) -> Markup {
+    let Some(previous_count) = previous_count else { return html! {} };
     html! {
         " " small {
-            @if now > before { "▲ " (now - before) " more" } @else if now < before { "▼ " (before - now) " fewer" } @else { "as before" }
+            @if count > previous_count { "▲ " (count - previous_count) " more" }
+            @else if count < previous_count { "▼ " (previous_count - count) " fewer" }
+            @else { "as before" }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The row of a workload in the table: its memory bar and its counts.
+//! Renders the row of a workload in the HTML table, with its memory bar and its counts of findings.
 
 use std::cmp::Reverse;
 
@@ -15,15 +15,15 @@ use crate::rules::maxmemory::headroom::BorneRate;
 /// A workload with everything reported about it.
 pub(super) struct Row<'a> {
     pub(super) standing: &'a Standing<'a>,
-    /// Empty if it has none.
+    /// The workload's team; empty if it has no team label.
     pub(super) team: &'a str,
     server: Option<&'a SavedServer>,
     snapshots: &'a [SavedSnapshot],
-    /// Without suppressed findings and unknown facts.
+    /// The number of findings of each severity, without suppressed findings and unknown facts.
     pub(super) counts: BySeverity,
 }
 
-/// Returns the rows, worst first.
+/// Returns one table row for each workload, the worst first.
 pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'a>], team_label: &str) -> Vec<Row<'a>> {
     let mut rows = Vec::with_capacity(standings.len());
     for (index, standing) in standings.iter().enumerate() {
@@ -41,7 +41,7 @@ pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'
         });
     }
     if report.sections.audit.is_some() {
-        return rows; // An audit has ordered them by risk.
+        return rows; // An audit has already sorted its workloads by risk.
     }
     rows.sort_by_cached_key(|row| {
         let headroom = row.standing.headroom.unwrap_or(Headroom::Enough);
@@ -52,7 +52,6 @@ pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'
     rows
 }
 
-/// Renders the headings of the columns.
 pub(super) fn render_headings(forecast: &Forecast) -> Markup {
     html! {
         div.columns {
@@ -66,13 +65,14 @@ pub(super) fn render_headings(forecast: &Forecast) -> Markup {
 }
 
 impl Row<'_> {
-    /// Returns the write rate that a snapshot of one of its servers bears; `None` also in the files of earlier releases.
+    /// Returns the write rate above which a snapshot takes `server` over its memory limit; `None` if the report has no
+    /// such rate, as in reports from earlier releases.
     pub(super) fn borne_rate(&self, server: &SavedServer) -> Option<BorneRate> {
         let snapshot = self.snapshots.iter().find(|snapshot| snapshot.container == server.container)?;
         Some(BorneRate(snapshot.writes_per_second))
     }
 
-    /// Returns true if only the buffer of a replica takes its peak above the limit.
+    /// Returns true if only a replica's output buffer takes the workload's peak memory above the limit.
     pub(super) fn lacks_only_replica_buffer(&self) -> bool {
         self.standing.headroom == Some(Headroom::Tight) && self.server.is_some_and(holds_snapshot)
     }
@@ -101,7 +101,8 @@ impl Row<'_> {
         let standing = self.standing;
         let outgrows = standing.concerns.contains(&Concern::OutOfMemory)
             && standing.audited.as_ref().is_none_or(|audited| audited.risk.outgrows_memory == Outgrows::Now);
-        // A saved server does not tell which of limit and maxmemory is unknown, but its risk does.
+        // `SavedServer::needs` does not record whether the limit or maxmemory is unknown. If the data can outgrow the
+        // memory, then maxmemory is unset and the limit is the unknown value.
         if outgrows && server.needs.is_some() && server.maxmemory_bytes.or(server.limit_bytes).is_none() {
             let unbounded = SavedServer { needs: None, ..server.clone() };
             return html! { (bar(&unbounded)) small { "unbounded, limit unknown" } };
@@ -109,7 +110,7 @@ impl Row<'_> {
         html! { (bar(server)) small { (figures(server)) } }
     }
 
-    /// Renders the risk in the words of the text. Only a workload without findings is green.
+    /// Renders the workload's risk with the same label as the text format. Only a workload without findings is green.
     fn render_state(&self) -> Markup {
         let standing = self.standing;
         let is_clean = standing.headroom == Some(Headroom::Enough) && standing.list_known().next().is_none();
@@ -164,7 +165,8 @@ impl Row<'_> {
         ];
         let is_at_risk = self.standing.headroom.is_some_and(|headroom| headroom < Headroom::Unknown);
         html! {
-            // The bar knows the memory whether or not a rule reports it.
+            // The memory bar shows a risk even if no rule of the policy reports it, so `nothing found` would then
+            // mislead.
             @if self.standing.findings.is_empty() { small { @if is_at_risk { "not reported by this policy" } @else { "nothing found" } } }
             @for (count, name) in counts.into_iter().filter(|(count, _)| *count > 0) {
                 span.severity.(name) { (count) " " (name) } " "
@@ -172,7 +174,7 @@ impl Row<'_> {
         }
     }
 
-    /// Describes in a few words what the webhook does to it.
+    /// Returns a short label for the webhook's action on the workload at its creation or next rollout.
     fn describe_next(&self, forecast: &Forecast) -> String {
         let object = &self.standing.workload.object;
         let outlooks: Vec<Outlook> =

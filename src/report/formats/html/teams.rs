@@ -1,4 +1,4 @@
-//! The totals of each team, or of each namespace if the workloads belong to fewer than two teams.
+//! Renders the totals of each team, or of each namespace if the workloads belong to fewer than two teams.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use super::row::Row;
 use crate::report::saved::SavedReport;
 use crate::report::summary::{Standing, Totals, count_totals};
 
-/// The most groups that fit the first screen. The others share one line.
+/// The number of teams or namespaces that fit on the first screen. The remaining groups share one row.
 const MAX_GROUPS: usize = 6;
 
 pub(super) fn render_teams(report: &SavedReport, rows: &[Row], team_label: &str) -> Markup {
@@ -43,10 +43,10 @@ pub(super) fn render_teams(report: &SavedReport, rows: &[Row], team_label: &str)
     }
 }
 
-fn render_line(name: &str, link: &str, totals: &Totals) -> Markup {
+fn render_line(group_name: &str, link: &str, totals: &Totals) -> Markup {
     html! {
         tr {
-            th scope="row" { a href=(link) { bdi { (name) } } }
+            th scope="row" { a href=(link) { bdi { (group_name) } } }
             td { (totals.workloads) }
             @for count in totals.counts.values() { @if *count == 0 { td.zero { "–" } } @else { td.deadly { (count) } } }
         }

@@ -1,13 +1,13 @@
-//! How findings came and went: a column for each report, and the numbers as a table.
+//! Renders the number of findings over time: a chart with one column for each report, and a table of the numbers.
 
 use maud::{Markup, html};
 
 use crate::report::saved::format_time;
 use crate::report::trend::TrendPoint;
 
-/// More columns would be too thin to see.
+/// The maximum number of columns in the chart. More columns would be too thin to see.
 const MAX_COLUMNS: usize = 24;
-/// Fewer are drawn as thin as so many.
+/// A chart with fewer columns than this draws them as narrow as if it had this many.
 const MIN_COLUMNS: usize = 8;
 const HEIGHT: usize = 120;
 
@@ -16,13 +16,13 @@ pub(super) fn trend(points: &[TrendPoint]) -> Markup {
         return html! {};
     }
     let shown = points.get(points.len().saturating_sub(MAX_COLUMNS)..).unwrap_or_default();
-    let most = shown.iter().map(count_findings).max().unwrap_or_default().max(1);
+    let max_findings = shown.iter().map(count_findings).max().unwrap_or_default().max(1);
     html! {
         section aria-labelledby="trend" {
             h2 #trend { "Over time" }
-            // The table below says the same.
+            // The chart is hidden from screen readers, because the table below it has the same numbers.
             svg.trend width="100%" height=(HEIGHT) aria-hidden="true" {
-                @for (index, point) in shown.iter().enumerate() { (render_column(point, index, shown.len().max(MIN_COLUMNS), most)) }
+                @for (index, point) in shown.iter().enumerate() { (render_column(point, index, shown.len().max(MIN_COLUMNS), max_findings)) }
             }
             ul.legend aria-hidden="true" {
                 @for name in ["high", "medium", "low"] { li { span.swatch.(name) {} (name) } }
@@ -46,18 +46,18 @@ fn count_findings(point: &TrendPoint) -> usize {
     point.findings.high + point.findings.medium + point.findings.low
 }
 
-/// The findings of a report, the worst at the bottom.
-fn render_column(point: &TrendPoint, index: usize, columns: usize, most: usize) -> Markup {
+/// Renders the chart column of one report, stacked by severity with the highest severity at the bottom.
+fn render_column(point: &TrendPoint, column_index: usize, column_count: usize, max_findings: usize) -> Markup {
     let mut top = HEIGHT;
     let mut pieces = Vec::with_capacity(3);
     for (class, count) in
         [("high", point.findings.high), ("medium", point.findings.medium), ("low", point.findings.low)]
     {
-        let height = count * HEIGHT / most;
+        let height = count * HEIGHT / max_findings;
         top = top.saturating_sub(height);
         pieces.push((class, top, height));
     }
-    let (x, width) = (index * 1000 / columns, 850 / columns);
+    let (x, width) = (column_index * 1000 / column_count, 850 / column_count);
     let percent = |tenths: usize| format!("{}.{}%", tenths / 10, tenths % 10);
     html! {
         @for (class, top, height) in pieces {

@@ -1,4 +1,4 @@
-//! The details under the row of a workload: its memory, its findings and their fixes.
+//! Renders the details under a workload's row: its memory, its findings and their fixes.
 
 use maud::{Markup, html};
 
@@ -46,14 +46,15 @@ fn render_facts(row: &Row) -> Markup {
     }
 }
 
-/// Renders a server. The row has the bar of one, so only several get their own.
+/// Renders the memory details of one server. The workload's row already shows one bar, so a server gets its own bar
+/// only if the workload has several servers.
 fn render_server(row: &Row, server: &SavedServer) -> Markup {
-    let mut broken = row.standing.list_known().filter_map(|finding| rules::entry(&finding.rule));
+    let mut violated_rules = row.standing.list_known().filter_map(|finding| rules::entry(&finding.rule));
     let is_disputed =
-        server.headroom() == Headroom::Enough && broken.any(|entry| entry.traits.harm == Some(Harm::OomKill));
-    let shown = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), amount);
-    let known = |bytes: Option<u64>| {
-        if bytes.is_none() && server.needs.is_some() { "unknown".to_owned() } else { shown(bytes) }
+        server.headroom() == Headroom::Enough && violated_rules.any(|entry| entry.traits.harm == Some(Harm::OomKill));
+    let amount_or_none = |bytes: Option<u64>| bytes.map_or_else(|| "none".to_owned(), amount);
+    let amount_or_unknown = |bytes: Option<u64>| {
+        if bytes.is_none() && server.needs.is_some() { "unknown".to_owned() } else { amount_or_none(bytes) }
     };
     html! {
         section.server {
@@ -66,12 +67,12 @@ fn render_server(row: &Row, server: &SavedServer) -> Markup {
             @if row.standing.workload.servers.len() > 1 { (bar(server)) }
             (legend(server, row.borne_rate(server)))
             dl {
-                div { dt { "Memory request" } dd { (shown(server.request_bytes)) } }
-                div { dt { "Memory limit" } dd { (known(server.limit_bytes)) } }
+                div { dt { "Memory request" } dd { (amount_or_none(server.request_bytes)) } }
+                div { dt { "Memory limit" } dd { (amount_or_unknown(server.limit_bytes)) } }
                 div {
                     dt { "maxmemory" }
                     dd {
-                        (known(server.maxmemory_bytes))
+                        (amount_or_unknown(server.maxmemory_bytes))
                         @if let Some(origin) = &server.maxmemory_origin {
                             small {
                                 " from " bdi { (origin.object) " " (origin.at) }
@@ -99,15 +100,16 @@ fn render_rollout(rollout: &SavedRollout) -> Markup {
     }
 }
 
-fn render_findings(findings: &[&SavedFinding], folded: &[Counted], forecast: &Forecast) -> Markup {
+fn render_findings(findings: &[&SavedFinding], same_cause_groups: &[Counted], forecast: &Forecast) -> Markup {
     html! {
-        @if !findings.is_empty() { ul.findings { @for finding in findings { (render_finding(finding, folded, forecast)) } } }
+        @if !findings.is_empty() { ul.findings { @for finding in findings { (render_finding(finding, same_cause_groups, forecast)) } } }
     }
 }
 
-fn render_finding(finding: &SavedFinding, folded: &[Counted], forecast: &Forecast) -> Markup {
-    let cause = folded.iter().find(|counted| counted.others.iter().any(|other| std::ptr::eq(*other, finding)));
-    let fate = match forecast.outlook(finding) {
+fn render_finding(finding: &SavedFinding, same_cause_groups: &[Counted], forecast: &Forecast) -> Markup {
+    let cause =
+        same_cause_groups.iter().find(|counted| counted.others.iter().any(|other| std::ptr::eq(*other, finding)));
+    let outcome = match forecast.outlook(finding) {
         Some(Outlook::Stays) if finding.action == Action::Deny => Some("denied when the workload is created"),
         None | Some(Outlook::Stays) => None,
         Some(outlook) => Some(outlook.words()),
@@ -116,7 +118,7 @@ fn render_finding(finding: &SavedFinding, folded: &[Counted], forecast: &Forecas
         li.quiet[!finding.counts() || finding.is_unknown()] {
             p {
                 span.severity.(finding.severity.name()) { (finding.severity) } " " strong { (finding.rule) }
-                @if let Some(fate) = fate { " " small { (fate) } }
+                @if let Some(outcome) = outcome { " " small { (outcome) } }
                 @if let Some(cause) = cause { " " small { "(counted with " (cause.lead.rule) ")" } }
             }
             p { bdi { (render_text(&finding.message)) } }
@@ -127,7 +129,7 @@ fn render_finding(finding: &SavedFinding, folded: &[Counted], forecast: &Forecas
     }
 }
 
-/// Renders a message, with what is between backticks as code.
+/// Renders a message, and formats the text between backticks as code.
 fn render_text(text: &str) -> Markup {
     if !text.matches('`').count().is_multiple_of(2) {
         return html! { (text) };
@@ -137,7 +139,7 @@ fn render_text(text: &str) -> Markup {
     }
 }
 
-/// Renders the findings that belong to no workload.
+/// Renders the findings that belong to no workload, which are the findings on exceptions.
 pub(super) fn render_others(findings: &[&SavedFinding], forecast: &Forecast) -> Markup {
     html! {
         @if !findings.is_empty() {

@@ -1,4 +1,4 @@
-//! SARIF 2.1.0, for code scanning: <https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html>.
+//! Builds SARIF 2.1.0 logs for code scanning: <https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html>.
 
 mod model;
 mod uri;
@@ -17,21 +17,21 @@ use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedEdit, SavedFinding, SavedRelated, SavedReport, SavedUnread};
 use crate::rules::{self, Severity};
 
-/// The key of Plimsoll's fingerprint.
+/// The key of Plimsoll's own fingerprint in a result's `partialFingerprints`.
 const FINGERPRINT: &str = "plimsoll/v1";
 
-/// The only fingerprint that GitHub reads. Its upload action computes one where there is a file.
+/// The key of the only fingerprint that GitHub reads. GitHub's upload action computes it for results in a real file.
 const LINE_HASH: &str = "primaryLocationLineHash";
-/// GitHub refuses a run with more results.
+/// The maximum number of results that GitHub accepts in one SARIF run.
 const MAX_RESULTS: usize = 25_000;
 
-/// A finding, and its status if it was compared.
+/// A finding, and its status if two reports were compared.
 type Entry<'a> = (&'a SavedFinding, Option<DiffStatus>);
 
-/// Builds the log of a report. GitHub opens an alert for every result, whatever its `kind`, `suppressions` and `baselineState`
-/// say; so without `all` the log holds only the findings that count.
-pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool, checkout: &Checkout) -> Log<'a> {
-    let findings = report.findings.iter().filter(|finding| all || finding.counts() && !finding.is_unknown());
+/// Builds the SARIF log of a report. Suppressed findings and unknown facts are omitted unless `include_all` is set,
+/// because GitHub opens an alert for every result, whatever its `kind`, `suppressions` and `baselineState` are.
+pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, include_all: bool, checkout: &Checkout) -> Log<'a> {
+    let findings = report.findings.iter().filter(|finding| include_all || finding.counts() && !finding.is_unknown());
     let mut entries: Vec<Entry> = findings.map(|finding| (finding, None)).collect();
     let mut notifications: Vec<Notification> =
         report.unread.iter().chain(&report.not_judged).map(|unread| build_notification(unread, checkout)).collect();
@@ -39,13 +39,13 @@ pub(super) fn log<'a>(report: &'a SavedReport, forecast: &Forecast, all: bool, c
         notification.level = Level::Error;
     }
     notifications.extend(report.incident_notes().iter().map(|note| build_notification(note, checkout)));
-    if !all {
+    if !include_all {
         notifications.extend(keep_most_severe(&mut entries));
     }
     log_of(entries, notifications, forecast, checkout)
 }
 
-/// Shortens a list that GitHub would refuse, and returns a notification if it did.
+/// Keeps only the `MAX_RESULTS` most urgent findings, and returns a notification if any were dropped.
 fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
     let left_out = entries.len().checked_sub(MAX_RESULTS).filter(|left_out| *left_out > 0)?;
     entries.sort_by_key(|(finding, _)| finding.urgency());
@@ -54,7 +54,7 @@ fn keep_most_severe(entries: &mut Vec<Entry>) -> Option<Notification> {
     Some(Notification { level: Level::Warning, message: Message::new(&text), locations: Vec::new() })
 }
 
-/// Input that is unreadable or not judged is a notification, not a result.
+/// Builds the notification for an input that is unreadable or not judged. Such an input is not a SARIF result.
 fn build_notification(unread: &SavedUnread, checkout: &Checkout) -> Notification {
     let region = unread.line.map(|line| Region {
         start: Position { start_line: line, start_column: None },
@@ -72,20 +72,21 @@ fn build_notification(unread: &SavedUnread, checkout: &Checkout) -> Notification
     }
 }
 
-/// Builds the log of a difference: the findings of the later report, and with `all` those of the earlier one too.
+/// Builds the SARIF log of a difference. It has the findings of the later report, and with `include_all` also the
+/// findings that only the earlier report has.
 pub(super) fn log_of_difference<'a>(
     difference: &Difference<'a>,
     forecast: &Forecast,
-    all: bool,
+    include_all: bool,
     checkout: &Checkout,
 ) -> Log<'a> {
     let mut entries: Vec<Entry> = Vec::with_capacity(difference.findings.len());
     for compared in &difference.findings {
-        if all || matches!(compared.status, DiffStatus::New | DiffStatus::Worse | DiffStatus::Unchanged) {
+        if include_all || matches!(compared.status, DiffStatus::New | DiffStatus::Worse | DiffStatus::Unchanged) {
             entries.push((compared.finding, Some(compared.status)));
         }
     }
-    let notification = if all { None } else { keep_most_severe(&mut entries) };
+    let notification = if include_all { None } else { keep_most_severe(&mut entries) };
     log_of(entries, notification.into_iter().collect(), forecast, checkout)
 }
 
@@ -94,7 +95,7 @@ fn map_status(status: DiffStatus) -> &'static str {
         DiffStatus::New => "new",
         DiffStatus::Worse => "updated",
         DiffStatus::Fixed | DiffStatus::Gone => "absent",
-        // It is there, or may be.
+        // In these cases the problem still exists, or may still exist.
         DiffStatus::Unchanged | DiffStatus::Suppressed | DiffStatus::Unseen => "unchanged",
     }
 }
@@ -129,7 +130,7 @@ fn log_of<'a>(
     }
     let mut invocations = Vec::new();
     if !notifications.is_empty() {
-        let execution_successful = !notifications.iter().any(|one| matches!(one.level, Level::Error));
+        let execution_successful = !notifications.iter().any(|notification| matches!(notification.level, Level::Error));
         invocations.push(Invocation { execution_successful, notifications });
     }
     Log {
@@ -139,7 +140,8 @@ fn log_of<'a>(
     }
 }
 
-/// A rule, or what no rule finds; a custom rule is known to its policy alone.
+/// Builds the SARIF description of a built-in rule or notice. A custom rule is defined only in its policy, so its id
+/// serves as its description.
 fn build_rule(id: &str) -> Rule<'_> {
     let entry = rules::entry(id).map(|entry| (entry.info.summary, entry.info.page, entry.info.severity));
     let known = entry.or_else(|| rules::notice(id).map(|notice| (notice.summary, notice.page, notice.severity)));
@@ -169,7 +171,7 @@ fn build_result<'a>(
 ) -> SarifResult<'a> {
     let advice = forecast.advice(finding).map_or(String::new(), |advice| format!("\n{advice}"));
     let text = format!("{}: {}{advice}", finding.workload, finding.message);
-    // An unknown fact is neither a pass nor a failure, and such a result has no level.
+    // An unknown fact is neither a pass nor a failure, so its SARIF result has the kind `open` and no level.
     let (kind, level) =
         if finding.is_unknown() { ("open", Level::None) } else { ("fail", map_severity(finding.severity)) };
     let related = finding.related.iter().enumerate().map(|(index, related)| related_location(index, related, checkout));
@@ -193,7 +195,7 @@ fn build_result<'a>(
 }
 
 fn build_location(finding: &SavedFinding, checkout: &Checkout) -> SarifLocation {
-    // GitHub refuses a whole log in which a result has neither a file nor a line.
+    // GitHub refuses the whole log if a result lacks a file and a line, so both get a default.
     let region = Region {
         start: Position { start_line: finding.line.unwrap_or(1), start_column: finding.column },
         end_line: finding.end_line,
@@ -209,7 +211,7 @@ fn build_location(finding: &SavedFinding, checkout: &Checkout) -> SarifLocation 
 }
 
 fn related_location(index: usize, related: &SavedRelated, checkout: &Checkout) -> SarifLocation {
-    // GitHub demands a file and a line of these too.
+    // GitHub also requires a file and a line for each related location.
     let start = Position { start_line: related.line.unwrap_or(1), start_column: related.column };
     let region = Region { start, end_line: None, end_column: None };
     let path = related.file.as_ref().map_or_else(|| related.path(), |file| checkout.path_of(file));
@@ -229,7 +231,7 @@ fn build_logical_location(object: &ObjectRef, at: &Pointer) -> LogicalLocation {
     LogicalLocation { fully_qualified_name: format!("{object}{at}"), kind: "object" }
 }
 
-/// The fix, if it only replaces existing text in files.
+/// Builds the SARIF fix of a finding; `None` unless the fix only replaces existing text in files.
 fn build_fix(finding: &SavedFinding, checkout: &Checkout) -> Option<Fix> {
     let fix = finding.fix.as_ref().filter(|fix| !fix.edits.is_empty())?;
     let mut files: BTreeMap<&str, Vec<Replacement>> = BTreeMap::new();
@@ -257,7 +259,7 @@ fn build_replacement(edit: &SavedEdit) -> Replacement {
     }
 }
 
-fn build_suppression(by: &str) -> Suppression<'_> {
-    let kind = if by.starts_with("annotation ") { "inSource" } else { "external" };
-    Suppression { kind, justification: by }
+fn build_suppression(suppressed_by: &str) -> Suppression<'_> {
+    let kind = if suppressed_by.starts_with("annotation ") { "inSource" } else { "external" };
+    Suppression { kind, justification: suppressed_by }
 }

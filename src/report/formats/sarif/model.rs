@@ -1,4 +1,4 @@
-//! As much of SARIF as we write.
+//! The subset of the SARIF object model that Plimsoll writes.
 
 use std::collections::BTreeMap;
 
@@ -134,7 +134,7 @@ pub(super) struct Artifact {
     pub(super) uri: String,
 }
 
-/// Its end does not belong to it.
+/// A range of text in a file. The end column is exclusive.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Region {
@@ -194,7 +194,8 @@ pub(super) struct Suppression<'a> {
 }
 
 impl Message {
-    /// Escapes plain text, in which `[text](url)` is a link (SARIF 2.1.0, 3.11.6) and `{0}` a placeholder (3.11.5).
+    /// Creates a message from plain text. Brackets and braces are escaped, because SARIF reads `[text](url)` as a link
+    /// (SARIF 2.1.0, 3.11.6) and `{0}` as a placeholder (3.11.5).
     pub(super) fn new(text: &str) -> Self {
         let mut escaped = String::with_capacity(text.len());
         for letter in text.chars() {

@@ -1,14 +1,15 @@
-//! Files as URIs.
+//! Converts file paths to URIs.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-/// All but what a path may hold as it is (RFC 3986). A colon is not among that: in a relative reference it would end a scheme.
+/// The characters that are percent-encoded in a URI path (RFC 3986). They include the colon, which in a relative
+/// reference would be read as the end of a scheme.
 const PATH: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// The URI of a file, relative where the file was named so.
+/// Returns the URI of a file. A relative path gives a relative URI.
 pub(super) fn of_file(file: &str) -> String {
     let path = utf8_percent_encode(file, PATH);
-    // Two slashes at the start of a reference name a host.
+    // An absolute path gets the `file://` scheme, because a bare reference that starts with `//` would name a host.
     if file.starts_with('/') { format!("file://{path}") } else { path.to_string() }
 }
 
@@ -17,7 +18,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_paths_and_nothing_else() {
+    fn percent_encodes_special_characters_in_paths() {
         for (file, uri) in [
             ("deploy/redis.yaml", "deploy/redis.yaml"),
             ("redis 1.yaml", "redis%201.yaml"),
