@@ -1,4 +1,4 @@
-//! The difference of two reports as JSON: `docs/schemas/report-diff.schema.json`.
+//! Converts the difference between two reports to JSON. The schema is `docs/schemas/report-diff.schema.json`.
 
 use serde_json::{Map, Value, json};
 

@@ -1,4 +1,4 @@
-//! The impact of a policy as JSON: what `policy impact -o json` prints, `docs/schemas/impact.schema.json`.
+//! Builds the JSON that `policy impact -o json` prints. The schema is `docs/schemas/impact.schema.json`.
 
 use serde_json::{Value, json};
 

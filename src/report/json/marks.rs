@@ -1,4 +1,4 @@
-//! Marks as JSON: what `why -o json` prints.
+//! Builds the JSON that `why -o json` prints: the values that the marks of workloads record.
 
 use serde_json::{Value, json};
 

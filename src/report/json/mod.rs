@@ -1,4 +1,4 @@
-//! Reports as JSON: contracts, with schemas in `docs/schemas/`.
+//! Converts reports to JSON. The formats are stable, and have schemas in `docs/schemas/`.
 
 mod difference;
 mod impact;
@@ -19,7 +19,7 @@ use crate::report::{Inspection, Model, ModelFacts};
 use crate::rules::{Endpoint, RuleInfo};
 use crate::workload::WorkloadView;
 
-/// The version of the shapes.
+/// The value of the field `version` in the JSON output.
 const VERSION: u32 = 1;
 
 #[derive(Debug, Serialize, JsonSchema)]
@@ -39,12 +39,12 @@ struct Models<'a> {
 
 impl<'a> Models<'a> {
     fn new(models: impl Iterator<Item = (&'a Model, &'a ModelFacts)>) -> Self {
-        let mut all = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
+        let mut output = Self { version: VERSION, workloads: Vec::new(), dragonflies: Vec::new() };
         for (model, facts) in models {
-            let list = if model.workload.is_dragonfly() { &mut all.dragonflies } else { &mut all.workloads };
+            let list = if model.workload.is_dragonfly() { &mut output.dragonflies } else { &mut output.workloads };
             list.push(ModelView::new(model, facts));
         }
-        all
+        output
     }
 }
 
@@ -75,7 +75,7 @@ impl<'a> ModelView<'a> {
     }
 }
 
-/// What `inspect -o json` prints: `docs/schemas/inspect.schema.json`.
+/// Builds the output of `inspect -o json`. The schema is `docs/schemas/inspect.schema.json`.
 impl ToJson for [Model] {
     fn to_json(&self) -> Value {
         json!(Models::new(self.iter().map(|model| (model, ModelFacts::UNKNOWN))))
@@ -88,21 +88,21 @@ impl ToJson for Inspection {
     }
 }
 
-/// The JSON Schema of what `inspect -o json` prints.
+/// Returns the JSON Schema of the output of `inspect -o json`.
 #[must_use]
 pub fn models_schema() -> Value {
     let settings = SchemaSettings::draft2020_12().for_serialize().with_transform(RecursiveTransform(join_lines));
     settings.into_generator().into_root_schema_for::<Models>().to_value()
 }
 
-/// A description is one line, however its comment is wrapped.
+/// Joins the lines of a schema's description, which come from a wrapped doc comment, into one line.
 fn join_lines(schema: &mut Schema) {
     if let Some(Value::String(description)) = schema.get_mut("description") {
         *description = description.replace('\n', " ");
     }
 }
 
-/// What `rules -o json` prints: each rule with its actions, named by the profiles.
+/// Builds the output of `rules -o json`: each rule with its action in each profile.
 impl ToJson for RuleTable {
     fn to_json(&self) -> Value {
         rules_to_json(&self.rules, &self.profiles)
