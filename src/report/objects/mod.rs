@@ -1,6 +1,6 @@
-//! Findings as report objects of a cluster hold them: `Report` of openreports.io and `PolicyReport` of wgpolicyk8s.io name and
-//! mean their fields alike. Such objects are read by whoever may read reports, and not by whoever may read all that Plimsoll
-//! reads.
+//! The report objects that store findings in a cluster: `Report` of openreports.io and `PolicyReport` of
+//! wgpolicyk8s.io, which have the same fields. A user who may read these objects may not be allowed to read everything
+//! that Plimsoll reads.
 
 mod read;
 mod write;
@@ -11,28 +11,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::ObjectRef;
 
-/// Who wrote a report, as report objects have it.
+/// The value of `source` in the report objects that Plimsoll writes.
 pub(crate) const SOURCE: &str = "plimsoll";
 
-/// The property that holds the fingerprint of a finding.
+/// The key in a result's `properties` under which the finding's fingerprint is stored.
 const FINGERPRINT: &str = "fingerprint";
 
-/// What a report object holds beside its metadata.
+/// The content of a `Report` or `PolicyReport` object, without its metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ObjectReport {
-    /// Who wrote it; nothing where each result says so.
+    /// The tool that wrote the report; empty if each result has its own `source`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) source: String,
-    /// What all results are about; nothing where each result says so.
+    /// The object that all results are about; `None` if each result lists its own `resources`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) scope: Option<Reference>,
     pub(crate) summary: ResultCounts,
-    /// Plimsoll's reports list the most severe first.
+    /// The results. Plimsoll's reports list the most severe result first.
     pub(crate) results: Vec<ObjectResult>,
 }
 
-/// An object that a report names.
+/// A reference from a report object to the Kubernetes object that it is about.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Reference {
@@ -40,12 +40,12 @@ pub(crate) struct Reference {
     pub(crate) kind: String,
     pub(crate) namespace: String,
     pub(crate) name: String,
-    /// Policy Reporter tells workloads apart by their name and this, not by their namespace.
+    /// The object's UID. Policy Reporter distinguishes workloads by name and UID, not by namespace.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) uid: String,
 }
 
-/// How many results there are, those that found no room among them.
+/// The number of results of each kind, including the results that were omitted to keep the report small.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ResultCounts {
@@ -56,28 +56,28 @@ pub(crate) struct ResultCounts {
     pub(crate) skip: usize,
 }
 
-/// What one rule said.
+/// The result of one rule in a report object.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ObjectResult {
     pub(crate) policy: String,
     pub(crate) rule: String,
-    /// `pass`, `fail`, `warn`, `error` or `skip`.
+    /// The kind of result: `pass`, `fail`, `warn`, `error` or `skip`.
     pub(crate) result: String,
-    /// `critical`, `high`, `medium`, `low`, `info`, or nothing.
+    /// The severity: `critical`, `high`, `medium`, `low`, `info`, or empty.
     pub(crate) severity: String,
     pub(crate) message: String,
     pub(crate) properties: BTreeMap<String, String>,
-    /// The tool that found it. Policy Reporter reads this, not the source of the report.
+    /// The tool that produced this result. Policy Reporter reads this field, not the `source` of the whole report.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub(crate) source: String,
-    /// What it is about, where that is not the scope of its report.
+    /// The objects that this result is about; empty if it is about the `scope` of its report.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) resources: Vec<Reference>,
 }
 
 impl ObjectResult {
-    /// What makes it the same finding over time; empty where another tool says it.
+    /// Returns the fingerprint that identifies the finding over time; empty for another tool's result.
     pub(crate) fn fingerprint(&self) -> &str {
         self.properties.get(FINGERPRINT).map(String::as_str).unwrap_or_default()
     }

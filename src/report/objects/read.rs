@@ -1,5 +1,5 @@
-//! Report objects of a cluster as a report like any other: what Plimsoll wrote, and what other tools say of the same workloads.
-//! Of workloads on which nothing was found there is no report, and so nothing is known.
+//! Builds a `SavedReport` from the report objects of a cluster: Plimsoll's results, and other tools' results on the
+//! same workloads. A workload without findings has no report object, so the `SavedReport` omits it.
 
 use std::collections::BTreeMap;
 
@@ -14,30 +14,30 @@ use crate::policy::Action;
 use crate::report::saved::{Inner, SavedFinding, SavedFix, SavedReport, SavedServer, SavedWorkload};
 use crate::rules::{Applicability, Severity, UNKNOWN_FACT};
 
-/// What tells workloads apart, whatever version of their group a tool names.
+/// The namespace, name, API group and kind of a workload. The API version is omitted, since tools may use different
+/// versions.
 type Key = (String, String, String, String);
 
 impl ObjectReport {
-    /// Reads a stored object, whatever tool wrote it; nothing where it is not a report.
-    pub(crate) fn read(item: &str) -> Option<Self> {
-        let object = parse_object(item).ok()?;
+    /// Parses the JSON of a report object, whatever tool wrote it; `None` if the JSON is not a report.
+    pub(crate) fn read(json_text: &str) -> Option<Self> {
+        let object = parse_object(json_text).ok()?;
         let namespace = object.pointer("/metadata/namespace").and_then(Value::as_str).unwrap_or_default().to_owned();
         let mut report: Self = serde_json::from_value(object).ok()?;
-        let named = report.results.iter_mut().flat_map(|result| &mut result.resources).chain(&mut report.scope);
-        for reference in named.filter(|reference| reference.namespace.is_empty()) {
+        let references = report.results.iter_mut().flat_map(|result| &mut result.resources).chain(&mut report.scope);
+        for reference in references.filter(|reference| reference.namespace.is_empty()) {
             reference.namespace.clone_from(&namespace);
         }
         Some(report)
     }
 
-    /// Whether Plimsoll wrote it.
     fn is_own(&self) -> bool {
         self.source == SOURCE
     }
 }
 
 impl SavedReport {
-    /// What the report objects of a cluster say at this time.
+    /// Builds a report from the report objects of a cluster, with `time` as the time of its creation.
     #[must_use]
     pub(crate) fn of_objects(reports: &[ObjectReport], time: Timestamp) -> Self {
         let mut workloads: BTreeMap<Key, (ObjectRef, Vec<SavedFinding>)> = BTreeMap::new();
@@ -47,8 +47,8 @@ impl SavedReport {
         for report in reports {
             for result in report.results.iter().filter(|result| !matches!(&*result.result, "pass" | "skip")) {
                 let scope = report.scope.as_slice();
-                let about = if result.resources.is_empty() { scope } else { &result.resources };
-                for workload in about {
+                let targets = if result.resources.is_empty() { scope } else { &result.resources };
+                for workload in targets {
                     if let Some((workload, findings)) = workloads.get_mut(&workload.key()) {
                         findings.push(result.finding(report, workload));
                     }
@@ -56,16 +56,18 @@ impl SavedReport {
             }
         }
         let mut findings = Vec::new();
-        let mut named = Vec::with_capacity(workloads.len());
+        let mut saved_workloads = Vec::with_capacity(workloads.len());
         let mut workloads: Vec<_> = workloads.into_values().collect();
-        workloads.sort_by_cached_key(|(_, found)| !found.iter().any(SavedFinding::is_fatal));
-        for (workload, mut found) in workloads {
-            found.sort_by(|one, other| one.urgency().cmp(&other.urgency()).then_with(|| one.rule.cmp(&other.rule)));
-            findings.extend(found);
-            named.push(unseen_workload(workload));
+        workloads.sort_by_cached_key(|(_, workload_findings)| !workload_findings.iter().any(SavedFinding::is_fatal));
+        for (workload, mut workload_findings) in workloads {
+            workload_findings.sort_by(|first, second| {
+                first.urgency().cmp(&second.urgency()).then_with(|| first.rule.cmp(&second.rule))
+            });
+            findings.extend(workload_findings);
+            saved_workloads.push(unseen_workload(workload));
         }
         findings.sort_by_cached_key(|finding| !finding.is_fatal());
-        Self::of_findings(findings, named, reports.len(), time)
+        Self::of_findings(findings, saved_workloads, reports.len(), time)
     }
 }
 
@@ -124,28 +126,29 @@ impl ObjectResult {
     }
 }
 
-/// Parses one of Plimsoll's keywords by its JSON name.
-fn read<T: DeserializeOwned>(word: &str) -> Option<T> {
-    serde_json::from_value(json!(word)).ok()
+/// Parses an enum variant, such as an action or a severity, from its name in JSON.
+fn read<T: DeserializeOwned>(variant_name: &str) -> Option<T> {
+    serde_json::from_value(json!(variant_name)).ok()
 }
 
-/// Where a report says that a finding is: a path in the workload, or another object, and a line.
-fn parse_place(workload: &ObjectRef, text: &str) -> (ObjectRef, Pointer, Option<u32>) {
-    let (text, line) = match text.rsplit_once(" line ") {
+/// Parses a result's property `place`, which is a JSON pointer into the workload or the kind and name of another
+/// object, optionally followed by a line number.
+fn parse_place(workload: &ObjectRef, place_text: &str) -> (ObjectRef, Pointer, Option<u32>) {
+    let (place_text, line) = match place_text.rsplit_once(" line ") {
         Some((before, line)) => (before, line.parse().ok()),
-        None => (text, None),
+        None => (place_text, None),
     };
-    match text.split_once(' ') {
-        Some((kind, name)) if !text.starts_with('/') => {
+    match place_text.split_once(' ') {
+        Some((kind, name)) if !place_text.starts_with('/') => {
             (ObjectRef::new("v1", kind, &workload.namespace, name), Pointer::root(), line)
         }
-        _ => (workload.clone(), Pointer::new(text), line),
+        _ => (workload.clone(), Pointer::new(place_text), line),
     }
 }
 
-/// Many tools give none: that is worth knowing, and no more is known.
-fn parse_severity(word: &str) -> Severity {
-    if word == "critical" { Severity::High } else { read(word).unwrap_or(Severity::Info) }
+/// Parses the severity of a result. Many tools give no severity, and such a result counts as `Info`.
+fn parse_severity(severity_name: &str) -> Severity {
+    if severity_name == "critical" { Severity::High } else { read(severity_name).unwrap_or(Severity::Info) }
 }
 
 fn compute_fingerprint(rule: &str, workload: &ObjectRef) -> String {
@@ -153,7 +156,7 @@ fn compute_fingerprint(rule: &str, workload: &ObjectRef) -> String {
     digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// A workload of which only findings are known.
+/// Builds the entry for a workload of which only the findings are known, and not its containers or memory.
 fn unseen_workload(object: ObjectRef) -> SavedWorkload {
     let server = SavedServer {
         container: "(not in the report)".to_owned(),
@@ -181,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn others_count_where_they_speak_of_the_same_workload() {
+    fn includes_results_of_other_tools_only_for_the_same_workload() {
         let scope = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "cart"});
         let own_report = json!({"metadata": {"namespace": "shop"}, "source": "plimsoll", "scope": scope, "results": [
             {"policy": "baseline", "rule": "maxmemory-missing", "result": "fail", "severity": "high", "message": "a",
@@ -195,8 +198,8 @@ mod tests {
         let objects = [foreign_report("cart"), own_report, foreign_report("web")];
         let reports: Vec<_> = objects.iter().filter_map(|object| ObjectReport::read(&object.to_string())).collect();
         let report = SavedReport::of_objects(&reports, Timestamp::UNIX_EPOCH);
-        let found: Vec<_> = report.findings.iter().map(|finding| (&*finding.rule, finding.severity)).collect();
-        assert_eq!(found, [("maxmemory-missing", Severity::High), ("kyverno/limits/cpu", Severity::Info)]);
+        let severities: Vec<_> = report.findings.iter().map(|finding| (&*finding.rule, finding.severity)).collect();
+        assert_eq!(severities, [("maxmemory-missing", Severity::High), ("kyverno/limits/cpu", Severity::Info)]);
         assert_eq!(report.findings[0].place(), "ConfigMap shop/cart  line 3");
         assert_eq!((report.findings[0].action, report.workloads.len()), (Action::Deny, 1));
         assert_eq!((report.summary.by_severity.high, report.summary.by_severity.info), (1, 1));

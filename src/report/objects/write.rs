@@ -1,5 +1,5 @@
-//! What is found on a workload, as its report object says it: no more than has room, and so that the same findings are always
-//! the same text.
+//! Builds the report object for the findings on a workload. The object's size is limited, and equal findings always
+//! give equal text.
 
 use std::collections::BTreeMap;
 
@@ -8,42 +8,43 @@ use crate::engine::Judged;
 use crate::kubernetes::ObjectRef;
 use crate::rules::{Finding, Severity, UNKNOWN_FACT};
 
-/// What all results of a report take at most, as JSON: etcd holds every report, and 2,000 of them in 32 MiB.
+/// The maximum JSON size of all results in one report. etcd stores every report, and 2,000 full reports take 32 MiB.
 const MAX_RESULTS_BYTES: usize = 16 << 10;
-/// The timestamp that each result gets when it is written.
+/// The JSON size of the timestamp that is added to each result when the report is written.
 const TIMESTAMP_BYTES: usize = r#","timestamp":{"seconds":1800000000,"nanos":0}"#.len();
-/// One text of a result. Rules of policies may say as much as they like.
+/// The maximum size of one text field of a result. A policy's custom rules may have messages of any length.
 const MAX_TEXT_BYTES: usize = 1 << 10;
 
 impl ObjectReport {
-    /// The report on a workload that this policy judges. The caller must first remove details of other objects.
-    pub(crate) fn new(workload: &ObjectRef, uid: &str, policy: &str, judged: &[Judged]) -> Self {
+    /// Builds the report object for a workload's findings under one policy. The caller must first remove details of
+    /// other objects from the findings.
+    pub(crate) fn new(workload: &ObjectRef, uid: &str, policy_name: &str, judged: &[Judged]) -> Self {
         let mut report =
             Self { source: SOURCE.to_owned(), scope: Some(Reference::of(workload, uid)), ..Self::default() };
-        let mut room = MAX_RESULTS_BYTES;
-        let mut has_room = true;
+        let mut remaining_bytes = MAX_RESULTS_BYTES;
+        let mut has_capacity = true;
         for judged in judged {
-            let result = ObjectResult::new(policy, judged);
+            let result = ObjectResult::new(policy_name, judged);
             report.summary.add(&result.result);
             let bytes = serde_json::to_string(&result).map_or(usize::MAX, |text| text.len() + 1 + TIMESTAMP_BYTES);
-            has_room &= bytes <= room;
-            if has_room {
-                room -= bytes;
+            has_capacity &= bytes <= remaining_bytes;
+            if has_capacity {
+                remaining_bytes -= bytes;
                 report.results.push(result);
             }
         }
         report
     }
 
-    /// How many results did not fit into a Plimsoll report.
+    /// Returns the number of results that did not fit into the report; 0 for another tool's report.
     pub(crate) fn left_out(&self) -> usize {
         if self.source == SOURCE { self.summary.all().saturating_sub(self.results.len()) } else { 0 }
     }
 }
 
 impl ResultCounts {
-    fn add(&mut self, result: &str) {
-        match result {
+    fn add(&mut self, result_kind: &str) {
+        match result_kind {
             "fail" => self.fail += 1,
             "warn" => self.warn += 1,
             _ => self.error += 1,
@@ -56,7 +57,7 @@ impl ResultCounts {
 }
 
 impl ObjectResult {
-    fn new(policy: &str, judged: &Judged) -> Self {
+    fn new(policy_name: &str, judged: &Judged) -> Self {
         let finding = &judged.finding;
         let mut properties = BTreeMap::from([
             ("action".to_owned(), judged.action.name().to_owned()),
@@ -69,7 +70,7 @@ impl ObjectResult {
             properties.insert("applicability".to_owned(), fix.applicability.name().to_owned());
         }
         Self {
-            policy: policy.to_owned(),
+            policy: policy_name.to_owned(),
             rule: finding.rule.to_string(),
             result: classify_result(finding).to_owned(),
             severity: finding.severity.name().to_owned(),
@@ -81,7 +82,8 @@ impl ObjectResult {
     }
 }
 
-/// An outage or loss of data to come fails; what could not be seen is an error, as the field's definition has it.
+/// Returns `fail` for medium and high severity, which predict an outage or data loss, and `warn` below that. An unknown
+/// fact is an `error`, as the report CRD defines that value.
 fn classify_result(finding: &Finding) -> &'static str {
     if finding.rule == UNKNOWN_FACT {
         return "error";
@@ -89,7 +91,8 @@ fn classify_result(finding: &Finding) -> &'static str {
     if finding.severity >= Severity::Medium { "fail" } else { "warn" }
 }
 
-/// The location of a finding. Another object is only named, because its keys are free text.
+/// Formats the location of a finding. For an object other than the workload the path is omitted, because that object's
+/// keys are free text.
 fn format_place(finding: &Finding) -> String {
     let at = &finding.at;
     let place = if at.object == finding.workload {
@@ -114,24 +117,24 @@ mod tests {
     use crate::policy::Action;
     use crate::rules::Identity;
 
-    fn workload() -> ObjectRef {
+    fn cart_workload() -> ObjectRef {
         ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart")
     }
 
-    fn judged(rule: &'static str, severity: Severity, subject: &str, message: String) -> Judged {
-        let identity = Identity { rule: rule.into(), workload: workload(), subject: subject.to_owned() };
-        let at = Place { object: workload(), at: Pointer::new("/spec"), line: None, column: None };
+    fn build_judged_finding(rule: &'static str, severity: Severity, subject: &str, message: String) -> Judged {
+        let identity = Identity { rule: rule.into(), workload: cart_workload(), subject: subject.to_owned() };
+        let at = Place { object: cart_workload(), at: Pointer::new("/spec"), line: None, column: None };
         Judged::new(Finding::new(identity, severity, at, message), Action::Warn, None)
     }
 
     #[test]
-    fn what_has_no_room_is_counted() {
+    fn counts_results_that_exceed_the_size_limit() {
         let message = "x".repeat(2 * MAX_TEXT_BYTES);
         let mut findings = Vec::new();
         for number in 0..100 {
-            findings.push(judged("a", Severity::High, &format!("redis-{number}"), message.clone()));
+            findings.push(build_judged_finding("a", Severity::High, &format!("redis-{number}"), message.clone()));
         }
-        let report = ObjectReport::new(&workload(), "a", "baseline", &findings);
+        let report = ObjectReport::new(&cart_workload(), "a", "baseline", &findings);
         let bytes = serde_json::to_string(&report.results).unwrap().len();
         assert!(bytes <= MAX_RESULTS_BYTES + 1 && bytes > MAX_RESULTS_BYTES * 3 / 4, "{bytes}");
         assert_eq!((report.summary.fail, report.left_out()), (100, 100 - report.results.len()));
@@ -139,10 +142,14 @@ mod tests {
     }
 
     #[test]
-    fn only_what_costs_something_fails() {
+    fn maps_findings_to_fail_warn_or_error() {
         let results = |rule, severity| {
-            let report =
-                ObjectReport::new(&workload(), "a", "baseline", &[judged(rule, severity, "redis", String::new())]);
+            let report = ObjectReport::new(
+                &cart_workload(),
+                "a",
+                "baseline",
+                &[build_judged_finding(rule, severity, "redis", String::new())],
+            );
             report.results[0].result.clone()
         };
         assert_eq!(results("a", Severity::High), "fail");
