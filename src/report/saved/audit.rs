@@ -7,28 +7,28 @@ use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
 use crate::report::triage::{Growth, Incident, NextStep, Risk, limit_of, list_asked};
 
-/// The value of `audit` in the JSON.
+/// The section `audit` in the JSON of a saved report.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SavedAudit {
-    /// The context or the address of the cluster; `None` for a dump, and inside a Pod.
+    /// The kubeconfig context or the address of the cluster; `None` if the audit read a dump or ran inside a Pod.
     pub(in crate::report) cluster: Option<String>,
-    /// The one namespace that was read.
+    /// The namespace to which the audit was restricted.
     pub(in crate::report) namespace: Option<String>,
-    /// The rules of `--rule`. The findings of all others are left out.
+    /// The rules that `--rule` selected. The report omits the findings of all other rules.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) rules: Vec<String>,
-    /// One for each workload of the report, in its order: the worst first.
+    /// The risk of each workload, in the report's order, which has the worst workload first.
     pub(in crate::report) risks: Vec<SavedRisk>,
     pub(in crate::report) incidents: Vec<Incident>,
-    /// One for each set of servers, if servers were queried.
+    /// The diagnosis of each set of running servers; empty if no servers were queried.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::report) verdicts: Vec<Verdict>,
     pub(in crate::report) running_servers: Vec<RunningServer>,
     pub(in crate::report) next_steps: Vec<NextStep>,
 }
 
-/// The risk of a workload.
+/// The risk that an audit assigns to a workload.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::report) struct SavedRisk {
@@ -36,11 +36,12 @@ pub(in crate::report) struct SavedRisk {
     pub(in crate::report) component: Option<String>,
     pub(in crate::report) risk: Risk,
     pub(in crate::report) outgrows_memory: Outgrows,
-    /// A sentence on its memory, unless nothing is wrong with that.
+    /// A sentence that describes the workload's memory problem; `None` if there is no such problem.
     pub(in crate::report) memory: Option<String>,
 }
 
-/// The time from which nothing stops a workload's data before it is killed.
+/// States when a workload's data can grow until the container is OOM-killed: now, after a restart, or not as far as is
+/// known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(in crate::report) enum Outgrows {
@@ -49,24 +50,24 @@ pub(in crate::report) enum Outgrows {
     NotKnownTo,
 }
 
-/// The memory of a running server, in bytes, under the names of `INFO`.
+/// The memory figures of a running server, in bytes. The fields have the names that Redis `INFO` uses.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(in crate::report) struct RunningServer {
     pub(in crate::report) workload: ObjectRef,
     pub(in crate::report) component: Option<String>,
-    /// Its Pod, or its address.
+    /// The name of the server's Pod, or else the server's address.
     pub(in crate::report) name: String,
     container: String,
     pub(in crate::report) used_memory: Option<u64>,
     used_memory_peak: Option<u64>,
     used_memory_rss: Option<u64>,
     pub(in crate::report) maxmemory: Option<u64>,
-    /// The memory limit of its container.
+    /// The memory limit of the server's container.
     limit: Option<u64>,
 }
 
 impl SavedAudit {
-    /// Returns `None` unless the report is an audit's.
+    /// Builds the audit section of a saved report; `None` unless `report` comes from an audit.
     pub(super) fn new(report: &RunReport) -> Option<Self> {
         let mut saved = Self {
             cluster: report.cluster.clone(),

@@ -1,4 +1,5 @@
-//! The JSON of a saved report, in which each workload has its purpose, and each finding says how it counts.
+//! Serializes and deserializes a `SavedReport`. In the JSON each workload also has its purpose, and each finding has
+//! the adjustments that decide whether it fails a run.
 
 use std::borrow::Cow;
 
@@ -94,7 +95,7 @@ impl<'de> Deserialize<'de> for SavedReport {
         }
         let (mut findings, mut countings, mut links) = (Vec::new(), Vec::new(), Vec::new());
         for FindingEntry { finding, mut counting, counted_with } in file.findings {
-            // Reports up to 0.5.0 have only this list.
+            // Reports up to 0.5.0 mark advisory findings only in the list `sections.advisory`, not on each finding.
             counting.advisory |= file.sections.advisory.contains(&finding.fingerprint);
             findings.push(finding.into_owned());
             countings.push(counting);

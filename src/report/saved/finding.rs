@@ -1,4 +1,4 @@
-//! A finding as it is saved.
+//! A finding as it appears in a saved report.
 
 use std::fmt::Write as _;
 
@@ -14,124 +14,126 @@ use crate::rules::{
 };
 use crate::yaml::Location;
 
-/// A finding, its location and what the policy does about it.
+/// A finding with its location and the policy's action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedFinding {
-    /// The id of its rule.
+    /// The id of the finding's rule.
     pub rule: String,
-    /// How bad it is.
+    /// The severity of the finding.
     pub severity: Severity,
-    /// What is wrong, on one line.
+    /// The description of the problem, on one line.
     pub message: String,
-    /// Identifies a finding over time, even if it moves.
+    /// A hash that identifies the finding over time, even if its location changes.
     pub fingerprint: String,
-    /// The container, volume or directive.
+    /// The container, volume or directive that the finding is about.
     pub subject: String,
-    /// The workload that it is about.
+    /// The workload that the finding is about.
     pub workload: ObjectRef,
-    /// The file that holds the workload, as it was named.
+    /// The file that defines the workload, with the path as the user gave it.
     pub workload_file: Option<String>,
-    /// The line on which the workload starts there, from 1.
+    /// The line of `workload_file` on which the workload starts, counted from 1.
     pub workload_line: Option<usize>,
-    /// The object that contains it.
+    /// The object that contains the offending value, such as the workload or a ConfigMap.
     pub object: ObjectRef,
-    /// Where in that object.
+    /// The JSON pointer to the offending value in `object`.
     pub at: Pointer,
-    /// The position within that text.
+    /// The position inside the value at `at`, if that value is a text such as a redis.conf.
     pub inner: Option<Inner>,
-    /// The file as it was named; nothing for an object of a cluster.
+    /// The finding's file, with the path as the user gave it; `None` for an object in a cluster.
     pub file: Option<String>,
-    /// From 1.
+    /// The line on which the finding starts, counted from 1.
     pub line: Option<usize>,
-    /// From 1, in characters.
+    /// The column at which the finding starts, counted in characters from 1.
     pub column: Option<usize>,
-    /// The line on which it ends.
+    /// The line on which the finding ends.
     pub end_line: Option<usize>,
-    /// The first column that no longer belongs to it.
+    /// The first column after the end of the finding.
     pub end_column: Option<usize>,
-    /// Other places that belong to it.
+    /// Other places that are relevant to the finding.
     pub related: Vec<SavedRelated>,
-    /// Of an unknown fact, what it would take to see it.
+    /// For an unknown fact, the missing input that is needed to determine it.
     pub needs: Option<String>,
-    /// What would fix it.
+    /// The fix for the finding; `None` if there is none.
     pub fix: Option<SavedFix>,
-    /// What the policy does at admission.
+    /// The action that the policy takes at admission.
     pub action: Action,
-    /// What keeps it out of the exit code; nothing where it counts.
+    /// The annotation, baseline or other source that suppresses the finding; `None` if it counts for the exit code.
     pub suppressed_by: Option<String>,
 }
 
-/// A place inside a text, such as the key of a `ConfigMap`.
+/// A position inside a text value, such as a redis.conf in a `ConfigMap`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inner {
-    /// From 1.
+    /// The line, counted from 1.
     pub line: u32,
-    /// From 1.
+    /// The column, counted from 1.
     pub column: Option<u32>,
 }
 
-/// Another place that belongs to a finding.
+/// Another place that is relevant to a finding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedRelated {
-    /// The object.
+    /// The object that contains the place.
     pub object: ObjectRef,
-    /// Where in it.
+    /// The JSON pointer to the place in `object`.
     pub at: Pointer,
-    /// What is there.
+    /// A short description of the value at the place.
     pub label: String,
-    /// The file as it was named.
+    /// The file, with the path as the user gave it.
     pub file: Option<String>,
-    /// From 1.
+    /// The line, counted from 1.
     pub line: Option<usize>,
-    /// From 1, in characters.
+    /// The column, counted in characters from 1.
     pub column: Option<usize>,
 }
 
-/// What would fix a finding.
+/// The fix for a finding, as it appears in a saved report.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SavedFix {
-    /// How far it may be trusted.
+    /// The safety of the fix: safe, unsafe or for display only.
     pub applicability: Applicability,
-    /// What it does, in the imperative.
+    /// The description of the fix, in the imperative.
     pub description: String,
-    /// One patch (RFC 6902) for each object that it touches.
+    /// One JSON patch (RFC 6902) for each object that the fix changes.
     pub patches: Value,
-    /// The same as text edits; `None` if the fix does more than replace single-line values.
+    /// The fix as text edits; empty if the fix does more than replace single-line values.
     pub edits: Vec<SavedEdit>,
-    /// Why it is refused, where an API server was asked.
+    /// The reason why the API server refuses the fix; `None` if it accepts the fix or was not queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused: Option<String>,
-    /// Whether it restarts Pods that run.
+    /// True if the fix restarts running Pods.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restarts: bool,
-    /// Its number among all that an API server accepts, from 1 for the safest; nothing where none was asked.
+    /// The rank among the fixes that the API server accepts, from 1 for the safest; `None` if the server refuses the
+    /// fix or was not queried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order: Option<usize>,
 }
 
-/// Another text in place of what is written on a line of a file.
+/// A replacement of text within one line of a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedEdit {
-    /// The file as it was named.
+    /// The file, with the path as the user gave it.
     pub file: String,
-    /// From 1.
+    /// The line, counted from 1.
     pub line: usize,
-    /// From 1, in characters.
+    /// The first column that is replaced, counted in characters from 1.
     pub column: usize,
-    /// The first column that stays.
+    /// The first column after the replaced text.
     pub end_column: usize,
-    /// What to write there.
+    /// The replacement text.
     pub text: String,
 }
 
 impl SavedFinding {
-    /// A finding on a workload; `workload` is its location, if it is in a file.
-    pub(super) fn new(found: &CheckedFinding, workload: Option<&Location>) -> Self {
-        let judged = &found.weighed.judged;
+    /// Converts a finding into its saved form. `workload_location` is `None` unless the finding's workload is in a
+    /// file.
+    pub(super) fn new(checked: &CheckedFinding, workload_location: Option<&Location>) -> Self {
+        let judged = &checked.weighed.judged;
         let finding = &judged.finding;
-        let related = finding.related.iter().zip(&found.related).map(|(related, spot)| SavedRelated {
+        let related = finding.related.iter().zip(&checked.related).map(|(related, spot)| SavedRelated {
             object: related.place.object.clone(),
             at: related.place.at.clone(),
             label: related.label.clone(),
@@ -139,7 +141,7 @@ impl SavedFinding {
             line: spot.as_ref().map(|spot| spot.span.start.line),
             column: spot.as_ref().map(|spot| spot.span.start.column),
         });
-        let spot = found.spot.as_ref();
+        let spot = checked.spot.as_ref();
         Self {
             rule: finding.rule.to_string(),
             severity: finding.severity,
@@ -147,8 +149,8 @@ impl SavedFinding {
             fingerprint: finding.fingerprint(),
             subject: finding.subject.clone(),
             workload: finding.workload.clone(),
-            workload_file: workload.map(file_name),
-            workload_line: workload.map(|spot| spot.span.start.line),
+            workload_file: workload_location.map(file_name),
+            workload_line: workload_location.map(|spot| spot.span.start.line),
             object: finding.at.object.clone(),
             at: finding.at.at.clone(),
             inner: finding.at.line.map(|line| Inner { line, column: finding.at.column }),
@@ -159,13 +161,13 @@ impl SavedFinding {
             end_column: spot.map(|spot| spot.span.end.column),
             related: related.collect(),
             needs: finding.needs.as_ref().map(ToString::to_string),
-            fix: finding.fix.as_ref().map(|fix| SavedFix::new(fix, found)),
+            fix: finding.fix.as_ref().map(|fix| SavedFix::new(fix, checked)),
             action: judged.action,
             suppressed_by: judged.suppressed_by.clone(),
         }
     }
 
-    /// Whether it counts for the exit code.
+    /// Returns true if the finding is not suppressed, and so counts for the exit code.
     #[must_use]
     pub fn counts(&self) -> bool {
         self.suppressed_by.is_none()
@@ -179,24 +181,24 @@ impl SavedFinding {
         Urgency::of(&self.rule, self.severity)
     }
 
-    /// Returns true if it counts, and keeps a server from starting or from being reached.
+    /// Returns true if the finding is not suppressed, and keeps a server from starting or from being reached.
     pub(crate) fn is_fatal(&self) -> bool {
         self.counts() && self.urgency() == Urgency::Fatal
     }
 
-    /// Whether it says only that something could not be seen.
+    /// Returns true if the finding only reports that a fact could not be determined.
     #[must_use]
     pub fn is_unknown(&self) -> bool {
         self.rule == UNKNOWN_FACT
     }
 
-    /// Whether it is about an exception, not about the workload that the exception names.
+    /// Returns true if the finding is about an exception itself, not about the workload that the exception covers.
     #[must_use]
     pub fn is_of_exception(&self) -> bool {
         [EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED].contains(&self.rule.as_str())
     }
 
-    /// What to do about it, for people, as far as anybody knows.
+    /// Returns a line that describes the fix, its safety and the API server's answer to it; `None` if there is no fix.
     #[must_use]
     pub fn advice(&self) -> Option<String> {
         let fix = self.fix.as_ref()?;
@@ -209,25 +211,27 @@ impl SavedFinding {
         Some(format!("{}: {}{effect}{answer}", introduce_fix(fix.applicability, self.action), fix.description))
     }
 
-    /// Returns its file; `None` for standard input and for an object of a cluster.
+    /// Returns the finding's file; `None` for standard input and for an object in a cluster.
     pub(in crate::report) fn real_file(&self) -> Option<&str> {
         self.file.as_deref().filter(|file| *file != "<stdin>")
     }
 
-    /// Names its workload with the file that holds it, since several folders may hold the same name.
+    /// Formats the workload's name with its file, since several folders may define workloads with the same name.
     pub(in crate::report) fn workload_with_file(&self) -> String {
         self.workload_file
             .as_ref()
             .map_or_else(|| self.workload.to_string(), |file| format!("{} ({file})", self.workload))
     }
 
-    /// The finding's file. A cluster object gets a path that names it, because some programs require one.
+    /// Returns the finding's file. An object in a cluster gets the path `namespace/kind/name`, because some programs
+    /// require a path.
     #[must_use]
     pub fn path(&self) -> String {
         self.file.clone().unwrap_or_else(|| path_of_object(&self.object))
     }
 
-    /// Where it is, for people: `redis.yaml:12:5`, or the object and the path in it where that is in no file.
+    /// Formats the finding's location, such as `redis.yaml:12:5`. Without a file, returns the object and the JSON
+    /// pointer.
     #[must_use]
     pub fn place(&self) -> String {
         let mut place = match (&self.file, self.line, self.column) {
@@ -242,7 +246,7 @@ impl SavedFinding {
 }
 
 impl SavedRelated {
-    /// Returns its file, or a path that names its object, as [`SavedFinding::path`] does.
+    /// Returns the file of the related place, or `namespace/kind/name` for an object in a cluster.
     pub(in crate::report) fn path(&self) -> String {
         self.file.clone().unwrap_or_else(|| path_of_object(&self.object))
     }
@@ -253,18 +257,19 @@ fn path_of_object(ObjectRef { namespace, kind, name, .. }: &ObjectRef) -> String
 }
 
 impl SavedFix {
-    /// A patch that would hold a password, such as one that appends words to an environment variable with others in it, is
-    /// left out whole: one without the password would do harm.
-    fn new(fix: &Fix, found: &CheckedFinding) -> Self {
-        let patches = json!(found.weighed.judged.patches);
-        let is_open = *Redacted::object(&patches).value() == patches;
+    /// Converts a fix into its saved form. If the patches would reveal a password, for example by appending to an
+    /// environment variable that contains one, all patches and edits are omitted: applying a redacted patch would do
+    /// harm.
+    fn new(fix: &Fix, checked: &CheckedFinding) -> Self {
+        let patches = json!(checked.weighed.judged.patches);
+        let has_no_secret = *Redacted::object(&patches).value() == patches;
         Self {
             applicability: fix.applicability,
             description: fix.description.clone(),
-            patches: if is_open { patches } else { json!([]) },
-            edits: if is_open { found.edits.iter().map(SavedEdit::new).collect() } else { Vec::new() },
-            refused: found.refused.clone(),
-            restarts: found.restarts,
+            patches: if has_no_secret { patches } else { json!([]) },
+            edits: if has_no_secret { checked.edits.iter().map(SavedEdit::new).collect() } else { Vec::new() },
+            refused: checked.refused.clone(),
+            restarts: checked.restarts,
             order: None,
         }
     }
@@ -283,7 +288,8 @@ impl SavedEdit {
     }
 }
 
-/// The label before a fix's description: `fix (safe)`. Only what admission applies counts as a Plimsoll fix.
+/// Returns the label before a fix's description, such as `fix (safe)`. A safe fix gets that label only if the webhook
+/// applies it.
 pub(crate) fn introduce_fix(applicability: Applicability, action: Action) -> &'static str {
     match applicability {
         Applicability::Safe if action == Action::Mutate => "fix (safe)",

@@ -7,38 +7,42 @@ use crate::engine::MessageWithAssumptions;
 use crate::report::RunReport;
 use crate::report::gate::Counting;
 
-/// The facts of a finding that formats need, and for which neither the released [`SavedFinding`] nor the file has a field.
+/// The facts about a finding that output formats need, but that have no field in the public [`SavedFinding`] or in the
+/// JSON.
 #[derive(Debug, Clone)]
 pub(in crate::report) struct UnsavedFacts {
-    /// Its position in [`RunReport::all`].
+    /// The finding's position in [`RunReport::all_findings`].
     pub(in crate::report) position_in_run: usize,
     pub(super) assumed: Option<MessageWithAssumptions>,
 }
 
-/// Lists the findings, the fatal ones first, with their facts and the ways in which they count.
+/// Lists the findings, the fatal findings first. The three vectors have one entry for each finding, in the same order.
 pub(super) fn list_findings(report: &RunReport) -> (Vec<SavedFinding>, Vec<UnsavedFacts>, Vec<Counting>) {
-    let of_workloads =
-        report.workloads.iter().flat_map(|it| it.findings.iter().map(move |found| (found, it.spot.as_ref())));
-    let mut all = Vec::new();
-    for (found, spot) in of_workloads.chain(report.exceptions.iter().map(|found| (found, None))) {
-        let facts = UnsavedFacts { position_in_run: all.len(), assumed: found.weighed.assumed.clone() };
-        all.push((SavedFinding::new(found, spot), facts, Counting::new(found.weighed.fail_adjustments)));
+    let workload_findings = report
+        .workloads
+        .iter()
+        .flat_map(|workload| workload.findings.iter().map(move |checked| (checked, workload.spot.as_ref())));
+    let mut entries = Vec::new();
+    for (checked, spot) in workload_findings.chain(report.exceptions.iter().map(|checked| (checked, None))) {
+        let facts = UnsavedFacts { position_in_run: entries.len(), assumed: checked.weighed.assumed.clone() };
+        entries.push((SavedFinding::new(checked, spot), facts, Counting::new(checked.weighed.fail_adjustments)));
     }
-    all.sort_by_cached_key(|(finding, ..)| !finding.is_fatal());
-    all.into_iter().collect()
+    entries.sort_by_cached_key(|(finding, ..)| !finding.is_fatal());
+    entries.into_iter().collect()
 }
 
-/// Lists the fingerprints whose findings are all advisory. Two environments may share a fingerprint.
+/// Lists the fingerprints whose findings are all advisory, that is, can't fail a run until their ruleset is selected.
+/// Findings in two environments may share a fingerprint.
 pub(super) fn list_advisory(report: &RunReport) -> BTreeSet<String> {
     let mut advisory = BTreeSet::new();
-    for found in report.all() {
-        if found.is_advisory() {
-            advisory.insert(found.finding().fingerprint());
+    for checked in report.all() {
+        if checked.is_advisory() {
+            advisory.insert(checked.finding().fingerprint());
         }
     }
-    for found in report.all() {
-        if !advisory.is_empty() && !found.is_advisory() {
-            advisory.remove(&found.finding().fingerprint());
+    for checked in report.all() {
+        if !advisory.is_empty() && !checked.is_advisory() {
+            advisory.remove(&checked.finding().fingerprint());
         }
     }
     advisory

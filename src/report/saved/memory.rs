@@ -1,4 +1,4 @@
-//! The memory of a server as it is saved: its limit, its maxmemory, and what it takes beside that at its peak.
+//! The memory of a server in a saved report: its limit, its maxmemory, and its additional memory at peak load.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,79 +12,82 @@ use crate::workload::{Container, Fact, LiveServer, Needs, Workload};
 pub struct SavedServer {
     /// The container's name.
     pub container: String,
-    /// The memory request; nothing where none is declared.
+    /// The memory request; `None` if none is declared.
     pub request_bytes: Option<u64>,
-    /// The memory limit that holds; nothing where there is none, and where it is unknown.
+    /// The effective memory limit; `None` if there is no limit or the limit is unknown.
     pub limit_bytes: Option<u64>,
-    /// The effective maxmemory; nothing for none, and where it is unknown.
+    /// The effective maxmemory; `None` if there is no maxmemory or it is unknown.
     pub maxmemory_bytes: Option<u64>,
-    /// Where maxmemory comes from; nothing where nobody sets one.
+    /// The place that sets maxmemory; `None` if maxmemory is not set.
     pub maxmemory_origin: Option<SavedOrigin>,
-    /// What it takes beside maxmemory at its peak; nothing without a maxmemory.
+    /// The memory that the server needs in addition to maxmemory at its peak; `None` without a maxmemory.
     pub peak: Option<SavedPeak>,
-    /// What it would take to see the limit or maxmemory; nothing where both are known.
+    /// The missing input that is needed to determine the limit or maxmemory; `None` if both are known.
     pub needs: Option<String>,
 }
 
-/// Where a value comes from.
+/// The place in a Kubernetes object that sets a value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedOrigin {
-    /// The object.
+    /// The object that sets the value.
     pub object: ObjectRef,
-    /// Where in it.
+    /// The JSON pointer to the value in `object`.
     pub at: Pointer,
-    /// The line within that text, from 1.
+    /// The line inside the text at `at`, counted from 1.
     pub line: Option<u32>,
 }
 
-/// What a full server takes beside its data set.
+/// The memory that a server needs in addition to its data when the data has reached maxmemory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedPeak {
-    /// The server itself and what the allocator wastes, always.
+    /// The memory that the server process and the allocator's waste always take.
     pub overhead_bytes: u64,
-    /// What a fork copies at most while a snapshot runs, under the writes below.
+    /// The most memory that copy-on-write takes during a snapshot, at `writes_per_second`.
     pub fork_bytes: u64,
-    /// The output buffer of a replica that falls behind, or that of a subscriber as far as it exceeds fork and replica.
+    /// The output buffer of a lagging replica. A subscriber's buffer counts only as far as it exceeds the fork's memory
+    /// and the replica's buffer together.
     pub replica_buffer_bytes: u64,
-    /// The writes a second that are counted with.
+    /// The write rate that the estimate assumes.
     pub writes_per_second: u32,
-    /// The seconds that a snapshot is taken to last.
+    /// The duration of a snapshot that the estimate assumes, in seconds.
     pub snapshot_seconds: u32,
 }
 
-/// What a memory limit leaves to a server.
+/// A rating of whether a server's memory limit covers its needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Headroom {
-    /// Without a maxmemory: its data may outgrow the limit, and then it is killed.
+    /// The server has no maxmemory, so its data may outgrow the limit, and then the server is killed.
     Unbounded,
-    /// It is killed before its data reaches maxmemory.
+    /// The server is killed before its data reaches maxmemory.
     Overfull,
-    /// It holds all its data, but not a snapshot or a replica that falls behind too.
+    /// The limit covers all data, but not a snapshot or a lagging replica in addition.
     Tight,
-    /// Nothing limits its container: it takes what the node has.
+    /// The container has no memory limit, so the server can use all memory of its node.
     NoLimit,
-    /// The limit or maxmemory could not be seen.
+    /// The limit or maxmemory could not be determined.
     Unknown,
-    /// The limit holds even its peak.
+    /// The limit covers even the server's peak memory.
     Enough,
 }
 
 impl SavedServer {
-    /// A server as it is declared, or as it runs where it was asked.
+    /// Builds the entry from the declared configuration, or from the worst running instance if servers were queried.
     pub(super) fn new(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let declared = Self::declared(workload, server, writes);
-        let asked = workload.live.iter().filter(|live| live.container == server.name);
-        let running = asked.filter_map(|live| declared.as_it_runs(workload, server, live, writes));
+        let instances = workload.live.iter().filter(|live| live.container == server.name);
+        let running = instances.filter_map(|live| declared.as_it_runs(workload, server, live, writes));
         let worst = running.min_by_key(|running| (running.headroom(), running.limit_bytes));
-        // What was set on a running server saves it only until its next start.
+        // A value that was set on a running server is lost at its next start, so a safe running value never hides a
+        // declared value that gets the server killed.
         worst.filter(|running| running.headroom().is_deadly() || !declared.headroom().is_deadly()).unwrap_or(declared)
     }
 
-    /// The same with the limit and the maxmemory that hold now; nothing where the running server did not say its maxmemory.
+    /// Returns a copy with the limit and the maxmemory of the running server `live`; `None` if that server did not
+    /// report its maxmemory.
     fn as_it_runs(&self, workload: &Workload, server: &Container, live: &LiveServer, writes: Writes) -> Option<Self> {
-        let runs = live.answers.info.number("maxmemory")?;
-        let bytes = Some(runs).filter(|bytes| *bytes > 0);
+        let live_maxmemory = live.answers.info.number("maxmemory")?;
+        let bytes = Some(live_maxmemory).filter(|bytes| *bytes > 0);
         let limit_bytes = live.limit_bytes.or(self.limit_bytes);
         let pod = ObjectRef::new("v1", "Pod", &workload.object.namespace, &live.name);
         let origin = SavedOrigin { object: pod, at: Pointer::root(), line: None };
@@ -118,15 +121,16 @@ impl SavedServer {
         }
     }
 
-    /// How much more memory its limit would need to hold its peak; nothing where it does, and where that is not known.
+    /// Returns the bytes by which the server's peak memory exceeds its limit; `None` if the peak fits, or if either is
+    /// unknown.
     #[must_use]
     pub fn missing_bytes(&self) -> Option<u64> {
         let (limit, maxmemory, peak) = (self.limit_bytes?, self.maxmemory_bytes?, self.peak?);
-        let beside = peak.overhead_bytes.saturating_add(peak.fork_bytes).saturating_add(peak.replica_buffer_bytes);
-        maxmemory.saturating_add(beside).checked_sub(limit).filter(|missing| *missing > 0)
+        let additional = peak.overhead_bytes.saturating_add(peak.fork_bytes).saturating_add(peak.replica_buffer_bytes);
+        maxmemory.saturating_add(additional).checked_sub(limit).filter(|missing| *missing > 0)
     }
 
-    /// What the limit leaves to it.
+    /// Rates whether the server's memory limit covers its needs.
     #[must_use]
     pub fn headroom(&self) -> Headroom {
         if self.needs.is_some() {
@@ -144,7 +148,7 @@ impl SavedServer {
 }
 
 impl Headroom {
-    /// Whether the server is killed as soon as its data grows enough.
+    /// Returns true if the server is OOM-killed as soon as its data grows enough.
     #[must_use]
     pub fn is_deadly(self) -> bool {
         matches!(self, Self::Unbounded | Self::Overfull)
@@ -152,15 +156,15 @@ impl Headroom {
 }
 
 impl SavedPeak {
-    fn new(workload: &Workload, server: &Container, maxmemory: u64, writes: Writes) -> Self {
+    fn new(workload: &Workload, server: &Container, maxmemory_bytes: u64, writes: Writes) -> Self {
         let demand = Demand::of(workload, server, writes);
-        let peak = demand.parts(maxmemory);
+        let peak = demand.parts(maxmemory_bytes);
         Self {
             overhead_bytes: peak.overhead,
             fork_bytes: peak.fork,
             replica_buffer_bytes: peak.replica_buffer,
             writes_per_second: writes.per_second,
-            snapshot_seconds: u32::try_from(demand.snapshot_seconds(maxmemory)).unwrap_or(u32::MAX),
+            snapshot_seconds: u32::try_from(demand.snapshot_seconds(maxmemory_bytes)).unwrap_or(u32::MAX),
         }
     }
 }

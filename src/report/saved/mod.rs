@@ -1,5 +1,5 @@
-//! A report as it is saved: what `-o json` prints, what `plimsoll report` reads, and what every other format is a function
-//! of. A contract: `docs/schemas/check.schema.json` describes it.
+//! The saved report, which `-o json` prints, `plimsoll report` reads, and every format other than text is made from.
+//! Its JSON is stable, and has the schema `docs/schemas/check.schema.json`.
 
 mod audit;
 mod file;
@@ -47,69 +47,74 @@ use super::{Repair, RunReport};
 use crate::engine::MessageWithAssumptions;
 use crate::rules::Severity;
 
-/// The version of the shape that this program writes.
+/// The version of the JSON format that this release writes.
 const VERSION: u32 = 1;
 
-/// Everything that a door found, without the models.
+/// The result of a `check` or `audit` run in serializable form, without the parsed models of the workloads.
 #[derive(Debug, Clone)]
 pub struct SavedReport {
-    /// The version of this shape.
+    /// The version of the report's JSON format.
     pub version: u32,
-    /// When it was made, in whole seconds.
+    /// The time at which the report was made, in whole seconds.
     pub time: Timestamp,
-    /// On workloads, then on exceptions; of each workload the most severe first.
+    /// The findings on workloads, then the findings on exceptions. For each workload the most severe finding comes
+    /// first.
     pub findings: Vec<SavedFinding>,
-    /// How many there are.
+    /// The counts of objects, workloads and findings.
     pub summary: SavedSummary,
-    /// The Redis workloads, those without findings too.
+    /// All Redis workloads, including those without findings.
     pub workloads: Vec<SavedWorkload>,
-    /// What could not be read.
+    /// The inputs that could not be read.
     pub unread: Vec<SavedUnread>,
-    /// How many of the `unread`, from the first, may hold Redis: they fail the run.
+    /// The number of entries at the start of `unread` that may contain Redis. These inputs fail the run.
     pub(crate) unread_redis: usize,
     /// The objects that may run Redis and are not judged.
     pub(crate) not_judged: Vec<SavedUnread>,
-    /// For a cluster, what enforcing the policies would do.
+    /// For a cluster, the predicted next rollout of each workload if the policies are enforced.
     pub rollouts: Option<Vec<SavedRollout>>,
-    /// What the API server says to the fixes, the safest first, where it was asked.
+    /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub repairs: Vec<Repair>,
     pub(crate) sections: Sections,
     pub(super) purposes: Purposes,
-    /// One for each finding, in their order. The released [`SavedFinding`] can't gain a field.
+    /// For each finding, the adjustments that decide whether it fails a run. They are stored here because the public
+    /// [`SavedFinding`] can't gain a field.
     pub(super) countings: Vec<Counting>,
-    /// For each finding, the position of the one that totals for people count it with; may be empty.
+    /// For each finding, the position of another finding with which it counts as one in the printed totals. The vector
+    /// may be empty.
     pub(super) counted_with: Vec<Option<usize>>,
-    /// One for each finding, in their order; empty if the report was read from a file.
+    /// For each finding, the facts that the JSON omits; empty if the report was read from a file.
     pub(super) unsaved: Vec<UnsavedFacts>,
 }
 
-/// Counts. Suppressed findings are counted as such and nowhere else; unknown facts count as the `info` that they are, too.
+/// The counts of a report. A suppressed finding counts only in `suppressed`. An unknown fact counts in `unknown`, and
+/// also as a finding of severity `info`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SavedSummary {
-    /// Redis workloads.
+    /// The number of Redis workloads.
     pub workloads: usize,
-    /// Kubernetes objects that were read.
+    /// The number of Kubernetes objects that were read.
     pub objects: usize,
-    /// Findings of each severity.
+    /// The number of findings of each severity.
     pub by_severity: BySeverity,
-    /// Findings of each rule that has any.
+    /// The number of findings of each rule that has any.
     pub by_rule: BTreeMap<String, usize>,
-    /// Facts that could not be seen.
+    /// The number of facts that could not be determined.
     pub unknown: usize,
-    /// Findings that somebody suppressed.
+    /// The number of suppressed findings.
     pub suppressed: usize,
-    /// Objects that may run Redis and are not judged, such as the resources of operators.
+    /// The number of objects that may run Redis but are not judged, such as the resources of operators.
     pub not_judged: usize,
-    /// Files, documents or kinds that could not be read.
+    /// The number of files, documents or kinds that could not be read.
     pub unreadable: usize,
 }
 
 impl SavedSummary {
-    /// What is in no number of a severity, such as `2 suppressed`. `unknown` is the number of facts without their repeats.
-    pub(crate) fn others(&self, unknown: usize) -> Vec<String> {
+    /// Formats the nonzero counts that belong to no severity, such as `2 suppressed`. `unknown_fact_count` is the
+    /// number of unknown facts without their repeats.
+    pub(crate) fn others(&self, unknown_fact_count: usize) -> Vec<String> {
         let counts = [
-            (unknown, "unknown"),
+            (unknown_fact_count, "unknown"),
             (self.suppressed, "suppressed"),
             (self.not_judged, "not judged"),
             (self.unreadable, "unreadable"),
@@ -118,37 +123,37 @@ impl SavedSummary {
     }
 }
 
-/// A workload and what was found on it.
+/// A workload and its findings.
 #[derive(Debug)]
 pub struct WorkloadFindings<'a> {
     /// The workload.
     pub workload: &'a SavedWorkload,
-    /// Most severe first.
+    /// The workload's findings, the most severe first.
     pub findings: Vec<&'a SavedFinding>,
 }
 
-/// The findings of a report by their workloads, numbered by their positions in it.
+/// The findings of a report, grouped by workload. Each finding has its position in the report.
 pub(super) struct FindingGroups<'a> {
     pub(super) workloads: Vec<(&'a SavedWorkload, Vec<Numbered<'a, SavedFinding>>)>,
-    /// Those of no workload, such as the findings on exceptions.
+    /// The findings that belong to no workload, such as the findings on exceptions.
     pub(super) others: Vec<Numbered<'a, SavedFinding>>,
 }
 
-/// A number for each severity.
+/// The number of findings of each severity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct BySeverity {
-    /// Of high severity.
+    /// The number of findings of severity `high`.
     pub high: usize,
-    /// Of medium severity.
+    /// The number of findings of severity `medium`.
     pub medium: usize,
-    /// Of low severity.
+    /// The number of findings of severity `low`.
     pub low: usize,
-    /// Worth knowing.
+    /// The number of findings of severity `info`.
     pub info: usize,
 }
 
 impl SavedReport {
-    /// A report as it is saved, made at this time.
+    /// Converts the report of a run into its saved form, with `time` as the time of its creation.
     pub(crate) fn of_run(report: &RunReport, time: Timestamp) -> Self {
         let (mut findings, unsaved, countings) = list_findings(report);
         number_repairs(&mut findings, &report.repairs);
@@ -189,7 +194,7 @@ impl SavedReport {
         self.countings.get(finding.position).copied().unwrap_or_default()
     }
 
-    /// Returns true if a finding that nobody suppressed fails a run.
+    /// Returns true if `finding`, which must not be suppressed, fails a run under `gate`.
     pub(super) fn fails(&self, finding: &Numbered<SavedFinding>, gate: Gate) -> bool {
         self.find_counting(finding).fails(gate, finding.severity, finding.action)
     }
@@ -198,14 +203,16 @@ impl SavedReport {
         self.unsaved.get(finding.position)?.assumed.as_ref()
     }
 
-    /// A report of findings that were saved elsewhere, in this many objects.
+    /// Builds a report from findings and workloads that are already in saved form. `object_count` is the number of
+    /// objects that were read.
     pub(super) fn of_findings(
         findings: Vec<SavedFinding>,
         workloads: Vec<SavedWorkload>,
-        objects: usize,
+        object_count: usize,
         time: Timestamp,
     ) -> Self {
-        let summary = SavedSummary { workloads: workloads.len(), objects, ..SavedSummary::of_findings(&findings) };
+        let summary =
+            SavedSummary { workloads: workloads.len(), objects: object_count, ..SavedSummary::of_findings(&findings) };
         let time = Timestamp::from_second(time.as_second()).unwrap_or(time);
         Self {
             version: VERSION,
@@ -226,7 +233,8 @@ impl SavedReport {
         }
     }
 
-    /// The workloads, each with its findings, and the findings that belong to none of them, such as those on exceptions.
+    /// Returns each workload with its findings, and separately the findings that belong to no workload, such as the
+    /// findings on exceptions.
     #[must_use]
     pub fn by_workload(&self) -> (Vec<WorkloadFindings<'_>>, Vec<&SavedFinding>) {
         let groups = self.group_findings();
@@ -240,54 +248,61 @@ impl SavedReport {
 
     pub(super) fn group_findings(&self) -> FindingGroups<'_> {
         let mut indices = HashMap::with_capacity(self.workloads.len());
-        let mut all = Vec::with_capacity(self.workloads.len());
+        let mut workloads = Vec::with_capacity(self.workloads.len());
         for (index, workload) in self.workloads.iter().enumerate() {
             let key = (&workload.object, workload.file.as_deref(), workload.line);
             indices.insert((key, workload.component()), index);
-            // A finding on a resource as a whole goes to its first component.
+            // A finding on an operator's resource as a whole is listed under the resource's first component.
             indices.entry((key, None)).or_insert(index);
-            all.push((workload, Vec::new()));
+            workloads.push((workload, Vec::new()));
         }
         let mut others = Vec::new();
         for numbered in number(&self.findings, 0) {
             let finding = numbered.item;
             let key = (&finding.workload, finding.workload_file.as_deref(), finding.workload_line);
-            // An exception refers to a workload but is defined elsewhere.
+            // A finding on an exception refers to a workload, but the exception is defined elsewhere, so it goes to
+            // `others`.
             let component = finding.subject.split_once('/').map(|(component, _)| component);
             let index = indices.get(&(key, component)).or_else(|| indices.get(&(key, None)));
             let index = index.filter(|_| !finding.is_of_exception());
-            match index.and_then(|index| all.get_mut(*index)) {
+            match index.and_then(|index| workloads.get_mut(*index)) {
                 Some((_, findings)) => findings.push(numbered),
                 None => others.push(numbered),
             }
         }
-        FindingGroups { workloads: all, others }
+        FindingGroups { workloads, others }
     }
 
-    /// Returns a label of a workload, or else of its Namespace; empty if neither has it.
-    pub(super) fn find_label<'a>(&'a self, workload: &'a SavedWorkload, key: &str) -> &'a str {
+    /// Returns the value of the label `label_key` on a workload, or else on its Namespace; empty if neither has the
+    /// label.
+    pub(super) fn find_label<'a>(&'a self, workload: &'a SavedWorkload, label_key: &str) -> &'a str {
         workload
             .labels
-            .get(key)
-            .map_or_else(|| self.find_namespace_label(&workload.object.namespace, key), String::as_str)
+            .get(label_key)
+            .map_or_else(|| self.find_namespace_label(&workload.object.namespace, label_key), String::as_str)
     }
 
-    fn find_namespace_label(&self, namespace: &str, key: &str) -> &str {
-        self.sections.namespace_labels.get(namespace).and_then(|labels| labels.get(key)).map_or("", String::as_str)
+    fn find_namespace_label(&self, namespace: &str, label_key: &str) -> &str {
+        self.sections
+            .namespace_labels
+            .get(namespace)
+            .and_then(|labels| labels.get(label_key))
+            .map_or("", String::as_str)
     }
 
-    /// Lists that label for each finding, in their order. One on an exception has that of the workload which it names.
-    pub(super) fn label_findings(&self, key: &str) -> Vec<&str> {
+    /// Lists, for each finding in order, the value of the label `label_key` on its workload or Namespace. A finding on
+    /// an exception uses the workload that the exception covers.
+    pub(super) fn label_findings(&self, label_key: &str) -> Vec<&str> {
         let groups = self.group_findings();
         let mut labels = BTreeMap::new();
         for (workload, findings) in groups.workloads {
-            let label = self.find_label(workload, key);
+            let label = self.find_label(workload, label_key);
             labels.extend(findings.iter().map(|finding| (finding.position, label)));
         }
         for finding in groups.others {
             let label = match self.workloads.iter().find(|workload| workload.object == finding.workload) {
-                Some(workload) => self.find_label(workload, key),
-                None => self.find_namespace_label(&finding.workload.namespace, key),
+                Some(workload) => self.find_label(workload, label_key),
+                None => self.find_namespace_label(&finding.workload.namespace, label_key),
             };
             labels.insert(finding.position, label);
         }
@@ -298,12 +313,12 @@ impl SavedReport {
         self.sections.audit.iter().flat_map(|audit| &audit.incidents).filter(|incident| incident.is_current)
     }
 
-    /// Returns the rules that `audit --rule` named.
+    /// Returns the rules that `audit --rule` selected.
     pub(super) fn chosen_rules(&self) -> &[String] {
         self.sections.audit.as_ref().map_or(&[], |audit| &audit.rules)
     }
 
-    /// Lists the current incidents of an audit, as the notes that formats show beside their findings.
+    /// Lists the current incidents of an audit as notes, which output formats show beside the findings.
     pub(crate) fn incident_notes(&self) -> Vec<SavedUnread> {
         let mut notes = Vec::new();
         for incident in self.current_incidents() {
@@ -316,18 +331,18 @@ impl SavedReport {
         notes
     }
 
-    /// Splits what could not be read into that which may hold Redis, and the rest.
+    /// Splits the unreadable inputs into those that may contain Redis and the rest.
     pub(crate) fn split_unread(&self) -> (&[SavedUnread], &[SavedUnread]) {
         self.unread.split_at(self.unread_redis.min(self.unread.len()))
     }
 
-    /// The findings that nobody suppressed.
+    /// Returns the findings that are not suppressed.
     pub fn counted(&self) -> impl Iterator<Item = &SavedFinding> {
         self.findings.iter().filter(|finding| finding.counts())
     }
 }
 
-/// Tells each fix its number in the order of repair.
+/// Sets `order` on each accepted fix to its rank among the accepted `repairs`, counted from 1.
 fn number_repairs(findings: &mut [SavedFinding], repairs: &[Repair]) {
     let accepted = repairs.iter().filter(|repair| repair.refused.is_none());
     let numbered =
@@ -358,7 +373,7 @@ impl SavedSummary {
 }
 
 impl BySeverity {
-    /// Counts one more.
+    /// Adds 1 to the count for `severity`.
     pub fn add(&mut self, severity: Severity) {
         match severity {
             Severity::High => self.high += 1,
