@@ -9,31 +9,34 @@ use super::saved::{BASELINE, SavedReport};
 pub(crate) struct Baseline(SavedReport);
 
 impl Baseline {
-    pub(crate) fn new(mut saved: SavedReport) -> Self {
-        // A report that was made with a baseline may be the next baseline.
-        for finding in &mut saved.findings {
-            finding.suppressed_by.take_if(|by| by == BASELINE);
+    pub(crate) fn new(mut report: SavedReport) -> Self {
+        // A report that was made with a baseline may itself become the next baseline, so the findings that the old
+        // baseline suppressed must count again.
+        for finding in &mut report.findings {
+            finding.suppressed_by.take_if(|suppressor| suppressor == BASELINE);
         }
-        Self(saved)
+        Self(report)
     }
 
-    /// Suppresses the findings that the baseline holds, unless they became worse.
+    /// Suppresses the findings of `report` that the baseline contains, unless they became worse.
     pub(crate) fn apply(&self, report: &mut RunReport) {
         let accepted = self.find_accepted(report);
-        let all = report.workloads.iter_mut().flat_map(|workload| &mut workload.findings).chain(&mut report.exceptions);
-        for (position, found) in all.enumerate() {
+        let findings =
+            report.workloads.iter_mut().flat_map(|workload| &mut workload.findings).chain(&mut report.exceptions);
+        for (position, finding) in findings.enumerate() {
             if accepted.contains(&position) {
-                found.weighed.judged.suppressed_by = Some(BASELINE.to_owned());
+                finding.weighed.judged.suppressed_by = Some(BASELINE.to_owned());
             }
         }
     }
 
-    /// Returns their positions in [`RunReport::all`].
+    /// Returns the positions in [`RunReport::all_findings`] of the findings that the baseline accepts.
     fn find_accepted(&self, report: &RunReport) -> HashSet<usize> {
         let unknown = self.0.findings.iter().filter(|finding| finding.is_unknown());
         let unknown: HashSet<&str> = unknown.map(|finding| finding.fingerprint.as_str()).collect();
         let current = SavedReport::of_run(report, self.0.time);
-        // A difference begins with the known findings that count, in their order.
+        // `Difference::findings` begins with the findings of `current`, in their order, without suppressed findings and
+        // unknown facts.
         let mut compared = Difference::new(&self.0, &current).findings.into_iter();
         let mut accepted = HashSet::new();
         for (finding, facts) in current.findings.iter().zip(&current.unsaved) {

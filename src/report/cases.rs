@@ -1,25 +1,25 @@
-//! How the cases of policies came out.
+//! The results of the test cases of policies.
 
-/// All cases of a folder.
+/// The results of all policy test cases in a folder.
 #[derive(Debug)]
 pub struct CaseResults {
-    /// By name.
+    /// The result of each case, sorted by name.
     pub cases: Vec<CaseResult>,
 }
 
-/// How one case came out.
+/// The result of one policy test case.
 #[derive(Debug)]
 pub struct CaseResult {
-    /// The name of its folder.
+    /// The name of the case's folder.
     pub name: String,
-    /// What is not as expected, a line each.
+    /// One line for each difference between the expected and the actual result.
     pub wrong: Vec<String>,
-    /// What its author may not have meant, though it may be right.
+    /// Notes on things that the author of the case may not have intended. They don't fail the case.
     pub notes: Vec<String>,
 }
 
 impl CaseResults {
-    /// How many did not come out as expected.
+    /// Returns the number of cases whose result differs from the expected result.
     #[must_use]
     pub fn failed(&self) -> usize {
         self.cases.iter().filter(|case| !case.wrong.is_empty()).count()

@@ -1,4 +1,4 @@
-//! The changes that `check --before` found, as they are saved, and their lines in every format.
+//! The changes that `check --before` found, in their saved form, and the lines that describe them in every format.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,22 +6,23 @@ use super::page::counted;
 use crate::kubernetes::ObjectRef;
 use crate::yaml::Diagnostic;
 
-/// The most causes or files that a line names.
+/// The maximum number of causes or files that one line of the report lists.
 const MAX_CAUSES: usize = 4;
 
-/// The comparison with an earlier state. Its fields are saved among those of the report.
+/// The result of `check --before`, which compares the manifests with an earlier state. The fields are flattened into
+/// the JSON of the saved report.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Comparison {
     /// The earlier state, as the user named it.
     before: String,
     pub(crate) changes: Vec<Change>,
-    /// The inputs that may hold a Redis and could not be rendered, each with the reason.
+    /// The inputs that may contain a Redis and could not be rendered, each with the reason.
     not_compared: Vec<String>,
-    /// The files that may hold a Redis and can't be judged, and that the change does not reach.
+    /// The files that may contain a Redis and can't be judged, but that the change does not affect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) unchanged_not_judged: Vec<String>,
-    /// The number of findings that were there before, and are left out.
+    /// The number of findings that the earlier state already had. The report omits them.
     pub(crate) old_findings: usize,
 }
 
@@ -32,25 +33,26 @@ pub(crate) struct Change {
     pub(crate) workload: ObjectRef,
     /// For an operator's resource, the workload that the operator makes.
     pub(crate) component: Option<String>,
-    /// Its overlay, release, chart or manifest.
+    /// The overlay, Helm release, chart or manifest that defines the workload.
     pub(crate) file: String,
     pub(crate) kind: ChangeKind,
     pub(crate) restarts: bool,
     pub(crate) replaces: Option<ObjectRef>,
     pub(crate) causes: Vec<String>,
     pub(crate) data: Option<DataOutcome>,
-    /// The claim or volume that holds the data before the change.
+    /// The claim or volume that stores the server's data before the change.
     pub(crate) data_in: Option<String>,
-    /// The reason why that claim is deleted, or why the outcome is unknown.
+    /// The reason why the claim with the data is deleted, or why the outcome for the data is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) data_reason: Option<String>,
-    /// True if the outcome is unknown only because the data may not fit a first memory limit.
+    /// True if the outcome for the data is unknown only because the change adds a memory limit that the data may
+    /// exceed.
     #[serde(skip)]
     pub(crate) needs_measuring: bool,
-    /// Further effects, each a clause of the line.
+    /// Further effects of the change. Each is printed as a clause in the change's line of the report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<String>,
-    /// The changed ConfigMaps, Secrets and templates that the running Pods don't follow.
+    /// The changed ConfigMaps, Secrets and templates that take effect only when the Pods restart.
     pub(crate) not_in_effect: Vec<String>,
     /// True if the API server refuses a part of the change.
     pub(crate) refused: bool,
@@ -61,14 +63,14 @@ pub(crate) struct Change {
 pub(crate) enum ChangeKind {
     Created,
     Removed,
-    /// Without a restart.
+    /// The workload changes without a restart of its Pods.
     Changed,
     Restarted,
     Replaced,
     NotCompared,
 }
 
-/// The outcome for a server's data, the worst last.
+/// The effect of a change on a server's data. The variants are ordered from harmless to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum DataOutcome {
@@ -85,17 +87,18 @@ pub(crate) enum DataOutcome {
 }
 
 impl Comparison {
-    /// Starts a comparison with the inputs that each side could not read.
-    pub(crate) fn new(before: &str, old_unjudged: &[Diagnostic], new_unjudged: &[Diagnostic]) -> Self {
+    /// Creates a comparison without changes, which lists the inputs that could not be judged in the old or the new
+    /// state.
+    pub(crate) fn new(earlier_state_name: &str, old_unjudged: &[Diagnostic], new_unjudged: &[Diagnostic]) -> Self {
         let mut not_compared: Vec<String> = new_unjudged.iter().map(ToString::to_string).collect();
         for input in old_unjudged
             .iter()
             .filter(|old| new_unjudged.iter().all(|new| new.file != old.file && new.message != old.message))
         {
-            not_compared.push(format!("in {before}, {input}"));
+            not_compared.push(format!("in {earlier_state_name}, {input}"));
         }
         Self {
-            before: before.to_owned(),
+            before: earlier_state_name.to_owned(),
             changes: Vec::new(),
             not_compared,
             unchanged_not_judged: Vec::new(),
@@ -138,7 +141,8 @@ impl Comparison {
         (!files.is_empty()).then(|| format!("unchanged, not judged: {}", files.join(", ")))
     }
 
-    /// Returns the sentences for the end of a summary.
+    /// Returns the last lines of the summary: a failure if a Redis was not compared, and the number of omitted older
+    /// findings.
     pub(super) fn closing_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if !self.is_complete() {
@@ -173,51 +177,54 @@ impl Change {
         self.add_effects(start, "kept")
     }
 
-    /// Says what applying it would do, without the workload's name.
+    /// Describes the effect of applying this change, such as `restarts it; …`, without the workload's name.
     pub(crate) fn predict(&self) -> String {
         let start = if self.restarts { "restarts it" } else { "changes it without a restart" };
         self.add_effects(start.to_owned(), "keeps")
     }
 
-    /// `keeps` is that verb in the tense of the sentence.
-    fn add_effects(&self, start: String, keeps: &str) -> String {
-        let mut clauses = vec![start];
+    /// Appends a clause for each effect of the change to `sentence_start`. `keep_verb` is `keeps` or `kept`, to match
+    /// the tense of the sentence.
+    fn add_effects(&self, sentence_start: String, keep_verb: &str) -> String {
+        let mut clauses = vec![sentence_start];
         if self.kind == ChangeKind::NotCompared {
             clauses.push("only one of its states can be rendered".to_owned());
         }
         if self.refused {
             clauses.push("but the API server refuses to apply this".to_owned());
         }
-        for waiting in &self.not_in_effect {
-            clauses.push(format!("the change of {waiting} is not in effect until the Pods restart"));
+        for changed_object in &self.not_in_effect {
+            clauses.push(format!("the change of {changed_object} is not in effect until the Pods restart"));
         }
         clauses.extend(self.notes.iter().cloned());
-        clauses.extend(self.describe_data(keeps));
+        clauses.extend(self.describe_data(keep_verb));
         clauses.join("; ")
     }
 
-    fn describe_data(&self, keeps: &str) -> Option<String> {
-        let home = self.data_in.as_deref().unwrap_or("its master");
+    fn describe_data(&self, keep_verb: &str) -> Option<String> {
+        let data_source = self.data_in.as_deref().unwrap_or("its master");
         if let Some(reason) = &self.data_reason {
             return Some(match self.data? {
-                DataOutcome::Lost => format!("its data is deleted with {home}: {reason}"),
-                DataOutcome::AtRisk => format!("its data may be deleted with {home}: {reason}"),
+                DataOutcome::Lost => format!("its data is deleted with {data_source}: {reason}"),
+                DataOutcome::AtRisk => format!("its data may be deleted with {data_source}: {reason}"),
                 _ if self.data_in.is_none() => reason.clone(),
-                _ => format!("it keeps {home}, but {reason}"),
+                _ => format!("it keeps {data_source}, but {reason}"),
             });
         }
         Some(match self.data? {
             DataOutcome::Untouched => return None,
-            DataOutcome::FromMaster | DataOutcome::Loaded => format!("its data comes back from {home}"),
-            DataOutcome::Unknown => format!("it keeps {home}, but it is unknown whether it saves its data there"),
+            DataOutcome::FromMaster | DataOutcome::Loaded => format!("its data comes back from {data_source}"),
+            DataOutcome::Unknown => {
+                format!("it keeps {data_source}, but it is unknown whether it saves its data there")
+            }
             DataOutcome::OnlyInReplicas => {
                 "it keeps no files, so its data survives only if a replica takes over".to_owned()
             }
-            DataOutcome::NoLongerSaved => format!("its data comes back from {home}, and is no longer saved"),
+            DataOutcome::NoLongerSaved => format!("its data comes back from {data_source}, and is no longer saved"),
             DataOutcome::AtRisk => "its data may not come back".to_owned(),
-            DataOutcome::Lost => format!("it {keeps} no files, so its data is lost"),
-            DataOutcome::NotLoaded => format!("its data does not come back from {home}"),
-            DataOutcome::LeftBehind => format!("its data stays behind in {home}"),
+            DataOutcome::Lost => format!("it {keep_verb} no files, so its data is lost"),
+            DataOutcome::NotLoaded => format!("its data does not come back from {data_source}"),
+            DataOutcome::LeftBehind => format!("its data stays behind in {data_source}"),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The workloads and findings of a run's report, each with all that is known of it.
+//! The workloads and findings in the report of a `check` or `audit` run, with their locations and other details.
 
 use std::collections::BTreeMap;
 
@@ -11,72 +11,75 @@ use crate::rules::{Applicability, Finding, Ruleset, UNKNOWN_FACT, Urgency, Write
 use crate::workload::Workload;
 use crate::yaml::Location;
 
-/// A workload and what was found on it.
+/// A workload and its findings.
 #[derive(Debug)]
 pub(crate) struct CheckedWorkload {
     pub(crate) workload: Box<Workload>,
     /// For an operator's resource, the name of the workload that the operator makes.
     pub(crate) component: Option<String>,
     pub(crate) purpose: Option<KnownPurpose>,
-    /// The writes that its peak is counted with: the same as in its findings.
+    /// The write load that is assumed for the workload's peak memory. The workload's findings assume the same load.
     pub(crate) writes: Writes,
     pub(crate) labels: BTreeMap<String, String>,
-    /// The labels of its Namespace, if that was read.
+    /// The labels of the workload's Namespace; empty if the Namespace was not read.
     pub(crate) namespace_labels: BTreeMap<String, String>,
-    /// Its location, if it is in a file.
+    /// The workload's location; `None` if the workload is not in a file.
     pub(crate) spot: Option<Location>,
-    /// True if a chart or an overlay makes it.
+    /// True if the workload is rendered from a Helm chart or a Kustomize overlay.
     pub(crate) is_rendered: bool,
-    /// True if a tool has generated its file; false unless the text is printed.
+    /// True if a tool generated the workload's file. Only the text format needs this, so it is false for other formats.
     pub(crate) is_generated: bool,
-    /// Most severe first.
+    /// The workload's findings, the most severe first.
     pub(crate) findings: Vec<CheckedFinding>,
 }
 
 /// A finding and its location.
 #[derive(Debug)]
 pub(crate) struct CheckedFinding {
-    /// The finding and what is done about it.
+    /// The finding with its action, its patches and its other details from the engine.
     pub(crate) weighed: DetailedFinding,
-    /// The stronger action that it would get under a newer ruleset.
+    /// The stronger action that the finding would get under a newer ruleset.
     pub(crate) newer: Option<NewerAction>,
-    /// The safety that `plimsoll fix` gives its fix; `None` if that would not try it, or if no text is printed.
+    /// The safety that `plimsoll fix` assigns to the finding's fix; `None` if `plimsoll fix` would not try the fix, or
+    /// if the output is not text.
     pub(crate) tried_fix: Option<Applicability>,
-    /// Its location, if it is in a file.
+    /// The finding's location; `None` if the finding is not in a file.
     pub(crate) spot: Option<Location>,
-    /// The locations of its related places, in order.
+    /// The location of each of the finding's related places, in their order.
     pub(crate) related: Vec<Option<Location>>,
-    /// What its fix writes in files; nothing where it does more than replace values, and where nobody asked.
+    /// The text edits that apply the fix to files; empty if the fix does more than replace values, or if edits were not
+    /// requested.
     pub(crate) edits: Vec<TextEdit>,
-    /// Why its fix is refused, where an API server was asked.
+    /// The reason why the API server refuses the fix; `None` if it accepts the fix or was not queried.
     pub(crate) refused: Option<String>,
-    /// Whether its fix restarts Pods that run.
+    /// True if the fix restarts running Pods.
     pub(crate) restarts: bool,
-    /// True if its workload has an incident to which it does not relate. The text only counts it.
+    /// True if the workload has an incident to which this finding is unrelated. The text format then counts the finding
+    /// without showing it.
     pub(crate) is_aside: bool,
 }
 
-/// The action on a finding under the ruleset of its rule.
+/// The action that a finding would get under the newer ruleset that its rule belongs to.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct NewerAction {
     pub(crate) action: Action,
     pub(crate) ruleset: Ruleset,
     pub(crate) source: RulesetSource,
-    /// Whether the user has named an older ruleset, and so has chosen to do without the rule.
+    /// True if the user has explicitly selected an older ruleset, and so has chosen to do without the rule.
     pub(crate) is_pinned: bool,
 }
 
-/// Another text in place of what is written.
+/// A replacement of a span of text in a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TextEdit {
-    /// What is replaced.
+    /// The span that is replaced.
     pub location: Location,
-    /// By what.
+    /// The replacement text.
     pub text: String,
 }
 
 impl CheckedWorkload {
-    /// Returns a workload that is in no file.
+    /// Creates a checked workload without a file location, labels or purpose.
     pub(crate) fn new(workload: Box<Workload>, findings: Vec<CheckedFinding>) -> Self {
         Self {
             workload,
@@ -100,19 +103,19 @@ impl CheckedWorkload {
         format_title(&self.workload.object, self.component.as_deref())
     }
 
-    /// Finds a finding that counts, and keeps the server from starting or from being reached.
+    /// Returns the first unsuppressed finding that keeps the server from starting or from being reached.
     pub(super) fn find_fatal(&self) -> Option<&Finding> {
-        let mut counted = self.findings.iter().filter(|found| found.counts()).map(CheckedFinding::finding);
-        counted.find(|finding| Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal)
+        let mut unsuppressed = self.findings.iter().filter(|finding| finding.counts()).map(CheckedFinding::finding);
+        unsuppressed.find(|finding| Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal)
     }
 }
 
 impl CheckedFinding {
-    /// Returns a finding whose places are in no file.
-    pub(crate) fn new(weighed: DetailedFinding) -> Self {
-        let related = vec![None; weighed.judged.finding.related.len()];
+    /// Creates a checked finding without file locations.
+    pub(crate) fn new(detailed: DetailedFinding) -> Self {
+        let related = vec![None; detailed.judged.finding.related.len()];
         Self {
-            weighed,
+            weighed: detailed,
             newer: None,
             tried_fix: None,
             spot: None,
@@ -128,7 +131,7 @@ impl CheckedFinding {
         &self.weighed.judged.finding
     }
 
-    /// Returns the webhook's action.
+    /// Returns the action that the webhook takes on the finding.
     pub(crate) fn action(&self) -> Action {
         self.weighed.judged.action
     }
@@ -137,12 +140,12 @@ impl CheckedFinding {
         self.weighed.judged.suppressed_by.as_deref()
     }
 
-    /// Returns the action that `--fail-on` counts.
+    /// Returns the action that is compared with `--fail-on`, which may differ from the webhook's action.
     pub(super) fn gate_action(&self) -> Action {
         self.weighed.fail_adjustments.counted_action.unwrap_or(self.action())
     }
 
-    /// Returns true if it fails no run until its rule or ruleset is named.
+    /// Returns true if the finding can't fail a run until the user explicitly selects its rule or ruleset.
     pub(crate) fn is_advisory(&self) -> bool {
         self.weighed.fail_adjustments.ruleset_to_count.is_some()
     }
@@ -156,7 +159,8 @@ impl CheckedFinding {
         self.weighed.brief.message.as_ref().unwrap_or(&self.finding().message)
     }
 
-    /// Returns its fix for the brief text, which calls it unsafe if `plimsoll fix` needs `--unsafe` for it.
+    /// Returns the safety and the description of the fix for the brief text format. The fix is unsafe if `plimsoll fix`
+    /// needs `--unsafe` for it.
     pub(super) fn brief_fix(&self) -> Option<(Applicability, &str)> {
         let fix = self.finding().fix.as_ref()?;
         let applicability = match self.tried_fix {
@@ -166,18 +170,18 @@ impl CheckedFinding {
         Some((applicability, self.weighed.brief.advice.as_ref().unwrap_or(&fix.description)))
     }
 
-    /// Whether it counts for the exit code.
+    /// Returns true if the finding is not suppressed, and so counts for the exit code.
     pub(crate) fn counts(&self) -> bool {
         self.weighed.judged.suppressed_by.is_none()
     }
 
-    /// Whether it says only that something could not be seen.
+    /// Returns true if the finding only reports that a fact could not be determined.
     pub(crate) fn is_unknown(&self) -> bool {
         self.finding().rule == UNKNOWN_FACT
     }
 }
 
-/// Names a workload in reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
+/// Formats a workload's name for reports: `StatefulSet shop/cart`, or `RedisFailover shop/cart (rfr-cart)`.
 pub(super) fn format_title(object: &ObjectRef, component: Option<&str>) -> String {
     match component {
         Some(component) => format!("{object} ({component})"),

@@ -1,4 +1,5 @@
-//! Source lines for findings. An excerpt holds only what may be printed: no password, no control character, no long line.
+//! Extracts the source lines that a report shows for findings. An excerpt is safe to print: it has no password and no
+//! control character, and a long line is cut.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,13 +8,13 @@ use crate::kubernetes::printable;
 use crate::redis::{ELLIPSIS, find_harmless, find_last_key};
 use crate::yaml::{Location, Span};
 
-/// The most bytes of a line that are shown before a place, and from it on.
+/// The maximum number of bytes of a line that an excerpt shows on each side of the start of a finding's location.
 const REACH: usize = 120;
 
 /// The excerpts of a report, by their locations.
 pub(crate) type Excerpts = BTreeMap<Location, Excerpt>;
 
-/// The first line of a location.
+/// The printable text of the source line on which a location starts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Excerpt {
     pub(super) text: String,
@@ -21,23 +22,23 @@ pub(crate) struct Excerpt {
     pub(super) marked: Range<usize>,
 }
 
-/// A location to take an excerpt of.
+/// A request for the source excerpt at one location.
 pub(crate) struct WantedExcerpt<'a> {
     pub(crate) location: &'a Location,
-    /// The word of a configuration that the finding's message shows.
+    /// The word of a Redis configuration that the finding's message already quotes.
     pub(crate) quoted: Option<&'a str>,
 }
 
-/// Takes the excerpts of one file, in one pass over its text.
-pub(crate) fn take_excerpts(text: &str, wanted: &[WantedExcerpt]) -> Vec<(Location, Excerpt)> {
+/// Extracts the requested excerpts from one file, in one pass over its text.
+pub(crate) fn take_excerpts(file_text: &str, wanted: &[WantedExcerpt]) -> Vec<(Location, Excerpt)> {
     let mut by_line: Vec<&WantedExcerpt> = wanted.iter().collect();
     by_line.sort_by_key(|wanted| wanted.location.span.start.line);
     let mut by_line = by_line.into_iter().peekable();
     let (mut excerpts, mut start) = (Vec::with_capacity(wanted.len()), 0);
-    for (number, line) in (1..).zip(text.split_inclusive('\n')) {
+    for (number, line) in (1..).zip(file_text.split_inclusive('\n')) {
         while let Some(wanted) = by_line.next_if(|wanted| wanted.location.span.start.line <= number) {
             let line = start..start + line.trim_end_matches(['\n', '\r']).len();
-            let excerpt = Excerpt::take(text, line, wanted.location.span, wanted.quoted);
+            let excerpt = Excerpt::take(file_text, line, wanted.location.span, wanted.quoted);
             excerpts.extend(excerpt.map(|excerpt| (wanted.location.clone(), excerpt)));
         }
         if by_line.peek().is_none() {
@@ -49,35 +50,38 @@ pub(crate) fn take_excerpts(text: &str, wanted: &[WantedExcerpt]) -> Vec<(Locati
 }
 
 impl Excerpt {
-    /// Returns `None` for the start of a file or object, which tells nothing, and for a span that is not on the line.
-    fn take(text: &str, line: Range<usize>, span: Span, quoted: Option<&str>) -> Option<Self> {
-        let place = find_place(text, &line, span).filter(|place| !place.is_empty())?;
-        let end = text.floor_char_boundary(line.end.min(place.start + REACH));
-        if text[place.start..end].trim_start_matches(['{', '"', ' ']).starts_with("apiVersion") {
+    /// Returns the line of `span` with possible passwords cut off; `None` if `span` is not on the line, or is the start
+    /// of a file or object, which is not worth showing.
+    fn take(file_text: &str, line_bytes: Range<usize>, span: Span, quoted_config_word: Option<&str>) -> Option<Self> {
+        let place = find_place(file_text, &line_bytes, span).filter(|place| !place.is_empty())?;
+        let end = file_text.floor_char_boundary(line_bytes.end.min(place.start + REACH));
+        if file_text[place.start..end].trim_start_matches(['{', '"', ' ']).starts_with("apiVersion") {
             return None;
         }
         let mut shown = String::new();
-        let mut from = line.start;
-        let is_near = place.start - line.start <= REACH;
-        let mut harmless = is_near.then(|| find_harmless(text_before(text, from), &text[from..end], quoted));
-        // A word before the place may end the harmless part. The place and its key are then shown on their own.
-        if harmless.is_none_or(|harmless| has_words(text.get(from + harmless.length..place.start))) {
-            let head = harmless.map_or("", |harmless| &text[from..from + harmless.length]);
+        let mut from = line_bytes.start;
+        let is_near = place.start - line_bytes.start <= REACH;
+        let mut harmless =
+            is_near.then(|| find_harmless(text_before(file_text, from), &file_text[from..end], quoted_config_word));
+        // The text that is safe to print may end before the finding's value. The excerpt then skips ahead to that value
+        // and its key.
+        if harmless.is_none_or(|harmless| has_words(file_text.get(from + harmless.length..place.start))) {
+            let head = harmless.map_or("", |harmless| &file_text[from..from + harmless.length]);
             shown = format!("{} ", join(head, ELLIPSIS));
-            let before = text_before(text, place.start);
+            let before = text_before(file_text, place.start);
             let key = find_last_key(before).map(|key| place.start - before.len() + key);
             from = key.filter(|key| *key >= from + head.len()).unwrap_or(place.start);
-            harmless = Some(find_harmless(text_before(text, from), &text[from..end], quoted));
+            harmless = Some(find_harmless(text_before(file_text, from), &file_text[from..end], quoted_config_word));
         }
         let harmless = harmless?;
         let cut = from + harmless.length;
-        let rest = harmless.rest.or((end < line.end).then_some(ELLIPSIS));
+        let rest = harmless.rest.or((end < line_bytes.end).then_some(ELLIPSIS));
         let [start, stop] = [place.start, place.end].map(|at| at.clamp(from, cut));
-        shown.push_str(&printable(&text[from..start]));
+        shown.push_str(&printable(&file_text[from..start]));
         let mut marked = shown.len()..shown.len();
-        shown.push_str(&printable(&text[start..stop]));
+        shown.push_str(&printable(&file_text[start..stop]));
         marked.end = shown.len();
-        shown.push_str(&printable(&text[stop..cut]));
+        shown.push_str(&printable(&file_text[stop..cut]));
         if let Some(rest) = rest {
             shown = join(&shown, rest);
             if marked.is_empty() {
@@ -88,24 +92,24 @@ impl Excerpt {
     }
 }
 
-/// Returns the bytes of a span that are on its first line.
-fn find_place(text: &str, line: &Range<usize>, span: Span) -> Option<Range<usize>> {
+/// Returns the byte range of the part of `span` that lies on `line`; `None` if `span` does not start there.
+fn find_place(file_text: &str, line_bytes: &Range<usize>, span: Span) -> Option<Range<usize>> {
     let start = span.start.byte;
-    if !line.contains(&start) || !text.is_char_boundary(start) {
+    if !line_bytes.contains(&start) || !file_text.is_char_boundary(start) {
         return None; // The file has changed since it was read.
     }
-    Some(start..text.floor_char_boundary(span.end.byte.clamp(start, line.end)))
+    Some(start..file_text.floor_char_boundary(span.end.byte.clamp(start, line_bytes.end)))
 }
 
-fn text_before(text: &str, at: usize) -> &str {
-    &text[text.ceil_char_boundary(at.saturating_sub(REACH))..at]
+fn text_before(text: &str, offset: usize) -> &str {
+    &text[text.ceil_char_boundary(offset.saturating_sub(REACH))..offset]
 }
 
 fn has_words(text: Option<&str>) -> bool {
     text.is_some_and(|text| text.contains(char::is_alphanumeric))
 }
 
-/// Appends a marker as a word of its own.
+/// Appends `marker` to the printable form of `text`, separated by a space if one is needed.
 fn join(text: &str, marker: &str) -> String {
     let space = if text.is_empty() || text.ends_with([' ', '\t']) { "" } else { " " };
     format!("{}{space}{marker}", printable(text))

@@ -1,5 +1,5 @@
-//! Predicts the webhook's action on each finding. Every format takes that from here: for a cluster it follows from the simulated
-//! rollouts, which the text output lists, and for manifests from the simulated creation.
+//! Predicts the webhook's action on each finding, for all output formats. For a cluster the prediction comes from the
+//! simulated rollouts, and for manifests from the simulated creation.
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,28 +8,28 @@ use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
 use crate::rules::Applicability;
 
-/// The fate of a finding if the policies are enforced and nobody edits the workload.
+/// The predicted outcome of a finding if the policies are enforced and the workload is not edited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outlook {
-    /// The webhook fixes it when the workload is created.
+    /// The webhook fixes the finding when the workload is created.
     FixedAtCreation,
-    /// The webhook fixes it at the next rollout.
+    /// The webhook fixes the finding at the next rollout.
     FixedAtRollout,
-    /// The webhook would fix it at the next rollout if the workload had the annotation `plimsoll.dev/adopt`.
+    /// The webhook would fix the finding at the next rollout if the workload had the annotation `plimsoll.dev/adopt`.
     FixedIfAdopted,
-    /// The webhook denies the next rollout because of it.
+    /// The webhook denies the next rollout because of the finding.
     DeniesRollout,
-    /// The webhook leaves it.
+    /// The webhook does not fix the finding.
     Stays,
-    /// The webhook is never called for its namespace.
+    /// The webhook is never called for the workload's namespace.
     Excluded,
 }
 
-/// The outlook of all findings of a report.
+/// The data needed to predict the webhook's action on each finding of a report.
 pub(super) struct Forecast<'a> {
-    /// `None` unless the report is of running workloads.
+    /// The simulated next rollout of each workload; `None` unless the report is about running workloads.
     rollouts: Option<HashMap<&'a ObjectRef, &'a SavedRollout>>,
-    /// The workloads and rules that have a finding with a safe fix.
+    /// The pairs of workload and rule that have a finding with a safe fix.
     safe: HashSet<(&'a ObjectRef, &'a str)>,
     adoptable: HashMap<&'a ObjectRef, &'a [String]>,
     lowered: HashSet<&'a ObjectRef>,
@@ -38,12 +38,12 @@ pub(super) struct Forecast<'a> {
 }
 
 impl Outlook {
-    /// Returns true if the webhook fixes it as things are.
+    /// Returns true if the webhook fixes the finding without any action by the user.
     pub(super) fn is_fixed(self) -> bool {
         matches!(self, Self::FixedAtCreation | Self::FixedAtRollout)
     }
 
-    /// Returns its description for people.
+    /// Returns the phrase that reports print for this outcome.
     pub(super) fn words(self) -> &'static str {
         match self {
             Self::FixedAtCreation => "fixed when the workload is created",
@@ -58,24 +58,32 @@ impl Outlook {
 
 impl<'a> Forecast<'a> {
     pub(super) fn new(report: &'a SavedReport) -> Self {
-        let rollouts = report.rollouts.as_ref().map(|all| all.iter().map(|one| (&one.workload, one)).collect());
+        let rollouts = report
+            .rollouts
+            .as_ref()
+            .map(|rollouts| rollouts.iter().map(|rollout| (&rollout.workload, rollout)).collect());
         let safe = report.counted().filter(|finding| has_safe_fix(finding));
         Self {
             rollouts,
             safe: safe.map(|finding| (&finding.workload, finding.rule.as_str())).collect(),
-            adoptable: report.sections.adoptable.iter().map(|one| (&one.workload, one.rules.as_slice())).collect(),
+            adoptable: report
+                .sections
+                .adoptable
+                .iter()
+                .map(|adoptable| (&adoptable.workload, adoptable.rules.as_slice()))
+                .collect(),
             lowered: report.sections.lowered_requests.iter().collect(),
             refused: report.sections.refusals.iter().flatten().map(|refusal| &refusal.workload).collect(),
             excluded: report
                 .sections
                 .excluded_namespaces
                 .iter()
-                .map(|one| (one.namespace.as_str(), one.why.as_str()))
+                .map(|excluded| (excluded.namespace.as_str(), excluded.why.as_str()))
                 .collect(),
         }
     }
 
-    /// Returns true if the report is of running workloads.
+    /// Returns true if the report is about workloads that run in a cluster.
     pub(super) fn is_of_cluster(&self) -> bool {
         self.rollouts.is_some()
     }
@@ -85,22 +93,23 @@ impl<'a> Forecast<'a> {
         self.rollouts.as_ref()?.get(workload).copied()
     }
 
-    /// Returns true if the next rollout of a workload gives back a raised memory request.
+    /// Returns true if the next rollout of a workload restores the user's memory request, which Plimsoll had raised.
     pub(super) fn is_lowered(&self, workload: &ObjectRef) -> bool {
         self.lowered.contains(workload)
     }
 
-    /// Returns true if a running workload could not be created anew.
+    /// Returns true if the webhook would deny a running workload if it were created again.
     pub(super) fn is_refused(&self, workload: &ObjectRef) -> bool {
         self.refused.contains(workload)
     }
 
-    /// Returns why the webhook is never called for a workload; `None` if it is called.
+    /// Returns the reason why the webhook is never called for a workload's namespace; `None` if the webhook is called.
     pub(super) fn why_excluded(&self, workload: &ObjectRef) -> Option<&'a str> {
         self.excluded.get(workload.namespace.as_str()).copied()
     }
 
-    /// Returns the outlook of a finding; `None` if it is suppressed, unknown, or about an exception.
+    /// Returns the predicted outcome of a finding; `None` if the finding is suppressed, an unknown fact, or about an
+    /// exception.
     pub(super) fn outlook(&self, finding: &SavedFinding) -> Option<Outlook> {
         if !finding.counts() || finding.is_unknown() || finding.is_of_exception() {
             return None;
@@ -114,7 +123,8 @@ impl<'a> Forecast<'a> {
     }
 
     fn at_rollout(&self, finding: &SavedFinding, rollout: &SavedRollout) -> Outlook {
-        // A rollout names rules. If only some findings of a rule have a safe fix, those are the ones that it fixes.
+        // A simulated rollout lists rules, not findings. If only some findings of a rule have a safe fix, the rollout
+        // fixes only those findings.
         let is_passed_over = !has_safe_fix(finding) && self.safe.contains(&(&finding.workload, finding.rule.as_str()));
         if rollout.denied.contains(&finding.rule) {
             Outlook::DeniesRollout
@@ -127,7 +137,7 @@ impl<'a> Forecast<'a> {
         }
     }
 
-    /// Returns the advice of a finding, with its outlook where the advice alone would mislead.
+    /// Returns the advice of a finding, followed by its predicted outcome if the advice alone would mislead.
     pub(super) fn advice(&self, finding: &SavedFinding) -> Option<String> {
         let advice = finding.advice()?;
         Some(match self.outlook(finding) {

@@ -1,4 +1,4 @@
-//! The formats that a report can be written in. A report is data; each format is a function of it.
+//! The output formats text and JSON, and the traits through which a report is written in them.
 
 use std::io::{self, Write};
 
@@ -18,25 +18,25 @@ pub enum Format {
     Json,
 }
 
-/// A report for people.
+/// A report that can be written as text for people.
 pub trait ToText {
-    /// Writes it.
+    /// Writes the report to `page`.
     ///
     /// # Errors
-    /// When the page can't be written to.
+    /// Fails if writing to `page` fails.
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()>;
 }
 
-/// A report for programs. The shapes are contracts, with schemas in `docs/schemas/`.
+/// A report that can be converted to JSON. The JSON formats are stable, and have schemas in `docs/schemas/`.
 pub trait ToJson {
-    /// Its JSON.
+    /// Returns the report as JSON.
     fn to_json(&self) -> Value;
 }
 
 /// Writes a report in a format.
 ///
 /// # Errors
-/// When the page can't be written to.
+/// Fails if writing to `page` fails.
 pub fn write<R: ToText + ToJson + ?Sized>(format: Format, report: &R, page: &mut Page<'_>) -> io::Result<()> {
     match format {
         Format::Text => report.write_text(page),
@@ -44,19 +44,20 @@ pub fn write<R: ToText + ToJson + ?Sized>(format: Format, report: &R, page: &mut
     }
 }
 
-/// Writes JSON in which every character that could do something to a terminal is escaped.
+/// Writes `value` as JSON, and escapes every character that a terminal could interpret as a control code.
 pub(super) fn write_json(out: &mut dyn Write, value: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer_pretty(&mut Escaping { out }, value)?;
     writeln!(out)
 }
 
-/// Escapes JSON output. Such characters occur only in strings, and all ASCII ones but one are already escaped.
+/// A writer that escapes the unprintable characters in JSON. They occur only in strings, and `serde_json` has already
+/// escaped all ASCII control characters except DEL.
 struct Escaping<'a> {
     out: &'a mut dyn Write,
 }
 
 impl Write for Escaping<'_> {
-    /// Takes whole characters, as `serde_json` writes them.
+    /// Expects `bytes` to consist of whole UTF-8 characters, which is how `serde_json` writes them.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if bytes.iter().all(|byte| *byte < 0x7f) {
             return self.out.write(bytes);

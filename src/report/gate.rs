@@ -1,4 +1,4 @@
-//! Which findings fail a run: those from a severity on, or those that admission would not let pass in silence.
+//! Decides which findings fail a run: those with a minimum severity, or those with a minimum admission action.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,17 +6,17 @@ use crate::engine::FailAdjustments;
 use crate::policy::Action;
 use crate::rules::Severity;
 
-/// What a finding has to be to fail a run.
+/// The threshold at which a finding fails a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Gate {
-    /// At least of this severity.
+    /// A finding fails the run if it has at least this severity.
     Severity(Severity),
-    /// At least this is done about it at admission.
+    /// A finding fails the run if the webhook's action on it is at least this strong.
     Action(Action),
 }
 
 impl Gate {
-    /// Whether a finding that nobody suppressed fails a run.
+    /// Returns true if an unsuppressed finding with this severity and action fails a run.
     #[must_use]
     pub fn fails(self, severity: Severity, action: Action) -> bool {
         match self {
@@ -25,31 +25,33 @@ impl Gate {
         }
     }
 
-    /// Returns the same for a finding that may count more or less than the webhook's action says.
-    pub(crate) fn fails_weighed(self, severity: Severity, action: Action, weight: FailAdjustments) -> bool {
-        Counting::new(weight).fails(self, severity, action)
+    /// Returns true if an unsuppressed finding fails a run after `adjustments`, which may replace its action or exempt
+    /// it.
+    pub(crate) fn fails_weighed(self, severity: Severity, action: Action, adjustments: FailAdjustments) -> bool {
+        Counting::new(adjustments).fails(self, severity, action)
     }
 }
 
-/// The way in which a finding counts at a gate. A run and its saved report both decide by it.
+/// The adjustments that apply to one finding when it is compared with the failure threshold (`Gate`). A run and its
+/// saved report both use them.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Counting {
-    /// The action that `--fail-on` counts in place of the webhook's.
+    /// The action that is compared with `--fail-on` in place of the webhook's action.
     #[serde(skip_serializing_if = "Option::is_none")]
     counts_as: Option<Action>,
-    /// True if it fails no run until its rule or ruleset is named.
+    /// True if the finding can't fail a run until the user explicitly selects its rule or ruleset.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) advisory: bool,
 }
 
 impl Counting {
-    pub(super) fn new(weight: FailAdjustments) -> Self {
-        Self { counts_as: weight.counted_action, advisory: weight.ruleset_to_count.is_some() }
+    pub(super) fn new(adjustments: FailAdjustments) -> Self {
+        Self { counts_as: adjustments.counted_action, advisory: adjustments.ruleset_to_count.is_some() }
     }
 
-    /// Returns true if a finding that nobody suppressed fails a run. `action` is the webhook's.
-    pub(super) fn fails(self, gate: Gate, severity: Severity, action: Action) -> bool {
-        !self.advisory && gate.fails(severity, self.counts_as.unwrap_or(action))
+    /// Returns true if an unsuppressed finding with this severity and webhook action fails a run.
+    pub(super) fn fails(self, gate: Gate, severity: Severity, webhook_action: Action) -> bool {
+        !self.advisory && gate.fails(severity, self.counts_as.unwrap_or(webhook_action))
     }
 }

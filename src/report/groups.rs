@@ -1,4 +1,4 @@
-//! Saved findings, counted by what people ask about: where, what, how bad, whose.
+//! Counts the findings of a saved report by namespace, rule, severity or label.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,32 +7,32 @@ use super::saved::{BySeverity, SavedFinding, SavedReport};
 use super::tally::{Counts, Tally};
 use crate::kubernetes::ObjectRef;
 
-/// What findings are counted by.
+/// The property by which findings are grouped.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GroupBy {
     /// The namespace of the workload.
     Namespace,
-    /// The rule.
+    /// The rule of the finding.
     Rule,
-    /// The severity.
+    /// The severity of the finding.
     Severity,
-    /// A label of the workload or else of its Namespace, such as that of its owner.
+    /// The value of this label on the workload, or else on its Namespace. An owner or team label is typical.
     Label(String),
 }
 
-/// Findings that have something in common.
+/// The counts for the findings that share a namespace, rule, severity or label value.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Group {
-    /// What they have in common; empty where it is not there.
+    /// The value that the findings share; empty if the namespace or label is missing.
     pub name: String,
-    /// How many workloads they affect.
+    /// The number of workloads that the findings affect.
     pub workloads: usize,
-    /// How many there are. Those with one cause count once.
+    /// The number of findings of each severity. Findings with one cause count once.
     pub findings: BySeverity,
 }
 
 impl GroupBy {
-    /// The head of its column.
+    /// Returns the heading of the table column that lists the groups.
     #[must_use]
     pub fn title(&self) -> &str {
         match self {
@@ -43,33 +43,34 @@ impl GroupBy {
         }
     }
 
-    fn name<'a>(&self, finding: &'a SavedFinding, label: &'a str) -> &'a str {
+    fn name<'a>(&self, finding: &'a SavedFinding, label_value: &'a str) -> &'a str {
         match self {
             Self::Namespace => &finding.workload.namespace,
             Self::Rule => &finding.rule,
             Self::Severity => finding.severity.name(),
-            Self::Label(_) => label,
+            Self::Label(_) => label_value,
         }
     }
 }
 
-/// The groups of what counts, the worst first. What could not be seen is counted nowhere.
+/// Groups and counts the findings, the worst group first. Suppressed findings and unknown facts are not counted.
 #[must_use]
-pub fn group(report: &SavedReport, by: &GroupBy) -> Vec<Group> {
+pub fn group(report: &SavedReport, group_by: &GroupBy) -> Vec<Group> {
     let mut groups: BTreeMap<&str, Vec<Numbered<SavedFinding>>> = BTreeMap::new();
     let tally = Tally::new(report);
-    for (finding, label) in number(&report.findings, 0).into_iter().zip(report.label_findings(by.title())) {
+    for (finding, label) in number(&report.findings, 0).into_iter().zip(report.label_findings(group_by.title())) {
         if finding.counts() && !finding.is_unknown() {
-            groups.entry(by.name(finding.item, label)).or_default().push(finding);
+            groups.entry(group_by.name(finding.item, label)).or_default().push(finding);
         }
     }
     let totals = tally.count_all().known;
-    let mut all = Vec::with_capacity(groups.len());
+    let mut rows = Vec::with_capacity(groups.len());
     for (name, members) in groups {
         let objects: BTreeSet<&ObjectRef> = members.iter().map(|finding| &finding.item.workload).collect();
         let mut findings = Counts::of(&tally.fold(&members)).known;
-        if *by == GroupBy::Severity {
-            // A finding that follows from a worse one is counted in the row of that.
+        if *group_by == GroupBy::Severity {
+            // A finding that is a consequence of a more severe finding is counted only in the row of that higher
+            // severity.
             findings = BySeverity {
                 high: findings.high.min(totals.high),
                 medium: findings.medium.min(totals.medium),
@@ -77,8 +78,8 @@ pub fn group(report: &SavedReport, by: &GroupBy) -> Vec<Group> {
                 info: findings.info.min(totals.info),
             };
         }
-        all.push(Group { name: name.to_owned(), workloads: objects.len(), findings });
+        rows.push(Group { name: name.to_owned(), workloads: objects.len(), findings });
     }
-    all.sort_by_key(|group| std::cmp::Reverse(group.findings));
-    all
+    rows.sort_by_key(|group| std::cmp::Reverse(group.findings));
+    rows
 }

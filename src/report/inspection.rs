@@ -6,21 +6,21 @@ use crate::kubernetes::Place;
 use crate::workload::Workload;
 use crate::yaml::Location;
 
-/// A workload as it was understood.
+/// A workload as Plimsoll parsed it, with the file locations of its values.
 #[derive(Debug)]
 pub struct Model {
     /// The workload.
     pub workload: Workload,
-    /// Its location, if it is in a file.
+    /// The workload's location; `None` if the workload is not in a file.
     pub spot: Option<Location>,
-    /// The locations that its values come from.
+    /// The file location of each place from which a value of the workload comes.
     pub origins: HashMap<Place, Location>,
 }
 
-/// The models that `inspect` prints, each with its further facts.
+/// The models that `inspect` prints, each with its component name, endpoint and purpose.
 pub(crate) struct Inspection(pub(crate) Vec<(Model, ModelFacts)>);
 
-/// The facts of a workload for which the released [`Model`] has no field.
+/// The facts of a workload that the public [`Model`] has no field for, because its API is frozen.
 pub(crate) struct ModelFacts {
     /// For an operator's resource, the name of the workload that the operator makes.
     pub(crate) component: Option<String>,
@@ -33,7 +33,7 @@ impl ModelFacts {
 }
 
 impl Model {
-    /// Where the values of a workload come from.
+    /// Returns the places in Kubernetes objects from which the workload's settings and configuration problems come.
     #[must_use]
     pub fn places(workload: &Workload) -> Vec<&Place> {
         let configs = workload.containers.iter().filter_map(|container| container.config.as_ref());

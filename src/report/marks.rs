@@ -1,5 +1,5 @@
-//! What Plimsoll wrote into workloads, read off their marks: which values, what was there before, where they come from,
-//! and what holds now.
+//! Reads from the marks of workloads which values Plimsoll wrote, their previous values, how they were derived, and
+//! whether they are still in place.
 
 use serde_json::Value;
 
@@ -10,44 +10,44 @@ use crate::patch::{AppliedValue, Key, MARK_ANNOTATION, applied_values};
 use crate::redis::may_hold_secret;
 use crate::workload::{Fact, Workload};
 
-/// Workloads with what their marks say.
+/// A list of workloads, each with the values that its mark records.
 #[derive(Debug)]
 pub struct Marks {
-    /// In the order in which they were given.
+    /// The workloads, in input order.
     pub workloads: Vec<MarkedWorkload>,
 }
 
-/// What the mark of one workload says.
+/// A workload and the values that its mark records.
 #[derive(Debug)]
 pub struct MarkedWorkload {
     /// The workload.
     pub object: ObjectRef,
-    /// Whether it has a mark that can't be read.
+    /// True if the workload has a mark that can't be parsed.
     pub is_unreadable: bool,
     /// The values that Plimsoll wrote.
     pub values: Vec<MarkedValue>,
 }
 
-/// One value that Plimsoll wrote. What may be a password is not in here.
+/// One value that Plimsoll wrote. Text that may be a password is hidden.
 #[derive(Debug)]
 pub struct MarkedValue {
-    /// The container.
+    /// The name of the container.
     pub container: String,
-    /// The path in it, such as `resources.requests.memory`.
+    /// The path within the container, such as `resources.requests.memory`.
     pub path: String,
-    /// What was written.
+    /// The value that Plimsoll wrote.
     pub set: String,
     /// The previous value; `None` if the value was added.
     pub was: Option<String>,
-    /// For a directive, how it is delivered: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
+    /// For a directive, its delivery: `args`, `script`, `env:NAME` or `overlay:<mountPath>:<key>`.
     pub via: Option<String>,
-    /// For a directive, the limit that it was derived from.
+    /// For a directive, the memory limit from which the value was derived.
     pub limit: Option<String>,
-    /// For a directive, how it was derived: `ratio:0.75`.
+    /// For a directive, the formula that derived the value, such as `ratio:0.75`.
     pub derive: Option<String>,
-    /// Whether the value is still there.
+    /// True if the object still has the value that Plimsoll wrote.
     pub holds: bool,
-    /// What holds now, in words.
+    /// A description of the current value, such as `holds` or `drifted: removed`.
     pub now: String,
 }
 
@@ -55,7 +55,8 @@ impl MarkedWorkload {
     /// Reads the mark of an object and compares it with the object.
     #[must_use]
     pub fn read(workload: &Workload, object: &Value) -> Self {
-        let annotation = object.pointer("/metadata/annotations").and_then(|all| all.get(MARK_ANNOTATION));
+        let annotation =
+            object.pointer("/metadata/annotations").and_then(|annotations| annotations.get(MARK_ANNOTATION));
         let applied = applied_values(with_mark_from_applied_plan(object).as_ref().unwrap_or(object));
         Self {
             object: workload.object.clone(),
@@ -89,24 +90,25 @@ impl MarkedValue {
     }
 }
 
-/// Finds the seconds in which two versions of a probe's command differ. The rest of it may hold a password.
-fn find_raised_timeout(was: &Value, set: &Value) -> Option<[u16; 2]> {
-    let mut words = was.as_str()?.split_whitespace().zip(set.as_str()?.split_whitespace());
+/// Returns the old and the new timeout in seconds, from the first word in which two versions of a probe's command
+/// differ. The rest of the command may contain a password, so it is never shown.
+fn find_raised_timeout(old_command: &Value, new_command: &Value) -> Option<[u16; 2]> {
+    let mut words = old_command.as_str()?.split_whitespace().zip(new_command.as_str()?.split_whitespace());
     let (was, set) = words.find(|(was, set)| was != set)?;
     Some([was.trim_end_matches('s').parse().ok()?, set.trim_end_matches('s').parse().ok()?])
 }
 
-fn describe_former_value(applied: &AppliedValue, was: &Value) -> String {
-    if applied.entry.via.as_deref() == Some("command") && was.is_array() {
+fn describe_former_value(applied: &AppliedValue, former_value: &Value) -> String {
+    if applied.entry.via.as_deref() == Some("command") && former_value.is_array() {
         return "the operator's default command; Plimsoll wrote it into command and added to it".to_owned();
     }
-    if applied.entry.via.is_some() && was.is_array() {
+    if applied.entry.via.is_some() && former_value.is_array() {
         return "the image's default command; Plimsoll wrote it into args and added to it".to_owned();
     }
     if applied.entry.via.is_some() {
         return "the user's own value; Plimsoll added to it".to_owned();
     }
-    format!("{}, written by the user", show_value(&applied.key, was))
+    format!("{}, written by the user", show_value(&applied.key, former_value))
 }
 
 fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String {
@@ -129,7 +131,7 @@ fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String
     }
 }
 
-/// The directive that a container runs with now, as far as it can be seen.
+/// Describes the current value of the directive `key` in its container and where it is set, or why it is unknown.
 fn describe_directive(workload: &Workload, key: &Key) -> String {
     // The mark of an operator's resource names a block of its spec in place of a container.
     let is_resource = workload.is_under_resource();
@@ -145,7 +147,7 @@ fn describe_directive(workload: &Workload, key: &Key) -> String {
     }
 }
 
-/// A value, where it can't be a password: commands and variables may hold one.
+/// Formats `value`, or a placeholder if the field at `key` may contain a password, as commands and variables may.
 fn show_value(key: &Key, value: &Value) -> String {
     if may_hold_secret(&key.path) {
         return "(hidden: it may hold a password)".to_owned();
@@ -158,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_raised_seconds_of_a_command_are_shown() {
+    fn extracts_only_the_timeout_from_a_changed_command() {
         let find = |was: &str, set: &str| find_raised_timeout(&was.into(), &set.into());
         assert_eq!(find("ping.sh -a 1234 1", "ping.sh -a 1234 5"), Some([1, 5]));
         assert_eq!(find("ping.sh -a old", "ping.sh -a new"), None);

@@ -1,6 +1,7 @@
-//! Holds the results of the commands as data, and writes them in each format (`text/`, `json/`, `formats/`).
+//! Defines the results of the commands as data, and writes them in each format (`text/`, `json/`, `formats/`).
 //!
-//! `run` is the report of `check` and `audit`, `saved/` is its JSON, and `released` is its form in the public API.
+//! The module `run` has the report of `check` and `audit`, `saved/` has the JSON form of that report, and `released`
+//! has its form in the public API.
 
 mod baseline;
 mod cases;

@@ -1,16 +1,16 @@
-//! What `plimsoll report` shows.
+//! The data that `plimsoll report` shows.
 
 use super::groups::GroupBy;
 use super::saved::SavedReport;
 use super::trend::TrendPoint;
 
-/// A saved report among those before it.
+/// A saved report, with the trend over the earlier reports.
 #[derive(Debug)]
 pub struct Overview<'a> {
     /// The report.
     pub report: &'a SavedReport,
-    /// What its findings are counted by.
+    /// The property by which the report's findings are grouped.
     pub by: GroupBy,
-    /// It and those before it, the oldest first.
+    /// One point for this report and for each earlier report, the oldest first.
     pub trend: &'a [TrendPoint],
 }

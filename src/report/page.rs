@@ -1,4 +1,4 @@
-//! Where reports for people are written: a stream and its width.
+//! The destination of a text report: an output stream and the width of its terminal.
 
 use std::io::{self, Write};
 
@@ -9,48 +9,50 @@ use crate::kubernetes::printable;
 pub(crate) const BOLD: Style = Style::new().bold();
 pub(crate) const DIM: Style = Style::new().dimmed();
 
-/// Longer lines are hard to read, however wide the terminal is.
+/// Text is wrapped at this width at most, because longer lines are hard to read even in a wide terminal.
 const WIDEST: usize = 110;
-/// Below this, wrapping makes nothing more readable.
+/// Text is never wrapped narrower than this, because that would not make it more readable.
 const NARROWEST: usize = 40;
 
-/// Somewhere to write.
+/// An output stream and the width at which text is wrapped.
 pub struct Page<'a> {
     pub(crate) out: &'a mut dyn Write,
-    /// That of the terminal, in columns; nothing where there is none: then no line is broken.
+    /// The width of the terminal in columns; `None` without a terminal, in which case no line is wrapped.
     pub(crate) width: Option<usize>,
 }
 
 impl<'a> Page<'a> {
-    /// A page of this width; without one, no line is broken.
+    /// Creates a page that wraps text at `width` columns, or never if `width` is `None`.
     pub fn new(out: &'a mut dyn Write, width: Option<usize>) -> Self {
         Self { out, width }
     }
 
-    /// Returns true if a line, which may hold styles, is not wider than the terminal.
+    /// Returns true if `line`, which may contain ANSI styles, is not wider than the terminal.
     pub(crate) fn fits(&self, line: &str) -> bool {
         self.width.is_none_or(|width| textwrap::core::display_width(line) <= width)
     }
 
-    /// Writes a text under an indentation, broken at the width of the terminal.
+    /// Writes `text` indented by `indent` spaces, and wraps it at the width of the terminal.
     pub(crate) fn wrapped(&mut self, text: &str, indent: usize) -> io::Result<()> {
-        let blank = " ".repeat(indent);
+        let indentation = " ".repeat(indent);
         let text = printable(text);
         match self.width {
-            Some(width) => writeln!(self.out, "{}", fill(&text, width, &blank)),
-            None => writeln!(self.out, "{blank}{text}"),
+            Some(width) => writeln!(self.out, "{}", fill(&text, width, &indentation)),
+            None => writeln!(self.out, "{indentation}{text}"),
         }
     }
 }
 
-/// Breaks a text into lines that all begin with `blank`.
-pub(crate) fn fill(text: &str, width: usize, blank: &str) -> String {
-    let options = textwrap::Options::new(width.clamp(NARROWEST, WIDEST)).initial_indent(blank).subsequent_indent(blank);
+/// Wraps `text` into lines that all begin with `indentation`.
+pub(crate) fn fill(text: &str, width: usize, indentation: &str) -> String {
+    let options = textwrap::Options::new(width.clamp(NARROWEST, WIDEST))
+        .initial_indent(indentation)
+        .subsequent_indent(indentation);
     let options = options.break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
     textwrap::fill(text, options)
 }
 
-/// A number with its noun.
-pub(crate) fn counted(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+/// Formats a count with its noun in the singular or plural, such as `1 finding` or `2 findings`.
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

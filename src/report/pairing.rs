@@ -1,15 +1,15 @@
-//! Pairs the workloads of two reports. Stages of one application repeat names, so a workload is its name and its file; but files
-//! move, and the two reports may have been made in different checkouts.
+//! Matches the workloads of two reports. Environments of one application repeat names, so a workload is identified by
+//! its name and its file. Paths need not be equal, since files move and the reports may come from different checkouts.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use super::saved::{SavedFinding, SavedReport};
 use crate::kubernetes::ObjectRef;
 
-/// The most parts of a path that are compared once the whole paths differ.
+/// The maximum number of trailing path components that are compared when two paths are not equal.
 const MAX_DEPTH: usize = 8;
 
-/// The file that holds a workload; `None` in a cluster.
+/// The file that defines a workload; `None` for a workload in a cluster.
 type File<'a> = Option<&'a str>;
 
 /// A workload and its file.
@@ -19,9 +19,9 @@ pub(super) type Home<'a> = (&'a ObjectRef, File<'a>);
 #[derive(Clone, Copy)]
 enum Part {
     Whole,
-    /// The last so many names, that of the file among them.
+    /// The given number of components at the end of the path, including the file name.
     End(usize),
-    /// The last so many folders.
+    /// The given number of folders at the end of the path, without the file name.
     Folders(usize),
 }
 
@@ -30,7 +30,7 @@ pub(super) fn home(finding: &SavedFinding) -> Home<'_> {
     (&finding.workload, finding.workload_file.as_deref())
 }
 
-/// Maps each workload of `old` to the same one in `new`. One that is gone has no entry.
+/// Maps each workload of `old` to the same workload in `new`. A workload that `new` lacks has no entry.
 pub(super) fn pair_workloads<'a>(old: &'a SavedReport, new: &'a SavedReport) -> HashMap<Home<'a>, Home<'a>> {
     let mut later = list_files(new);
     let mut pairs = HashMap::new();
@@ -53,27 +53,27 @@ fn list_files(report: &SavedReport) -> BTreeMap<&ObjectRef, BTreeSet<File<'_>>> 
     files
 }
 
-/// Pairs equal paths first, then those that end alike, and the rest in order.
-fn pair_files<'a>(mut before: BTreeSet<File<'a>>, mut after: BTreeSet<File<'a>>) -> Vec<(File<'a>, File<'a>)> {
+/// Pairs old files with new files: equal paths first, then paths with equal endings, and the rest in sorted order.
+fn pair_files<'a>(mut old_files: BTreeSet<File<'a>>, mut new_files: BTreeSet<File<'a>>) -> Vec<(File<'a>, File<'a>)> {
     let ends = (2..=MAX_DEPTH).rev().map(Part::End);
     let folders = (1..=MAX_DEPTH).rev().map(Part::Folders);
     let mut pairs = Vec::new();
     for part in [Part::Whole].into_iter().chain(ends).chain(folders).chain([Part::End(1)]) {
-        if before.is_empty() || after.is_empty() || (before.len(), after.len()) == (1, 1) {
+        if old_files.is_empty() || new_files.is_empty() || (old_files.len(), new_files.len()) == (1, 1) {
             break;
         }
         let mut candidates: HashMap<Vec<&str>, VecDeque<File>> = HashMap::new();
-        for file in &after {
+        for file in &new_files {
             candidates.entry(part.of(*file)).or_default().push_back(*file);
         }
-        before.retain(|file| {
-            let Some(same) = candidates.get_mut(&part.of(*file)).and_then(VecDeque::pop_front) else { return true };
-            after.remove(&same);
-            pairs.push((*file, same));
+        old_files.retain(|file| {
+            let Some(new_file) = candidates.get_mut(&part.of(*file)).and_then(VecDeque::pop_front) else { return true };
+            new_files.remove(&new_file);
+            pairs.push((*file, new_file));
             false
         });
     }
-    pairs.extend(before.into_iter().zip(after));
+    pairs.extend(old_files.into_iter().zip(new_files));
     pairs
 }
 

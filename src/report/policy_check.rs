@@ -1,12 +1,12 @@
-//! Whether policy files can be loaded.
+//! The result of validating policy files.
 
-/// What is wrong with policy files.
+/// The errors and warnings that were found in policy files.
 #[derive(Debug)]
 pub struct PolicyCheck {
-    /// How many files were read.
+    /// The number of files that were read.
     pub files: usize,
-    /// What keeps them from being loaded, each with its place.
+    /// The errors that prevent the files from loading, each with its location.
     pub errors: Vec<String>,
-    /// What keeps an exception from counting, each with its place.
+    /// The problems that make an exception ineffective, each with its location.
     pub warnings: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! The workloads of a cluster that the webhook would refuse if they were created anew. They may still be rolled out.
+//! The workloads of a cluster that the webhook would deny if they were created again. Their rollouts may still pass.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use super::page::counted;
 use crate::kubernetes::ObjectRef;
 use crate::rules;
 
-/// The most workloads that the line of a rule names.
+/// The maximum number of workloads that are listed by name for one rule.
 const MAX_NAMED: usize = 30;
 
 /// A workload, and the rules that deny its creation.
@@ -19,27 +19,29 @@ pub(crate) struct Refusal {
     pub(crate) rules: BTreeSet<String>,
 }
 
-pub(super) fn describe_total(refusals: &[Refusal], workloads: usize) -> String {
-    format!("Of {}, {} would be refused if created today", counted(workloads, "workload"), refusals.len())
+pub(super) fn describe_total(refusals: &[Refusal], workload_count: usize) -> String {
+    format!("Of {}, {} would be refused if created today", counted(workload_count, "workload"), refusals.len())
 }
 
-/// Names the profile `bounded`, if it only warns of a rule that refuses workloads.
+/// Returns a sentence that suggests the profile `bounded`; `None` unless that profile only warns of a rule that now
+/// denies a workload.
 pub(super) fn offer_bounded(refusals: &[Refusal]) -> Option<String> {
-    let is_lowered = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.traits.is_essential);
-    if !refusals.iter().flat_map(|refusal| &refusal.rules).any(is_lowered) {
+    let only_warns_in_bounded = |rule: &String| rules::entry(rule).is_some_and(|entry| !entry.traits.is_essential);
+    if !refusals.iter().flat_map(|refusal| &refusal.rules).any(only_warns_in_bounded) {
         return None;
     }
-    let left = match refusals.iter().filter(|refusal| !refusal.rules.iter().all(is_lowered)).count() {
+    let still_denied = match refusals.iter().filter(|refusal| !refusal.rules.iter().all(only_warns_in_bounded)).count()
+    {
         0 => "none of them".to_owned(),
-        left => format!("at most {left} of them"),
+        count => format!("at most {count} of them"),
     };
     Some(format!(
         "The profile bounded is the step between: it writes the values of resilient, only warns of a missing password or \
-         volume, and would refuse {left}. Try `--profile bounded --default-memory 512Mi`."
+         volume, and would refuse {still_denied}. Try `--profile bounded --default-memory 512Mi`."
     ))
 }
 
-/// Returns a line for each rule with its workloads, the most common rule first.
+/// Returns one line for each rule with the workloads that the rule denies, the most common rule first.
 pub(super) fn describe_by_rule(refusals: &[Refusal]) -> Vec<String> {
     let mut by_rule: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for Refusal { workload, rules } in refusals {

@@ -1,4 +1,4 @@
-//! The report of the public Rust API. The commands work with [`RunReport`], into which this converts.
+//! The report types of the public Rust API. The commands use the private [`RunReport`], into which `Report` converts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,64 +20,65 @@ use crate::rules::{Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Location};
 
-/// Everything that a door found.
+/// The workloads and findings from one check of files or one audit of a cluster.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Report {
-    /// How many Kubernetes objects were read.
+    /// The number of Kubernetes objects that were read.
     pub objects: usize,
     /// The files, documents or kinds that could not be read.
     pub unreadable: Vec<Diagnostic>,
-    /// How many objects may run Redis and are not judged, such as the resources of operators.
+    /// The number of objects that may run Redis but are not judged, such as the resources of operators.
     pub passed_over: usize,
-    /// The one namespace of a cluster that was audited; nothing where there is no such bound.
+    /// The namespace to which the audit was restricted; `None` if there was no such restriction.
     pub namespace: Option<String>,
-    /// The Redis workloads among them.
+    /// The Redis workloads among the objects that were read.
     pub workloads: Vec<ReportedWorkload>,
-    /// What has become of the exceptions.
+    /// The findings on exceptions, such as an expired or unused exception.
     pub exceptions: Vec<LocatedFinding>,
-    /// For a cluster, what enforcing the policies would do.
+    /// For a cluster, the predicted next rollout of each workload if the policies are enforced.
     pub rollouts: Vec<NextRollout>,
-    /// What the API server says to the fixes, the safest first; empty where it was not asked.
+    /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub repairs: Vec<Repair>,
 }
 
-/// A workload and what was found on it.
+/// A workload and its findings.
 #[derive(Debug)]
 pub struct ReportedWorkload {
     /// The workload.
     pub workload: Box<Workload>,
-    /// Its labels.
+    /// The workload's labels.
     pub labels: BTreeMap<String, String>,
-    /// Its location, if it is in a file.
+    /// The workload's location; `None` if the workload is not in a file.
     pub spot: Option<Location>,
-    /// Most severe first.
+    /// The workload's findings, the most severe first.
     pub findings: Vec<LocatedFinding>,
 }
 
 /// A finding and its location.
 #[derive(Debug)]
 pub struct LocatedFinding {
-    /// The finding and what is done about it.
+    /// The finding and its action.
     pub judged: Judged,
-    /// Its location, if it is in a file.
+    /// The finding's location; `None` if the finding is not in a file.
     pub spot: Option<Location>,
-    /// The locations of its related places, in order.
+    /// The location of each of the finding's related places, in their order.
     pub related: Vec<Option<Location>>,
-    /// What its fix writes in files; nothing where it does more than replace values, and where nobody asked.
+    /// The text edits that apply the fix to files; empty if the fix does more than replace values, or if edits were not
+    /// requested.
     pub edits: Vec<TextEdit>,
-    /// Why its fix is refused, where an API server was asked.
+    /// The reason why the API server refuses the fix; `None` if it accepts the fix or was not queried.
     pub refused: Option<String>,
-    /// Whether its fix restarts Pods that run.
+    /// True if the fix restarts running Pods.
     pub restarts: bool,
 }
 
 impl Report {
-    /// Finds out which fixes restart the Pods of workloads that run.
+    /// Sets `restarts` on each finding whose fix restarts the Pods of its running workload.
     pub fn find_restarts(&mut self) {
         for ReportedWorkload { workload, findings, .. } in &mut self.workloads {
-            for found in findings {
-                found.restarts = found.judged.patches.iter().any(|patch| patch.restarts(workload));
+            for finding in findings {
+                finding.restarts = finding.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }
@@ -85,31 +86,31 @@ impl Report {
     /// Puts the workloads with the most severe findings first.
     pub fn put_worst_first(&mut self) {
         self.workloads.sort_by_key(|reported| {
-            let known = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
-            Reverse(known.map(|found| found.judged.finding.severity).max())
+            let known = reported.findings.iter().filter(|finding| finding.counts() && !finding.is_unknown());
+            Reverse(known.map(|finding| finding.judged.finding.severity).max())
         });
     }
 
-    /// All findings: those on workloads, then those on exceptions.
+    /// Returns all findings: first the findings on workloads, then the findings on exceptions.
     pub fn all(&self) -> impl Iterator<Item = &LocatedFinding> {
         self.workloads.iter().flat_map(|reported| &reported.findings).chain(&self.exceptions)
     }
 
-    /// All findings that nobody suppressed.
+    /// Returns the findings that are not suppressed.
     pub fn counted(&self) -> impl Iterator<Item = &LocatedFinding> {
-        self.all().filter(|found| found.counts())
+        self.all().filter(|finding| finding.counts())
     }
 
-    /// How many of them say that something could not be seen.
+    /// Returns the number of unsuppressed findings that only report an unknown fact.
     #[must_use]
     pub fn unknown(&self) -> usize {
-        self.counted().filter(|found| found.is_unknown()).count()
+        self.counted().filter(|finding| finding.is_unknown()).count()
     }
 
-    /// How many findings are suppressed.
+    /// Returns the number of suppressed findings.
     #[must_use]
     pub fn suppressed(&self) -> usize {
-        self.all().filter(|found| !found.counts()).count()
+        self.all().filter(|finding| !finding.counts()).count()
     }
 
     fn to_run_report(&self) -> RunReport {
@@ -139,13 +140,13 @@ impl ReportedWorkload {
 }
 
 impl LocatedFinding {
-    /// Whether it counts for the exit code.
+    /// Returns true if the finding is not suppressed, and so counts for the exit code.
     #[must_use]
     pub fn counts(&self) -> bool {
         self.judged.suppressed_by.is_none()
     }
 
-    /// Whether it says only that something could not be seen.
+    /// Returns true if the finding only reports that a fact could not be determined.
     #[must_use]
     pub fn is_unknown(&self) -> bool {
         self.judged.finding.rule == UNKNOWN_FACT
@@ -171,7 +172,7 @@ impl ToText for Report {
 }
 
 impl SavedReport {
-    /// A report as it is saved, made at this time.
+    /// Converts `report` into its saved form, with `time` as the time of its creation.
     #[must_use]
     pub fn new(report: &Report, time: Timestamp) -> Self {
         Self::of_run(&report.to_run_report(), time)
@@ -186,7 +187,7 @@ mod tests {
     use crate::kubernetes::Snapshot;
     use crate::policy::Policies;
 
-    fn report_of(names: &[&str]) -> Report {
+    fn build_report_with_pods(names: &[&str]) -> Report {
         let policies = Policies::profile("baseline").unwrap();
         let mut report = Report { objects: names.len(), passed_over: 3, ..Report::default() };
         for name in names {
@@ -210,8 +211,8 @@ mod tests {
     }
 
     #[test]
-    fn a_callers_report_is_printed_and_saved() {
-        let report = report_of(&["cart"]);
+    fn prints_and_saves_a_report_built_through_the_public_api() {
+        let report = build_report_with_pods(&["cart"]);
         let mut text = Vec::new();
         report.write_text(&mut Page::new(&mut text, None)).unwrap();
         let text = String::from_utf8(text).unwrap();
@@ -220,8 +221,8 @@ mod tests {
     }
 
     #[test]
-    fn a_purpose_stays_with_its_workload_when_a_caller_sorts_them() {
-        let mut file = json!(SavedReport::new(&report_of(&["cart", "jobs"]), Timestamp::UNIX_EPOCH));
+    fn keeps_each_purpose_with_its_workload_after_reordering() {
+        let mut file = json!(SavedReport::new(&build_report_with_pods(&["cart", "jobs"]), Timestamp::UNIX_EPOCH));
         file["workloads"][1]["purpose"] = json!({"value": "cache", "source": "annotation"});
         let mut saved = SavedReport::read(file.to_string().as_bytes()).unwrap();
         assert!(saved.workloads[1].labels.is_empty());

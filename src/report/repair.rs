@@ -1,32 +1,32 @@
-//! What an API server says to the fixes of an audit, in the order in which they are best applied.
+//! The API server's answers to dry runs of an audit's fixes, and the order in which the fixes are best applied.
 
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::ObjectRef;
 use crate::rules::Applicability;
 
-/// A fix that an API server was asked about.
+/// A fix and the API server's answer to a dry run of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Repair {
-    /// The rule whose finding it fixes.
+    /// The rule of the finding that is fixed.
     pub rule: String,
     /// The workload of the finding.
     pub workload: ObjectRef,
-    /// The finding's subject.
+    /// The container, volume or directive that the finding is about.
     pub subject: String,
-    /// What it does, in the imperative.
+    /// The description of the fix, in the imperative.
     pub fix: String,
-    /// How far it may be trusted.
+    /// The safety of the fix: safe, unsafe or for display only.
     pub applicability: Applicability,
-    /// Whether the Pods of the workload restart.
+    /// True if the fix restarts the Pods of the workload.
     pub restarts: bool,
-    /// The words with which it is refused; nothing where it is accepted.
+    /// The message with which the API server refuses the fix; `None` if the fix is accepted.
     pub refused: Option<String>,
 }
 
 impl Repair {
-    /// Sorts repairs: what is accepted first, then what is safe, then what restarts nothing.
+    /// Sorts accepted fixes before refused fixes, then safe before unsafe, then fixes without a restart first.
     pub(crate) fn sort(repairs: &mut [Self]) {
         repairs.sort_by_key(|repair| {
             (repair.refused.is_some(), repair.applicability != Applicability::Safe, repair.restarts)
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_safest_comes_first() {
+    fn sorts_the_safest_repair_first() {
         let repair = |rule: &str, applicability, restarts, refused: bool| Repair {
             rule: rule.to_owned(),
             workload: ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart"),

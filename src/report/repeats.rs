@@ -1,4 +1,5 @@
-//! Findings that several renderings repeat for one line. The formats for people show the first, and list the others with it.
+//! Finds findings that repeat because several overlays or releases render the same source line. The formats for people
+//! show the first finding, and list the other occurrences with it.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,33 +12,33 @@ use crate::policy::Action;
 use crate::rules::{Finding, Severity};
 use crate::workload::Needs;
 
-/// The most workloads that are listed with one finding.
+/// The maximum number of workloads that are listed with one finding.
 const MAX_LISTED: usize = 12;
 
-/// The repeats among some findings, by the positions of those.
+/// The findings that repeat an earlier finding. Findings are identified by their positions in a list.
 #[derive(Default)]
 pub(super) struct Repeats {
-    /// The position of each finding that is shown with another, and the position of that one.
+    /// Maps the position of each repeated finding to the position of the finding under which it is shown.
     later: HashMap<usize, usize>,
-    /// For the first of each group, where all of it occurs.
+    /// Maps the position of the first finding of each group to a list such as `in 2 overlays: dev, prod`.
     lists: HashMap<usize, String>,
-    /// The findings with one cause, where those are merged too.
+    /// The findings that were merged because they have one cause; empty unless that merge was requested.
     merged: Merged,
 }
 
-/// The parts of a finding that its repeats share.
+/// The fields that must be equal for one finding to be a repeat of another.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Key<'a> {
     file: &'a str,
     line_and_column: (usize, usize),
     words: [&'a str; 4],
     grade: [&'static str; 2],
-    /// The workload's name, if the finding is in the file of a chart or release that may make several.
+    /// The workload's name, if the finding is in the file of a chart or release, which may render several workloads.
     name: Option<&'a str>,
     suppressed_by: Option<&'a str>,
 }
 
-/// One finding, on a workload that starts in `file`.
+/// One occurrence of a finding: its position, its workload, and the file in which the workload's definition starts.
 struct Occurrence<'a> {
     position: usize,
     workload: &'a ObjectRef,
@@ -45,93 +46,102 @@ struct Occurrence<'a> {
 }
 
 impl Repeats {
-    /// Finds the repeats among the findings that count. If `is_folded`, an overlay also repeats an earlier one whose server
-    /// has the same name and the same findings in other files.
-    pub(super) fn of_report(report: &RunReport, is_folded: bool) -> Self {
-        let mut all = Vec::new();
-        let mut copies = Vec::new();
+    /// Finds the repeats among the unsuppressed findings. With `merge_equal_overlays`, an overlay also repeats an
+    /// earlier overlay whose workload has the same name and the same findings, even in other files.
+    pub(super) fn of_report(report: &RunReport, merge_equal_overlays: bool) -> Self {
+        let mut occurrences = Vec::new();
+        let mut generated_copies = Vec::new();
         let mut firsts = HashMap::new();
         for (reported, findings) in report.number_findings() {
             let Some(start) = &reported.spot else { continue };
             let workload = &reported.workload.object;
-            let mut own = Vec::new();
-            for found in findings.iter().filter(|found| found.counts()) {
-                let is_unknown = found.is_unknown();
+            let mut workload_occurrences = Vec::new();
+            for numbered in findings.iter().filter(|numbered| numbered.counts()) {
+                let is_unknown = numbered.is_unknown();
                 if is_unknown && !reported.is_rendered {
                     continue;
                 }
-                let key =
-                    if is_unknown { Some(Key::of_unknown(found.item.finding())) } else { Key::of_checked(found.item) };
+                let key = if is_unknown {
+                    Some(Key::of_unknown(numbered.item.finding()))
+                } else {
+                    Key::of_checked(numbered.item)
+                };
                 let Some(key) = key else { continue };
-                own.push((key, Occurrence { position: found.position, workload, file: &start.file }));
+                workload_occurrences
+                    .push((key, Occurrence { position: numbered.position, workload, file: &start.file }));
             }
-            if is_folded && reported.is_rendered {
-                let content: Vec<_> = own.iter().map(|(key, _)| (key.words, key.grade)).collect();
-                let keys: Vec<Key> = own.iter().map(|(key, occurrence)| key.clone().for_workload(occurrence)).collect();
+            if merge_equal_overlays && reported.is_rendered {
+                let content: Vec<_> = workload_occurrences.iter().map(|(key, _)| (key.words, key.grade)).collect();
+                let keys: Vec<Key> =
+                    workload_occurrences.iter().map(|(key, occurrence)| key.clone().for_workload(occurrence)).collect();
                 let first = firsts.entry((&workload.kind, &workload.name, content)).or_insert(keys);
-                for ((key, _), shared) in own.iter_mut().zip(first.iter()) {
+                for ((key, _), shared) in workload_occurrences.iter_mut().zip(first.iter()) {
                     key.clone_from(shared);
                 }
             }
-            if reported.is_generated { copies.append(&mut own) } else { all.append(&mut own) }
+            if reported.is_generated {
+                generated_copies.append(&mut workload_occurrences);
+            } else {
+                occurrences.append(&mut workload_occurrences);
+            }
         }
-        Self::group(all, copies)
+        Self::group(occurrences, generated_copies)
     }
 
-    /// Finds the findings that every total counts with another, whatever the text shows.
+    /// Finds the findings that the report's totals count together with another finding, whatever the text format shows.
     pub(super) fn of_totals(report: &RunReport) -> Self {
         Self::of_report(report, true).with_causes(report, false, |_| true)
     }
 
-    /// Finds the repeats among the findings that are suppressed in the same way.
+    /// Finds the repeats among the suppressed findings. Only findings with equal `suppressed_by` repeat each other.
     pub(super) fn of_suppressed(report: &RunReport) -> Self {
-        let mut all = Vec::new();
+        let mut occurrences = Vec::new();
         for (reported, findings) in report.number_findings() {
             let Some(start) = &reported.spot else { continue };
-            for found in findings.iter().filter(|found| !found.counts()) {
-                let Some(mut key) = Key::of_checked(found.item) else { continue };
-                key.suppressed_by = found.item.suppressed_by();
+            for numbered in findings.iter().filter(|numbered| !numbered.counts()) {
+                let Some(mut key) = Key::of_checked(numbered.item) else { continue };
+                key.suppressed_by = numbered.item.suppressed_by();
                 let workload = &reported.workload.object;
-                all.push((key, Occurrence { position: found.position, workload, file: &start.file }));
+                occurrences.push((key, Occurrence { position: numbered.position, workload, file: &start.file }));
             }
         }
-        Self::group(all, Vec::new())
+        Self::group(occurrences, Vec::new())
     }
 
     pub(super) fn of_saved(findings: &[Numbered<SavedFinding>]) -> Self {
-        let mut all = Vec::new();
+        let mut occurrences = Vec::new();
         for finding in findings {
             let (Some(key), Some(file)) = (Key::of_saved(finding), &finding.workload_file) else { continue };
-            all.push((key, Occurrence { position: finding.position, workload: &finding.workload, file }));
+            occurrences.push((key, Occurrence { position: finding.position, workload: &finding.workload, file }));
         }
-        Self::group(all, Vec::new())
+        Self::group(occurrences, Vec::new())
     }
 
-    /// Also merges the findings that have one cause, among those that are `is_shown`.
+    /// Also merges the findings that have one cause, among the findings for which `is_shown` returns true.
     pub(super) fn with_causes(
         self,
         report: &RunReport,
         is_brief: bool,
         is_shown: impl Fn(&CheckedFinding) -> bool,
     ) -> Self {
-        let mut members = Vec::new();
+        let mut workloads = Vec::new();
         for (reported, findings) in report.number_findings() {
-            let mut member = Member::of_reported(reported);
-            for found in &findings {
-                if found.counts() && !found.is_unknown() && is_shown(found.item) && self.is_first(found) {
-                    member.findings.push(Shown::of_checked(found, is_brief, self.list(found)));
+            let mut to_merge = Member::of_reported(reported);
+            for numbered in &findings {
+                if numbered.counts() && !numbered.is_unknown() && is_shown(numbered.item) && self.is_first(numbered) {
+                    to_merge.findings.push(Shown::of_checked(numbered, is_brief, self.list(numbered)));
                 }
             }
-            if member.may_merge() {
-                members.push(member);
+            if to_merge.may_merge() {
+                workloads.push(to_merge);
             }
         }
-        self.with_merged(merge(&members))
+        self.with_merged(merge(&workloads))
     }
 
-    /// The same for a saved report.
+    /// Also merges the findings of a saved report that have one cause.
     pub(super) fn with_saved_causes(self, report: &SavedReport, groups: &FindingGroups) -> Self {
-        let mut members = Vec::new();
+        let mut workloads = Vec::new();
         for (workload, findings) in &groups.workloads {
             let (file, line) = (workload.file.as_deref(), workload.line.unwrap_or(0));
             let mut shown = Vec::new();
@@ -140,12 +150,12 @@ impl Repeats {
                     shown.push(Shown::of_saved(finding, report, self.list(finding)));
                 }
             }
-            let member = Member { title: workload.title(), object: &workload.object, file, line, findings: shown };
-            if member.may_merge() {
-                members.push(member);
+            let to_merge = Member { title: workload.title(), object: &workload.object, file, line, findings: shown };
+            if to_merge.may_merge() {
+                workloads.push(to_merge);
             }
         }
-        self.with_merged(merge(&members))
+        self.with_merged(merge(&workloads))
     }
 
     fn with_merged(mut self, merged: Merged) -> Self {
@@ -153,31 +163,35 @@ impl Repeats {
         Self { merged, ..self }
     }
 
-    /// `copies` are in generated files. Each repeats the same finding on a workload of its name, wherever that is written.
-    fn group<'a>(all: Vec<(Key<'a>, Occurrence<'a>)>, copies: Vec<(Key<'a>, Occurrence<'a>)>) -> Self {
+    /// Groups `occurrences` by key. Each of `generated_copies` is in a generated file, and joins the group of an equal
+    /// finding on a workload with the same name, in any file.
+    fn group<'a>(
+        occurrences: Vec<(Key<'a>, Occurrence<'a>)>,
+        generated_copies: Vec<(Key<'a>, Occurrence<'a>)>,
+    ) -> Self {
         let mut groups: HashMap<Key, usize> = HashMap::new();
-        let mut members: Vec<Vec<Occurrence>> = Vec::new();
+        let mut occurrence_groups: Vec<Vec<Occurrence>> = Vec::new();
         let mut originals = HashMap::new();
-        for (key, occurrence) in all {
+        for (key, occurrence) in occurrences {
             let key = key.for_workload(&occurrence);
             let content = (key.words, key.grade, occurrence.workload);
-            let index = *groups.entry(key).or_insert(members.len());
-            if !copies.is_empty() {
+            let index = *groups.entry(key).or_insert(occurrence_groups.len());
+            if !generated_copies.is_empty() {
                 originals.entry(content).or_insert(index);
             }
-            match members.get_mut(index) {
+            match occurrence_groups.get_mut(index) {
                 Some(group) => group.push(occurrence),
-                None => members.push(vec![occurrence]),
+                None => occurrence_groups.push(vec![occurrence]),
             }
         }
-        for (key, copy) in copies {
+        for (key, copy) in generated_copies {
             let original = originals.get(&(key.words, key.grade, copy.workload));
-            if let Some(group) = original.and_then(|index| members.get_mut(*index)) {
+            if let Some(group) = original.and_then(|index| occurrence_groups.get_mut(*index)) {
                 group.push(copy);
             }
         }
         let mut repeats = Self::default();
-        for group in &members {
+        for group in &occurrence_groups {
             if let [first, later @ ..] = group.as_slice()
                 && !later.is_empty()
             {
@@ -188,22 +202,24 @@ impl Repeats {
         repeats
     }
 
-    /// Returns false for a finding that repeats an earlier one.
+    /// Returns false if the finding is shown under another finding, which it repeats or which causes it.
     pub(super) fn is_first<T>(&self, finding: &Numbered<T>) -> bool {
         !self.later.contains_key(&finding.position)
     }
 
-    /// Returns the position of the finding that the one at this position is shown with.
+    /// Returns the position of the finding under which the finding at `position` is shown; `None` if it is shown
+    /// itself.
     pub(super) fn find_earlier(&self, position: usize) -> Option<usize> {
         self.later.get(&position).copied()
     }
 
-    /// Says where a finding and its repeats occur, such as `in 2 overlays: dev, prod`; `None` if it has none.
+    /// Returns the list of a finding's occurrences, such as `in 2 overlays: dev, prod`; `None` if the finding has no
+    /// repeats.
     pub(super) fn list<T>(&self, finding: &Numbered<T>) -> Option<&str> {
         self.lists.get(&finding.position).map(String::as_str)
     }
 
-    /// Names the findings that have the same cause as this one, in sentences.
+    /// Returns sentences that mention the other findings with the same cause as `finding`.
     pub(super) fn list_merged<T>(&self, finding: &Numbered<T>) -> Vec<String> {
         let position = finding.position;
         let mut sentences = Vec::new();
@@ -215,7 +231,7 @@ impl Repeats {
         sentences
     }
 
-    /// Returns the message of a finding, with that list.
+    /// Returns the message of a finding, followed by the list of its occurrences if it has repeats.
     pub(super) fn message(&self, finding: &Numbered<SavedFinding>) -> String {
         self.list(finding).map_or_else(|| finding.message.clone(), |list| format!("{} ({list})", finding.message))
     }
@@ -223,19 +239,20 @@ impl Repeats {
 
 impl<'a> Key<'a> {
     fn for_workload(self, occurrence: &Occurrence<'a>) -> Self {
-        let own = (self.file == occurrence.file).then_some(occurrence.workload.name.as_str());
-        Self { name: self.name.or(own), ..self }
+        let workload_name = (self.file == occurrence.file).then_some(occurrence.workload.name.as_str());
+        Self { name: self.name.or(workload_name), ..self }
     }
 
-    fn of_checked(found: &'a CheckedFinding) -> Option<Self> {
-        let (spot, finding) = (found.spot.as_ref()?, found.finding());
+    fn of_checked(checked: &'a CheckedFinding) -> Option<Self> {
+        let (spot, finding) = (checked.spot.as_ref()?, checked.finding());
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
-        let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
+        let texts: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
         let line_and_column = (spot.span.start.line, spot.span.start.column);
-        Some(Self::new(&spot.file, line_and_column, words, (finding.severity, found.action())))
+        Some(Self::new(&spot.file, line_and_column, texts, (finding.severity, checked.action())))
     }
 
-    /// An unknown fact is the same wherever it is written, and in whichever namespace an object is missing.
+    /// Builds the key of an unknown fact. The key ignores the file location, and the namespace of a missing object, so
+    /// that such findings count as repeats.
     fn of_unknown(finding: &'a Finding) -> Self {
         let missing = match &finding.needs {
             Some(Needs::Absent(object)) => Some(&**object),
@@ -245,27 +262,34 @@ impl<'a> Key<'a> {
             },
             _ => None,
         };
-        let words: [&str; 4] = match missing {
+        let texts: [&str; 4] = match missing {
             Some(object) => [&finding.rule, &finding.subject, &object.kind, &object.name],
             None => [&finding.rule, &finding.subject, &finding.message, ""],
         };
-        Self::new("", (0, 0), words, (finding.severity, Action::Audit))
+        Self::new("", (0, 0), texts, (finding.severity, Action::Audit))
     }
 
     fn of_saved(finding: &'a SavedFinding) -> Option<Self> {
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
-        let words: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
+        let texts: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
         let line_and_column = (finding.line?, finding.column?);
-        Some(Self::new(finding.file.as_deref()?, line_and_column, words, (finding.severity, finding.action)))
+        Some(Self::new(finding.file.as_deref()?, line_and_column, texts, (finding.severity, finding.action)))
     }
 
     fn new(
         file: &'a str,
         line_and_column: (usize, usize),
-        words: [&'a str; 4],
+        texts: [&'a str; 4],
         (severity, action): (Severity, Action),
     ) -> Self {
-        Self { file, line_and_column, words, grade: [severity.name(), action.name()], name: None, suppressed_by: None }
+        Self {
+            file,
+            line_and_column,
+            words: texts,
+            grade: [severity.name(), action.name()],
+            name: None,
+            suppressed_by: None,
+        }
     }
 }
 
@@ -274,7 +298,7 @@ fn list_workloads(group: &[Occurrence]) -> String {
     let overlays: Option<Vec<String>> = group.iter().map(|occurrence| name_overlay(occurrence.file)).collect();
     let (noun, mut names) = match overlays {
         Some(overlays) if files.len() == group.len() => ("overlays", overlays),
-        _ => ("workloads", group.iter().map(|one| name_workload(one, files.len() > 1)).collect()),
+        _ => ("workloads", group.iter().map(|occurrence| name_workload(occurrence, files.len() > 1)).collect()),
     };
     if names.len() > MAX_LISTED {
         names.truncate(MAX_LISTED);

@@ -1,28 +1,29 @@
-//! What enforcing policies would do to a workload that runs already.
+//! The predicted effect of enforcing the policies on a workload that is already running.
 
 use crate::kubernetes::ObjectRef;
 
-/// The description of a rollout that gives back a raised memory request.
+/// The message for a rollout that restores the user's memory request, which Plimsoll had raised.
 pub(super) const LOWERED: &str =
     "its memory request goes back to yours, as the raised one no longer fits the namespace";
 
-/// What becomes of the next rollout of a workload, if the policies are enforced and nobody fixes anything.
+/// The predicted result of a workload's next rollout, if the policies are enforced and the workload is not edited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NextRollout {
     /// The workload.
     pub workload: ObjectRef,
-    /// The rules that deny it.
+    /// The rules that deny the rollout.
     pub denied: Vec<String>,
     /// The rules whose fixes are applied.
     pub patched: Vec<String>,
-    /// Whether a server stays without maxmemory: it may hold more data than one that is given now.
+    /// True if a server gets no maxmemory, because it may already store more data than a new maxmemory would allow.
     pub stays_without_maxmemory: bool,
-    /// What each of its Pods asks for then, in bytes, where no node has as much and one had enough before.
+    /// The memory request of each Pod after the rollout, in bytes; `None` unless the request fitted on a node before
+    /// and now fits on none.
     pub exceeds_nodes: Option<u64>,
 }
 
 impl NextRollout {
-    /// `denied`, `patched` or `unchanged`.
+    /// Returns the result of the rollout: `denied`, `patched` or `unchanged`.
     #[must_use]
     pub fn outcome(&self) -> &'static str {
         match (self.denied.is_empty(), self.patched.is_empty()) {

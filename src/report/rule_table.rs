@@ -1,22 +1,22 @@
-//! All rules, or one of them, with what the shipped profiles do about each.
+//! The list of all rules and the page of one rule, with the action that each built-in profile gives a rule.
 
 use crate::policy::Policies;
 use crate::rules::RuleInfo;
 
-/// All rules.
+/// The table of all rules, with their actions in the built-in profiles.
 #[derive(Debug)]
 pub struct RuleTable {
-    /// In the order of the registry.
+    /// The rules, in the order of the rule registry.
     pub rules: Vec<RuleInfo>,
-    /// The shipped profiles by name.
+    /// The built-in profiles, each with its name.
     pub profiles: Vec<(&'static str, Policies)>,
 }
 
-/// The page of one rule.
+/// The documentation page of one rule.
 #[derive(Debug)]
 pub struct RulePage {
     /// The rule.
     pub rule: &'static RuleInfo,
-    /// The shipped profiles by name.
+    /// The built-in profiles, each with its name.
     pub profiles: Vec<(&'static str, Policies)>,
 }

@@ -1,4 +1,4 @@
-//! The result of one run of `check` or `audit`. Every format is made from it.
+//! The result of one run of `check` or `audit`, from which every output format is made.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,24 +20,24 @@ use crate::policy::{Policies, Reach};
 use crate::rules::{Ruleset, Severity, ruleset};
 use crate::yaml::Diagnostic;
 
-/// Everything that a door found.
+/// The workloads, findings and other results of one run of `check` or `audit`.
 #[derive(Debug, Default)]
 pub(crate) struct RunReport {
-    /// How many Kubernetes objects were read.
+    /// The number of Kubernetes objects that were read.
     pub(crate) objects: usize,
     /// The files, documents or kinds that could not be read.
     pub(crate) unreadable: Vec<Diagnostic>,
-    /// How many of the `unreadable`, from the first, may hold Redis: they fail the run.
+    /// The number of entries at the start of `unreadable` that may contain Redis. These inputs fail the run.
     pub(crate) unread_redis: usize,
-    /// How many objects may run Redis and are not judged, such as the resources of operators.
+    /// The number of objects that may run Redis but are not judged, such as the resources of operators.
     pub(crate) passed_over: usize,
-    /// Those objects, each with the reason.
+    /// The objects that may run Redis but are not judged, each with the reason.
     pub(crate) unjudged: Vec<UnjudgedInput>,
-    /// The command that judges those that wait for a download.
+    /// The command line that would also judge the inputs that must be downloaded first.
     pub(crate) download_command: Option<String>,
-    /// The one namespace of a cluster that was audited; nothing where there is no such bound.
+    /// The namespace to which the audit was restricted; `None` if there was no such restriction.
     pub(crate) namespace: Option<String>,
-    /// The other options that chose what was audited, for people.
+    /// Descriptions of the options, other than the namespace, that restricted the audit.
     pub(crate) selection: Vec<String>,
     /// The name of the cluster that was audited.
     pub(crate) cluster: Option<String>,
@@ -45,100 +45,102 @@ pub(crate) struct RunReport {
     pub(crate) comparison: Option<Comparison>,
     /// For an audit, the risks and the next steps.
     pub(crate) triage: Option<Triage>,
-    /// The Redis workloads among them.
+    /// The Redis workloads among the objects that were read.
     pub(crate) workloads: Vec<CheckedWorkload>,
-    /// What has become of the exceptions.
+    /// The findings on exceptions, such as an expired or unused exception.
     pub(crate) exceptions: Vec<CheckedFinding>,
-    /// For a cluster, what enforcing the policies would do.
+    /// For a cluster, the predicted next rollout of each workload if the policies are enforced.
     pub(crate) rollouts: Vec<NextRollout>,
-    /// For a cluster, the workloads that could not be created anew.
+    /// For a cluster, the workloads that the webhook would deny if they were created again.
     pub(crate) refusals: Option<Vec<Refusal>>,
     /// For a cluster, the rules that would deny or patch each workload if it were created anew.
     pub(crate) creations: BTreeMap<ObjectRef, Creation>,
-    /// What the API server says to the fixes, the safest first; empty where it was not asked.
+    /// The API server's answers to dry runs of the fixes, the safest fix first; empty if no dry run was made.
     pub(crate) repairs: Vec<Repair>,
-    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
+    /// The memory that fixes add to each namespace's requests, at the next rollouts or when the manifests are applied.
     pub(crate) namespaces: Vec<NamespaceMemory>,
-    /// For a cluster, the rules that the annotation `plimsoll.dev/adopt` would let the next rollout of a workload fix.
+    /// For a cluster, the rules whose findings a workload's next rollout would fix if the workload had the annotation
+    /// `plimsoll.dev/adopt`.
     pub(crate) adoptable: BTreeMap<ObjectRef, Vec<String>>,
-    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
+    /// For a cluster, the workloads whose next rollout restores the user's memory request, which Plimsoll had raised.
     pub(crate) lowered: BTreeSet<ObjectRef>,
     /// For a cluster, the workloads whose next rollout drifts or loses values.
     pub(crate) side_effects: BTreeMap<ObjectRef, SideEffects>,
-    /// For a cluster, the mode of each namespace and its denials under `enforce`.
+    /// For a cluster, each namespace's policy mode, and the denials that the mode `enforce` would cause there.
     pub(crate) namespace_modes: Vec<NamespaceMode>,
     /// The namespaces of workloads for which the webhook is never called, each with the reason.
     pub(crate) excluded: BTreeMap<String, &'static str>,
-    /// The memory of the nodes, where it is known.
+    /// The allocatable and the requested memory of the cluster's nodes; `None` if it is unknown.
     pub(crate) nodes: Option<NodeMemory>,
     /// The source lines of the findings; empty unless the text is printed.
     pub(crate) excerpts: Excerpts,
-    /// True if a purpose is declared under a ruleset that ignores it.
+    /// True if a workload has a purpose (cache, queue or store) that the ruleset of its policy ignores.
     pub(crate) has_idle_purpose: bool,
-    /// `None` for the report of a library's caller.
+    /// The options of the run; `None` for a report that was built through the public API.
     pub(crate) settings: Option<RunSettings>,
     pub(crate) gate: Option<SavedGate>,
-    /// The newest ruleset that is named.
+    /// The newest ruleset that the user has explicitly selected.
     pub(crate) ruleset: Option<Ruleset>,
-    /// The arguments with which `plimsoll fix` reads and judges the same. Each starts with a space.
+    /// The arguments that make `plimsoll fix` read the same inputs and policies as this run. Each starts with a space.
     pub(crate) fix_arguments: String,
-    /// `None` unless `fix` was rehearsed.
+    /// The result of a dry run of `plimsoll fix`; `None` if no dry run was made.
     pub(crate) rehearsal: Option<Rehearsal>,
 }
 
 impl RunReport {
-    /// Returns true if the text leaves out details that nobody asked for.
+    /// Returns true if the text format omits the details of findings unless the user requests them.
     pub(crate) fn is_brief(&self) -> bool {
         ruleset::prints_briefly(self.ruleset)
     }
 
-    /// Adds what could not be read, of which the first `of_redis` may hold Redis.
-    pub(crate) fn add_unread(&mut self, diagnostics: &[Diagnostic], of_redis: usize) {
-        let (first, others) = diagnostics.split_at(of_redis.min(diagnostics.len()));
-        self.unreadable.splice(self.unread_redis..self.unread_redis, first.iter().cloned());
+    /// Adds inputs that could not be read. The first `redis_input_count` of `diagnostics` may contain Redis.
+    pub(crate) fn add_unread(&mut self, diagnostics: &[Diagnostic], redis_input_count: usize) {
+        let (redis_inputs, others) = diagnostics.split_at(redis_input_count.min(diagnostics.len()));
+        self.unreadable.splice(self.unread_redis..self.unread_redis, redis_inputs.iter().cloned());
         self.unreadable.extend_from_slice(others);
-        self.unread_redis += first.len();
+        self.unread_redis += redis_inputs.len();
     }
 
-    /// Returns what a newer ruleset would do about a finding, if that is more than is done now.
-    pub(super) fn newer_action(&self, found: &CheckedFinding) -> Option<NewerAction> {
-        let finding = found.finding();
-        if !found.counts() || self.excluded.contains_key(&finding.workload.namespace) {
+    /// Returns the action that a newer ruleset would give a finding; `None` unless it is stronger than the current
+    /// action.
+    pub(super) fn newer_action(&self, checked: &CheckedFinding) -> Option<NewerAction> {
+        let finding = checked.finding();
+        if !checked.counts() || self.excluded.contains_key(&finding.workload.namespace) {
             return None;
         }
-        found.newer
+        checked.newer
     }
 
-    /// Finds the namespaces for which the webhook is never called.
-    pub(crate) fn find_excluded(&mut self, policies: &Policies, reach: &Reach) {
+    /// Records the namespaces of workloads for which the webhook is never called.
+    pub(crate) fn find_excluded(&mut self, policies: &Policies, webhook_reach: &Reach) {
         for reported in &self.workloads {
             let namespace = &reported.workload.object.namespace;
-            if let Some(why) = reach.why_excluded(policies, namespace) {
-                self.excluded.insert(namespace.clone(), why);
+            if let Some(reason) = webhook_reach.why_excluded(policies, namespace) {
+                self.excluded.insert(namespace.clone(), reason);
             }
         }
     }
 
-    /// Finds out which fixes restart the Pods of workloads that run.
+    /// Sets `restarts` on each finding whose fix restarts the Pods of its running workload.
     pub(crate) fn find_restarts(&mut self) {
         for CheckedWorkload { workload, findings, .. } in &mut self.workloads {
-            for found in findings {
-                found.restarts = found.weighed.judged.patches.iter().any(|patch| patch.restarts(workload));
+            for finding in findings {
+                finding.restarts = finding.weighed.judged.patches.iter().any(|patch| patch.restarts(workload));
             }
         }
     }
 
-    /// Puts the workloads with a fatal finding first and those without Pods last, and keeps their order otherwise.
+    /// Sorts workloads with a fatal finding first and workloads that are scaled to zero last. The sort is stable.
     pub(crate) fn put_fatal_first(&mut self) {
         self.workloads.sort_by_cached_key(|reported| (reported.is_scaled_to_zero(), reported.find_fatal().is_none()));
     }
 
-    /// All findings: those on workloads, then those on exceptions.
+    /// Returns all findings: first the findings on workloads, then the findings on exceptions.
     pub(crate) fn all(&self) -> impl Iterator<Item = &CheckedFinding> {
         self.workloads.iter().flat_map(|reported| &reported.findings).chain(&self.exceptions)
     }
 
-    /// Lists each workload with its findings, numbered by their positions in [`Self::all`].
+    /// Lists each workload with its findings, numbered by their positions in [`Self::all_findings`].
     pub(super) fn number_findings(&self) -> Vec<(&CheckedWorkload, Vec<Numbered<'_, CheckedFinding>>)> {
         let mut numbered = Vec::with_capacity(self.workloads.len());
         let mut first = 0;
@@ -151,29 +153,27 @@ impl RunReport {
 
     /// Returns the highest severity among the findings that fail the run.
     pub(crate) fn find_highest(&self, gate: Gate) -> Option<Severity> {
-        self.all().filter(|found| found.fails(gate)).map(|found| found.finding().severity).max()
+        self.all().filter(|finding| finding.fails(gate)).map(|finding| finding.finding().severity).max()
     }
 
-    /// All findings that nobody suppressed.
     pub(crate) fn counted(&self) -> impl Iterator<Item = &CheckedFinding> {
-        self.all().filter(|found| found.counts())
+        self.all().filter(|finding| finding.counts())
     }
 
-    /// How many of them say that something could not be seen.
+    /// Returns the number of unsuppressed findings that only report an unknown fact.
     pub(crate) fn unknown(&self) -> usize {
-        self.counted().filter(|found| found.is_unknown()).count()
+        self.counted().filter(|finding| finding.is_unknown()).count()
     }
 
-    /// How many findings are suppressed.
     pub(crate) fn suppressed(&self) -> usize {
-        self.all().filter(|found| !found.counts()).count()
+        self.all().filter(|finding| !finding.counts()).count()
     }
 }
 
-/// The findings that `plimsoll fix` repairs.
+/// The result of a dry run of `plimsoll fix`: the number of findings that the command would fix.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Rehearsal {
     pub(crate) count: usize,
-    /// True if it takes `--suggested`.
+    /// True if `plimsoll fix` needs `--suggested` to fix these findings.
     pub(crate) are_suggested: bool,
 }
