@@ -248,7 +248,7 @@ impl<'a> Key<'a> {
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
         let texts: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
         let line_and_column = (spot.span.start.line, spot.span.start.column);
-        Some(Self::new(&spot.file, line_and_column, texts, (finding.severity, checked.action())))
+        Some(Self::new(&spot.file, line_and_column, texts, finding.severity, checked.action()))
     }
 
     /// Builds the key of an unknown fact. The key ignores the file location, and the namespace of a missing object, so
@@ -266,21 +266,22 @@ impl<'a> Key<'a> {
             Some(object) => [&finding.rule, &finding.subject, &object.kind, &object.name],
             None => [&finding.rule, &finding.subject, &finding.message, ""],
         };
-        Self::new("", (0, 0), texts, (finding.severity, Action::Audit))
+        Self::new("", (0, 0), texts, finding.severity, Action::Audit)
     }
 
     fn of_saved(finding: &'a SavedFinding) -> Option<Self> {
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
         let texts: [&str; 4] = [&finding.rule, &finding.subject, &finding.message, fix];
         let line_and_column = (finding.line?, finding.column?);
-        Some(Self::new(finding.file.as_deref()?, line_and_column, texts, (finding.severity, finding.action)))
+        Some(Self::new(finding.file.as_deref()?, line_and_column, texts, finding.severity, finding.action))
     }
 
     fn new(
         file: &'a str,
         line_and_column: (usize, usize),
         texts: [&'a str; 4],
-        (severity, action): (Severity, Action),
+        severity: Severity,
+        action: Action,
     ) -> Self {
         Self {
             file,

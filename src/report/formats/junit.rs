@@ -135,7 +135,7 @@ fn write_suite(xml: &mut Xml, report: &SavedReport, suite: &Suite, forecast: &Fo
         let mut names = Names::default();
         for (finding, outcome) in suite.findings.iter().zip(outcomes) {
             let name = names.give(&format!("{} ({})", finding.rule, finding.subject));
-            write_case(xml, (suite, &name), forecast, finding, outcome)?;
+            write_case(xml, suite, &name, forecast, finding, outcome)?;
         }
         Ok(())
     })?;
@@ -173,7 +173,8 @@ fn write_unread(xml: &mut Xml, suite_name: &str, unread: &[SavedUnread], failing
 
 fn write_case(
     xml: &mut Xml,
-    (suite, case_name): (&Suite, &str),
+    suite: &Suite,
+    case_name: &str,
     forecast: &Forecast,
     finding: &SavedFinding,
     outcome: Outcome,

@@ -89,7 +89,7 @@ impl ObjectResult {
         let parts = [source, &self.policy, &self.rule].into_iter().filter(|part| !part.is_empty());
         let full_name = parts.map(String::as_str).collect::<Vec<_>>().join("/");
         let rule = if is_own { self.rule.clone() } else { full_name };
-        let property = |name: &str| self.properties.get(name).filter(|_| is_own).cloned();
+        let property = |name: &str| if is_own { self.properties.get(name).cloned() } else { None };
         let (object, at, line) = parse_place(workload, &property("place").unwrap_or_default());
         let fix = property("fix").map(|description| SavedFix {
             applicability: read(&property("applicability").unwrap_or_default()).unwrap_or(Applicability::Display),

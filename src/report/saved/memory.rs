@@ -96,7 +96,7 @@ impl SavedServer {
             maxmemory_bytes: bytes,
             maxmemory_origin: if bytes == self.maxmemory_bytes { self.maxmemory_origin.clone() } else { Some(origin) },
             peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes, writes)),
-            needs: self.needs.clone().filter(|_| limit_bytes.is_none()),
+            needs: if limit_bytes.is_none() { self.needs.clone() } else { None },
             ..self.clone()
         })
     }
@@ -106,9 +106,9 @@ impl SavedServer {
         let maxmemory = server.config.as_ref().map_or(&Fact::Unset, |config| &config.maxmemory);
         let bytes = maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
         let limit = memory.limit_bytes();
-        let shared = memory.most_bytes().filter(|_| limit.is_none());
-        let unseen = memory.default_unseen.as_ref().filter(|_| limit.is_none());
-        let shared = shared.map(|_| Needs::thing("the memory limits of the Pod's other containers"));
+        let has_only_shared_limit = limit.is_none() && memory.most_bytes().is_some();
+        let unseen = if limit.is_none() { memory.default_unseen.as_ref() } else { None };
+        let shared = has_only_shared_limit.then(|| Needs::thing("the memory limits of the Pod's other containers"));
         let needs = maxmemory.needs().or(unseen).or(shared.as_ref());
         Self {
             container: server.name.clone(),

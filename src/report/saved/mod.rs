@@ -264,7 +264,7 @@ impl SavedReport {
             // `others`.
             let component = finding.subject.split_once('/').map(|(component, _)| component);
             let index = indices.get(&(key, component)).or_else(|| indices.get(&(key, None)));
-            let index = index.filter(|_| !finding.is_of_exception());
+            let index = if finding.is_of_exception() { None } else { index };
             match index.and_then(|index| workloads.get_mut(*index)) {
                 Some((_, findings)) => findings.push(numbered),
                 None => others.push(numbered),

@@ -35,7 +35,7 @@ pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'
         rows.push(Row {
             standing,
             team: report.find_label(workload, team_label),
-            server: server.filter(|_| standing.headroom.is_some()),
+            server: if standing.headroom.is_some() { server } else { None },
             snapshots: report.sections.snapshots.get(start..end).unwrap_or_default(),
             counts,
         });
@@ -45,7 +45,7 @@ pub(super) fn build_rows<'a>(report: &'a SavedReport, standings: &'a [Standing<'
     }
     rows.sort_by_cached_key(|row| {
         let headroom = row.standing.headroom.unwrap_or(Headroom::Enough);
-        let excess = row.server.map(load).filter(|_| headroom != Headroom::Enough);
+        let excess = if headroom == Headroom::Enough { None } else { row.server.map(load) };
         let serves = !row.standing.concerns.contains(&Concern::CannotServe);
         (serves, row.standing.risk(), headroom, Reverse(excess), Reverse(row.counts))
     });
@@ -87,7 +87,9 @@ impl Row<'_> {
                         (object.kind) @if !object.namespace.is_empty() { " in " bdi { (object.namespace) } }
                         @if !self.team.is_empty() { " · " bdi { (self.team) } }
                     }
-                    @if let Some(file) = self.standing.workload.file.as_ref().filter(|_| shows_file) { span.kind { bdi { (file) } } }
+                    @if shows_file {
+                        @if let Some(file) = &self.standing.workload.file { span.kind { bdi { (file) } } }
+                    }
                 }
                 span.memory { @if let Some(server) = self.server { (self.render_memory(server)) } }
                 span.state { (self.render_state()) }
