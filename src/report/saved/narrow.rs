@@ -1,4 +1,4 @@
-//! Narrows saved reports to some namespaces or labels, so that every format shows one team's part.
+//! Filters saved reports by namespaces or labels, so that every output format shows only one team's workloads.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -7,67 +7,75 @@ use super::{SavedReport, SavedSummary, SavedWorkload};
 use crate::kubernetes::ObjectRef;
 use crate::policy::Labels;
 
-/// The workloads to keep.
+/// The conditions that a workload must meet to stay in a filtered report.
 pub(crate) struct Selection<'a> {
-    /// Empty for all.
+    /// The namespaces to keep; empty to keep all namespaces.
     pub(crate) namespaces: &'a [String],
-    /// The test of a workload's labels, which lie over those of its Namespace.
+    /// The predicate on a workload's labels, which are merged over the labels of its Namespace.
     pub(crate) has_labels: &'a dyn Fn(&Labels) -> bool,
-    /// The same conditions for people.
+    /// The namespace and label conditions as human-readable text.
     pub(crate) words: Vec<String>,
 }
 
 impl Selection<'_> {
-    /// Narrows reports that come oldest first. The newest labels decide, so that a new owner makes no finding new.
+    /// Removes the unselected workloads from `reports`, which come oldest first. A workload's newest labels decide for
+    /// all reports, so that its findings do not look new when it moves to another team.
     pub(crate) fn narrow(&self, reports: &mut [SavedReport]) {
         let mut namespaces = BTreeMap::new();
         for report in &*reports {
             namespaces.extend(report.sections.namespace_labels.clone());
         }
-        let mut decided = HashMap::new();
+        let mut decisions = HashMap::new();
         for report in reports.iter_mut().rev() {
-            let mut chosen = Vec::with_capacity(report.workloads.len());
+            let mut selected = Vec::with_capacity(report.workloads.len());
             for workload in &report.workloads {
-                let later = decided.get(&identify(workload)).copied();
-                chosen.push(later.unwrap_or_else(|| self.matches(&namespaces, &workload.object, &workload.labels)));
+                let later_decision = decisions.get(&identify(workload)).copied();
+                selected.push(
+                    later_decision.unwrap_or_else(|| self.matches(&namespaces, &workload.object, &workload.labels)),
+                );
             }
             let mut objects: HashMap<ObjectRef, bool> = HashMap::new();
-            for (workload, is_chosen) in report.workloads.iter().zip(&chosen) {
-                decided.insert(identify(workload), *is_chosen);
-                *objects.entry(workload.object.clone()).or_default() |= is_chosen;
+            for (workload, is_selected) in report.workloads.iter().zip(&selected) {
+                decisions.insert(identify(workload), *is_selected);
+                *objects.entry(workload.object.clone()).or_default() |= is_selected;
             }
             // An exception or a change may name a workload that is gone.
-            let keeps = |object: &ObjectRef| match objects.get(object) {
-                Some(is_chosen) => *is_chosen,
+            let should_keep = |object: &ObjectRef| match objects.get(object) {
+                Some(is_selected) => *is_selected,
                 None => self.matches(&namespaces, object, &Labels::new()),
             };
-            report.keep_findings(&chosen, &keeps);
-            report.keep_workloads(&chosen);
-            report.keep_sections(&keeps);
+            report.keep_findings(&selected, &should_keep);
+            report.keep_workloads(&selected);
+            report.keep_sections(&should_keep);
             report.sections.selection.extend(self.words.iter().cloned());
         }
     }
 
-    fn matches(&self, namespaces: &BTreeMap<String, Labels>, object: &ObjectRef, own: &Labels) -> bool {
-        let mut labels = namespaces.get(&object.namespace).cloned().unwrap_or_default();
-        labels.extend(own.clone());
+    fn matches(
+        &self,
+        namespace_labels: &BTreeMap<String, Labels>,
+        object: &ObjectRef,
+        workload_labels: &Labels,
+    ) -> bool {
+        let mut labels = namespace_labels.get(&object.namespace).cloned().unwrap_or_default();
+        labels.extend(workload_labels.clone());
         (self.namespaces.is_empty() || self.namespaces.contains(&object.namespace)) && (self.has_labels)(&labels)
     }
 }
 
-/// Returns the same key for a workload in each report.
+/// Returns the key that identifies a workload across reports: its title and its file.
 fn identify(workload: &SavedWorkload) -> (String, Option<String>) {
     (workload.title(), workload.file.clone())
 }
 
 impl SavedReport {
-    /// `chosen` has an entry for each workload.
-    fn keep_findings(&mut self, chosen: &[bool], keeps: &dyn Fn(&ObjectRef) -> bool) {
+    /// Removes the findings of unselected workloads. `selected` has one flag for each workload of the report.
+    fn keep_findings(&mut self, selected: &[bool], should_keep: &dyn Fn(&ObjectRef) -> bool) {
         let groups = self.group_findings();
         let mut kept = groups.others;
-        kept.retain(|finding| keeps(&finding.workload));
-        for ((_, findings), is_chosen) in groups.workloads.into_iter().zip(chosen) {
-            if *is_chosen {
+        kept.retain(|finding| should_keep(&finding.workload));
+        for ((_, findings), is_selected) in groups.workloads.into_iter().zip(selected) {
+            if *is_selected {
                 kept.extend(findings);
             }
         }
@@ -84,21 +92,24 @@ impl SavedReport {
         let fingerprints: HashSet<&String> = self.findings.iter().map(|finding| &finding.fingerprint).collect();
         self.sections.advisory.retain(|fingerprint| fingerprints.contains(fingerprint));
         if let Some(gaps) = &mut self.sections.gaps {
-            let files: HashSet<_> =
-                self.findings.iter().map(|one| (one.fingerprint.clone(), one.workload_file.clone())).collect();
+            let files: HashSet<_> = self
+                .findings
+                .iter()
+                .map(|finding| (finding.fingerprint.clone(), finding.workload_file.clone()))
+                .collect();
             gaps.retain(|gap| files.contains(&(gap.fingerprint.clone(), gap.workload_file.clone())));
         }
     }
 
-    fn keep_workloads(&mut self, chosen: &[bool]) {
+    fn keep_workloads(&mut self, selected: &[bool]) {
         let mut positions = HashMap::new();
-        let mut with_others = BTreeSet::new();
+        let mut split_namespaces = BTreeSet::new();
         for (position, workload) in std::mem::take(&mut self.workloads).into_iter().enumerate() {
-            if chosen.get(position) == Some(&true) {
+            if selected.get(position) == Some(&true) {
                 positions.insert(position, self.workloads.len());
                 self.workloads.push(workload);
             } else {
-                with_others.insert(workload.object.namespace);
+                split_namespaces.insert(workload.object.namespace);
             }
         }
         self.summary.workloads = self.workloads.len();
@@ -108,48 +119,49 @@ impl SavedReport {
                 self.sections.snapshots.push(snapshot);
             }
         }
-        // A sum over a namespace or the nodes can't be split among its workloads.
+        // A memory total for a namespace or for the nodes can't be split by workload, so a total that includes a
+        // removed workload is dropped.
         if let Some(sums) = &mut self.sections.namespaces {
-            sums.retain(|sum| !with_others.contains(&sum.namespace));
+            sums.retain(|sum| !split_namespaces.contains(&sum.namespace));
         }
-        if !with_others.is_empty() {
+        if !split_namespaces.is_empty() {
             self.sections.nodes = None;
         }
     }
 
-    fn keep_sections(&mut self, keeps: &dyn Fn(&ObjectRef) -> bool) {
+    fn keep_sections(&mut self, should_keep: &dyn Fn(&ObjectRef) -> bool) {
         let namespaces: BTreeSet<&String> = self.workloads.iter().map(|workload| &workload.object.namespace).collect();
         if let Some(rollouts) = &mut self.rollouts {
-            rollouts.retain(|rollout| keeps(&rollout.workload));
+            rollouts.retain(|rollout| should_keep(&rollout.workload));
         }
-        self.repairs.retain(|repair| keeps(&repair.workload));
+        self.repairs.retain(|repair| should_keep(&repair.workload));
         let sections = &mut self.sections;
-        sections.adoptable.retain(|adoptable| keeps(&adoptable.workload));
+        sections.adoptable.retain(|adoptable| should_keep(&adoptable.workload));
         if let Some(refusals) = &mut sections.refusals {
-            refusals.retain(|refusal| keeps(&refusal.workload));
+            refusals.retain(|refusal| should_keep(&refusal.workload));
         }
-        sections.lowered_requests.retain(keeps);
-        sections.side_effects.retain(|effects| keeps(&effects.workload));
+        sections.lowered_requests.retain(should_keep);
+        sections.side_effects.retain(|effects| should_keep(&effects.workload));
         sections.namespace_labels.retain(|name, _| namespaces.contains(name));
         sections.excluded_namespaces.retain(|excluded| namespaces.contains(&excluded.namespace));
         sections.namespace_modes.retain(|mode| namespaces.contains(&mode.namespace));
         for mode in &mut sections.namespace_modes {
-            mode.denied.retain(keeps);
+            mode.denied.retain(should_keep);
         }
         if let Some(comparison) = &mut sections.comparison {
-            comparison.changes.retain(|change| keeps(&change.workload));
+            comparison.changes.retain(|change| should_keep(&change.workload));
         }
         if let Some(audit) = &mut sections.audit {
-            keep_audited(audit, &self.workloads, keeps);
+            keep_audited(audit, &self.workloads, should_keep);
         }
     }
 }
 
-fn keep_audited(audit: &mut SavedAudit, workloads: &[SavedWorkload], keeps: &dyn Fn(&ObjectRef) -> bool) {
-    audit.risks.retain(|risk| keeps(&risk.workload));
-    audit.incidents.retain(|incident| keeps(&incident.workload));
-    audit.running_servers.retain(|server| keeps(&server.workload));
+fn keep_audited(audit: &mut SavedAudit, workloads: &[SavedWorkload], should_keep: &dyn Fn(&ObjectRef) -> bool) {
+    audit.risks.retain(|risk| should_keep(&risk.workload));
+    audit.incidents.retain(|incident| should_keep(&incident.workload));
+    audit.running_servers.retain(|server| should_keep(&server.workload));
     audit.verdicts.retain(|verdict| workloads.iter().any(|workload| workload.runs_as(&verdict.workload)));
-    // The command of a shared step would reach the workloads of others.
-    audit.next_steps.retain(|step| step.workloads.iter().all(keeps));
+    // A next step that also covers removed workloads is dropped, since its command would act on them too.
+    audit.next_steps.retain(|step| step.workloads.iter().all(should_keep));
 }

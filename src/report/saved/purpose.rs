@@ -1,4 +1,5 @@
-//! The purposes of a saved report's workloads. The released [`SavedWorkload`] can't gain a field, so the report holds them.
+//! The purposes of a saved report's workloads. The report stores them, since the public [`SavedWorkload`] can't gain a
+//! field.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -6,11 +7,11 @@ use super::workload::SavedWorkload;
 use crate::kubernetes::ObjectRef;
 use crate::purpose::KnownPurpose;
 
-/// The purposes by workload, not by position: a caller may sort or filter the report's workloads.
+/// The purpose of each workload. The key is not the workload's index, since a caller may sort or filter the workloads.
 #[derive(Debug, Clone, Default)]
 pub(in crate::report) struct Purposes(HashMap<WorkloadKey, VecDeque<Option<KnownPurpose>>>);
 
-/// Two renderings of one chart share all of this, and are told apart by their order.
+/// The identity of a workload. Two renderings of one chart have equal keys, so only their order distinguishes them.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct WorkloadKey {
     object: ObjectRef,

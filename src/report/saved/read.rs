@@ -1,4 +1,4 @@
-//! Reading a saved report.
+//! Parses a report that was saved with `-o json`.
 
 use serde::Deserialize;
 use serde::de::{Error as _, IgnoredAny};
@@ -11,21 +11,21 @@ use crate::yaml::decode;
 
 const NO_REPORT: &str = "is not a report of `plimsoll check` or `plimsoll audit` with `-o json`";
 
-/// Why a text is not a saved report.
+/// The error for a text that is not a saved report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// It is something else, or is cut off.
+    /// The text is not a report, or is truncated.
     #[error("{}", explain(.0))]
     Other(#[from] serde_json::Error),
-    /// This program does not know its shape.
+    /// The report has a format version that this program can't read.
     #[error("has version {0} of the format; this Plimsoll reads version {VERSION}")]
     Version(u32),
 }
 
 fn explain(error: &serde_json::Error) -> String {
-    let said = error.to_string();
-    let cause = said.rsplit_once(" at line ").map_or(said.as_str(), |(cause, _)| cause);
-    // Whatever else the file is, it may hold secrets.
+    let message = error.to_string();
+    let cause = message.rsplit_once(" at line ").map_or(message.as_str(), |(cause, _)| cause);
+    // Quoted values are removed from the error, since a file that is not a report may contain secrets.
     let cause = match (cause.split_once(" \""), cause.rsplit_once("\", ")) {
         (Some((before, _)), Some((_, after))) => format!("{before}, {after}"),
         _ => cause.to_owned(),
@@ -51,12 +51,12 @@ struct Versioned {
 }
 
 impl SavedReport {
-    /// Reads what `-o json` printed.
+    /// Parses the output of `-o json`.
     ///
     /// # Errors
-    /// When it is something else.
+    /// Fails if `text` is not a report, or has another format version.
     pub fn read(text: &[u8]) -> Result<Self, ReadError> {
-        // PowerShell saves it as UTF-16, or with a byte order mark.
+        // PowerShell saves redirected output as UTF-16, or with a byte order mark, so other text is decoded first.
         if text.first() == Some(&b'{') && text.get(1) != Some(&0) && std::str::from_utf8(text).is_ok() {
             return Self::read_utf8(text);
         }
@@ -65,7 +65,7 @@ impl SavedReport {
     }
 
     fn read_utf8(text: &[u8]) -> Result<Self, ReadError> {
-        // Of another version nothing but that number can be trusted.
+        // The version is parsed first, since no other field can be trusted in a report of another version.
         match serde_json::from_slice(text)? {
             Versioned { version: VERSION, time: Some(_) } => Ok(serde_json::from_slice(text)?),
             Versioned { version: VERSION, time: None } => {

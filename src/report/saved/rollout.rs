@@ -1,4 +1,5 @@
-//! What enforcing the policies would do to a cluster, as it is saved; `policy impact -o json` prints namespaces alike.
+//! The saved forecast of the effect that enforcing the policies would have on a cluster. `policy impact -o json` prints
+//! namespaces in the same form.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,18 +7,18 @@ use crate::impact::{NamespaceMemory, Quota, Remaining, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::report::RunReport;
 
-/// What becomes of the next rollout of a workload.
+/// The predicted result of a workload's next rollout.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedRollout {
     /// The workload.
     pub workload: ObjectRef,
-    /// `denied`, `patched` or `unchanged`.
+    /// The result of the rollout: `denied`, `patched` or `unchanged`.
     pub outcome: String,
-    /// The rules that deny it.
+    /// The rules that deny the rollout.
     pub denied: Vec<String>,
     /// The rules whose fixes are applied.
     pub patched: Vec<String>,
-    /// What each of its Pods asks for then, where no node has as much and one had enough before.
+    /// The memory request of each Pod after the rollout, if the Pod then fits on no node but did fit before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exceeds_nodes_bytes: Option<u64>,
 }
@@ -29,7 +30,7 @@ pub(crate) struct SavedAdoptable {
     pub(crate) rules: Vec<String>,
 }
 
-/// A workload whose next rollout drifts or loses values.
+/// A workload whose next rollout makes its Pod template differ from its manifest, or drops values that Plimsoll wrote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedSideEffects {
     pub(super) workload: ObjectRef,
@@ -48,25 +49,25 @@ pub(crate) struct SavedExclusion {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedNamespace {
     pub(crate) namespace: String,
-    /// Below 0: less.
+    /// The change of the namespace's memory requests; negative if they shrink.
     pub(crate) added_bytes: i64,
-    /// How much of that is counted once, but is there for each node.
+    /// The part of `added_bytes` that is requested on each node, but is counted only once.
     pub(crate) for_each_node_bytes: i64,
     pub(crate) quotas: Vec<SavedQuota>,
 }
 
-/// A `ResourceQuota` that bounds them.
+/// A `ResourceQuota` that limits the memory requests of a namespace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedQuota {
     pub(crate) name: String,
     pub(crate) hard_bytes: u64,
-    /// Below 0: Pods will be refused. Nothing where `undecided` says why.
+    /// The remaining bytes of the quota; negative if Pods will be refused, and `None` if `undecided` is set.
     pub(crate) left_bytes: Option<i64>,
     pub(crate) for_each_node_bytes: Option<i64>,
     pub(crate) scopes: Option<Vec<String>>,
-    /// Missing inputs that the numbers depend on.
+    /// The assumption about missing inputs on which the quota's numbers depend.
     pub(crate) assumes: Option<String>,
-    /// Why the quota's usage is unknown.
+    /// The reason why the quota's usage is unknown.
     pub(crate) undecided: Option<String>,
 }
 
@@ -102,16 +103,16 @@ impl SavedNamespace {
 
 impl SavedQuota {
     fn new(quota: &Quota) -> Self {
-        let left = quota.left.as_ref().ok();
-        let assumes = left
-            .filter(|left| left.assumes_no_default_class)
+        let remaining = quota.left.as_ref().ok();
+        let assumes = remaining
+            .filter(|remaining| remaining.assumes_no_default_class)
             .map(|_| format!("Pods that name no PriorityClass have none: {}", Remaining::ASSUMPTION));
         Self {
             name: quota.name.clone(),
             hard_bytes: quota.hard,
-            left_bytes: left.map(|left| left.bytes),
-            for_each_node_bytes: left.map(|left| left.each_node),
-            scopes: left.map(|left| left.scopes.clone()),
+            left_bytes: remaining.map(|remaining| remaining.bytes),
+            for_each_node_bytes: remaining.map(|remaining| remaining.each_node),
+            scopes: remaining.map(|remaining| remaining.scopes.clone()),
             assumes,
             undecided: quota.left.as_ref().err().map(ToString::to_string),
         }

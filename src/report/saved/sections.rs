@@ -21,12 +21,13 @@ use crate::report::settings::{RunSettings, SavedGate};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Sections {
-    /// `None` in reports up to 0.5.0, as is the gate.
+    /// The settings of the run. Reports up to 0.5.0 have neither `settings` nor `gate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) settings: Option<RunSettings>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) gate: Option<SavedGate>,
-    /// The amounts that fixes add to the memory requests of namespaces: at the next rollouts, or when the manifests are created.
+    /// The amounts that fixes add to each namespace's memory requests, at the next rollouts or when the manifests are
+    /// created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) namespaces: Option<Vec<SavedNamespace>>,
     /// For `check --before`, the effect of the change on each Redis.
@@ -35,19 +36,20 @@ pub(crate) struct Sections {
     /// For an audit, the risks, the incidents and the next steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) audit: Option<SavedAudit>,
-    /// For a cluster, the workloads that could not be created anew; `None` in reports up to 0.5.0.
+    /// For a cluster, the workloads that the webhook would refuse if they were created again; `None` in reports up to
+    /// 0.5.0.
     #[serde(default, rename = "refusedIfCreated", skip_serializing_if = "Option::is_none")]
     pub(crate) refusals: Option<Vec<Refusal>>,
     /// For a cluster, the memory of its nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) nodes: Option<NodeMemory>,
-    /// For a cluster, what the annotation `plimsoll.dev/adopt` would let a rollout fix.
+    /// For a cluster, the rules that a rollout would fix if the workload had the annotation `plimsoll.dev/adopt`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) adoptable: Vec<SavedAdoptable>,
-    /// For a cluster, the workloads whose next rollout gives back a raised memory request.
+    /// For a cluster, the workloads whose next rollout lowers a memory request that Plimsoll had raised.
     #[serde(default, rename = "loweredRequests", skip_serializing_if = "Vec::is_empty")]
     pub(crate) lowered_requests: Vec<ObjectRef>,
-    /// For a cluster, the workloads whose next rollout drifts or loses values.
+    /// For a cluster, the workloads whose next rollout drifts from the manifest, or drops values that Plimsoll wrote.
     #[serde(default, rename = "sideEffects", skip_serializing_if = "Vec::is_empty")]
     pub(crate) side_effects: Vec<SavedSideEffects>,
     /// For a cluster, the mode of each namespace and its denials under `enforce`.
@@ -56,19 +58,20 @@ pub(crate) struct Sections {
     /// The namespaces for which the webhook is never called.
     #[serde(default, rename = "excludedNamespaces", skip_serializing_if = "Vec::is_empty")]
     pub(crate) excluded_namespaces: Vec<SavedExclusion>,
-    /// How far findings are from the allowed values; `None` in the files of earlier releases.
+    /// The distance between each finding's value and the allowed value; `None` in the reports of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) gaps: Option<Vec<SavedGap>>,
-    /// The write rates that snapshots bear, in the order of the workloads.
+    /// The highest write rate at which each server can save a snapshot within its memory limit, in workload order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) snapshots: Vec<SavedSnapshot>,
-    /// The fingerprints of the findings that fail no run, since nobody has named their rule or its ruleset.
+    /// The fingerprints of the findings that never fail a run, since the user has named neither their rule nor its
+    /// ruleset.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) advisory: BTreeSet<String>,
     /// The labels of the workloads' Namespaces, by name.
     #[serde(default, rename = "namespaceLabels", skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) namespace_labels: BTreeMap<String, Labels>,
-    /// The conditions by which the report was narrowed, for people.
+    /// The namespace and label conditions by which the report was filtered, as human-readable text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) selection: Vec<String>,
 }

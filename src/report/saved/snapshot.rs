@@ -1,4 +1,4 @@
-//! The write rate that a snapshot of each server bears.
+//! The highest write rate at which each server can save a Redis snapshot within its memory limit.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,26 +6,28 @@ use super::workload::SavedWorkload;
 use crate::report::RunReport;
 use crate::rules::Demand;
 
-/// The rate of one server. Servers that never fork, or lack a limit or a maxmemory, have no entry.
+/// The highest safe write rate of one server during a snapshot. A server that never forks, or lacks a memory limit or a
+/// maxmemory, has no entry.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SavedSnapshot {
-    /// The index in the report's workloads.
+    /// The index of the server's workload in the report's workloads.
     pub(crate) workload: usize,
     pub(crate) container: String,
     pub(crate) writes_per_second: u64,
 }
 
-/// Lists the rates in the order of `saved`, which are the report's workloads.
-pub(super) fn list_snapshots(report: &RunReport, saved: &[SavedWorkload]) -> Vec<SavedSnapshot> {
+/// Lists each server's highest safe write rate during a snapshot. `saved_workloads` are the workloads of `report`, in
+/// the same order.
+pub(super) fn list_snapshots(report: &RunReport, saved_workloads: &[SavedWorkload]) -> Vec<SavedSnapshot> {
     let mut snapshots = Vec::new();
-    for (index, (reported, saved)) in report.workloads.iter().zip(saved).enumerate() {
-        for (server, saved) in reported.workload.servers().zip(&saved.servers) {
+    for (index, (checked, saved)) in report.workloads.iter().zip(saved).enumerate() {
+        for (server, saved) in checked.workload.servers().zip(&saved.servers) {
             let Some((maxmemory, limit)) = saved.maxmemory_bytes.zip(saved.limit_bytes) else { continue };
-            let demand = Demand::of(&reported.workload, server, reported.writes);
-            let Some(borne) = demand.borne_rate(maxmemory, limit) else { continue };
+            let demand = Demand::of(&checked.workload, server, checked.writes);
+            let Some(rate) = demand.borne_rate(maxmemory, limit) else { continue };
             let container = server.name.clone();
-            snapshots.push(SavedSnapshot { workload: index, container, writes_per_second: borne.stated() });
+            snapshots.push(SavedSnapshot { workload: index, container, writes_per_second: rate.stated() });
         }
     }
     snapshots

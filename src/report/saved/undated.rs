@@ -1,14 +1,15 @@
-//! Reports of the first release. They are version 1 too, but have no time, no list of workloads and no text edits.
+//! Supports reports of the first release. They also have version 1, but lack the time, the list of workloads and the
+//! text edits.
 
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
-/// The time of a report that has none. It sorts before all reports that have one.
+/// The placeholder time of an undated report, which sorts before all dated reports.
 const UNDATED: Timestamp = Timestamp::UNIX_EPOCH;
 
-/// Formats the time of a report for people.
-pub(crate) fn format_time(time: Timestamp, format: &str) -> String {
-    if time == UNDATED { "undated".to_owned() } else { time.strftime(format).to_string() }
+/// Formats the time of a report with a `strftime` format; returns `undated` if the report has no time.
+pub(crate) fn format_time(time: Timestamp, strftime_format: &str) -> String {
+    if time == UNDATED { "undated".to_owned() } else { time.strftime(strftime_format).to_string() }
 }
 
 /// Adds the fields that the first release did not write. Any other defect is left for the parser to report.

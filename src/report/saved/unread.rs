@@ -1,26 +1,26 @@
-//! What could not be read, as it is saved.
+//! The inputs that a run could not read, as they appear in a saved report.
 
 use serde::{Deserialize, Serialize};
 
 use crate::yaml::Diagnostic;
 
-/// Stands in the place of a rule id, in the formats that hold nothing but findings.
+/// The pseudo rule id for an unreadable input, in output formats that can contain only findings.
 pub(crate) const UNREAD_REDIS: &str = "unreadable";
 
-/// Says in a summary why the run fails; `None` if no Redis is unread.
-pub(crate) fn describe_unread_redis(count: usize) -> Option<String> {
-    let inputs = if count == 1 { "input" } else { "inputs" };
-    (count > 0).then(|| format!("{count} {inputs} that may hold Redis could not be read"))
+/// Returns the summary's message that `input_count` inputs which may contain Redis were unreadable; `None` for zero.
+pub(crate) fn describe_unread_redis(input_count: usize) -> Option<String> {
+    let inputs = if input_count == 1 { "input" } else { "inputs" };
+    (input_count > 0).then(|| format!("{input_count} {inputs} that may hold Redis could not be read"))
 }
 
-/// A file, a document or a kind of a cluster that could not be read.
+/// A file, a YAML document or a resource kind in a cluster that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedUnread {
-    /// The file as it was named; nothing for a kind of a cluster.
+    /// The path of the file as it was given; `None` for a resource kind in a cluster.
     pub file: Option<String>,
-    /// The line there, from 1, where one is to blame.
+    /// The line of the error in `file`, counted from 1; `None` if the error has no line.
     pub line: Option<usize>,
-    /// Why, on one line.
+    /// The reason why the input could not be read, on one line.
     pub why: String,
 }
 
@@ -34,7 +34,7 @@ impl SavedUnread {
         }
     }
 
-    /// Where it is, and why, for people.
+    /// Formats the file, the line and the reason as one human-readable line.
     #[must_use]
     pub fn text(&self) -> String {
         let place = match (&self.file, self.line) {

@@ -1,4 +1,4 @@
-//! A workload as it is saved: what a reader wants to know of it beside its findings.
+//! A workload in a saved report: its name, source location, topology and memory, without its findings.
 
 use std::collections::BTreeMap;
 
@@ -11,36 +11,37 @@ use crate::report::checked::format_title;
 use crate::rules::Writes;
 use crate::workload::LONE_SERVER;
 
-/// The label that names the workload which an operator makes. A report adds it; no object carries it.
+/// The label that names the component which an operator creates. Only reports have this label; no object does.
 const COMPONENT: &str = "plimsoll.dev/component";
 
-/// The label that names a server which is not Redis. A report adds it too.
+/// The label that names a server other than Redis, such as Dragonfly. Only reports have this label.
 const OTHER_SERVER: &str = "plimsoll.dev/server";
 
 /// A Redis workload.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SavedWorkload {
-    /// Its name.
+    /// The kind, namespace and name of the workload.
     pub object: ObjectRef,
-    /// The file that holds it, as it was named; nothing for an object of a cluster.
+    /// The path of the workload's file as it was given; `None` for an object in a cluster.
     pub file: Option<String>,
-    /// The line on which it starts there, from 1.
+    /// The line of `file` on which the workload starts, counted from 1.
     pub line: Option<usize>,
-    /// Its labels.
+    /// The labels of the workload.
     pub labels: BTreeMap<String, String>,
-    /// `standalone`, `replication`, `sentinel`, `cluster` or `unknown`.
+    /// The topology: `standalone`, `replication`, `sentinel`, `cluster` or `unknown`.
     pub topology: String,
-    /// `spec.replicas`, 1 where unset; nothing for a `DaemonSet`, a bare Pod, and where that could not be seen.
+    /// The value of `spec.replicas`, or 1 if that is unset; `None` for a `DaemonSet` or a bare Pod, or if it is
+    /// unknown.
     pub replicas: Option<u64>,
-    /// The memory of its servers; none in a workload of Sentinels alone.
+    /// The memory figures of each Redis server; empty if the workload runs only Sentinels.
     pub servers: Vec<SavedServer>,
-    /// Whether running servers of it were asked.
+    /// True if the audit queried running servers of this workload.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub asked: bool,
 }
 
 impl CheckedWorkload {
-    /// What its most endangered server is left; nothing where it runs none.
+    /// Returns the worst memory headroom among the workload's servers; `None` if no server runs.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
         let is_running = self.workload.replicas.value() != Some(&0);
         self.workload
@@ -52,12 +53,12 @@ impl CheckedWorkload {
 }
 
 impl SavedWorkload {
-    /// For an operator's resource, the name of the workload that the operator makes.
+    /// Returns the name of the component that the operator creates; `None` unless this is an operator's resource.
     pub(in crate::report) fn component(&self) -> Option<&str> {
         self.labels.get(COMPONENT).map(String::as_str)
     }
 
-    /// Returns true if it is this object, or if its operator makes that of it.
+    /// Returns true if `object` is this workload, or is the component that an operator creates for it.
     pub(in crate::report) fn runs_as(&self, object: &ObjectRef) -> bool {
         match self.component() {
             Some(name) => name == object.name && self.object.namespace == object.namespace,
@@ -69,32 +70,32 @@ impl SavedWorkload {
         format_title(&self.object, self.component())
     }
 
-    /// What its most endangered server is left; nothing where it runs none.
+    /// Returns the worst memory headroom among the workload's servers; `None` if no server runs.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
         if self.object.kind == LONE_SERVER {
-            return Some(Headroom::Unknown); // Only a manifest has the memory limit.
+            return Some(Headroom::Unknown); // A server without a workload has no manifest, so its limit is unknown.
         }
         if self.labels.contains_key(OTHER_SERVER) && self.replicas != Some(0) {
-            return Some(Headroom::Unknown); // Only Redis' peak is modelled.
+            return Some(Headroom::Unknown); // Plimsoll models the peak memory only of Redis.
         }
         self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
     }
 
-    pub(super) fn new(reported: &CheckedWorkload) -> Self {
-        let workload = &reported.workload;
-        let mut labels = reported.labels.clone();
-        labels.extend(reported.component.clone().map(|name| (COMPONENT.to_owned(), name)));
+    pub(super) fn new(checked: &CheckedWorkload) -> Self {
+        let workload = &checked.workload;
+        let mut labels = checked.labels.clone();
+        labels.extend(checked.component.clone().map(|name| (COMPONENT.to_owned(), name)));
         if workload.is_dragonfly() {
             labels.insert(OTHER_SERVER.to_owned(), workload.flavour.name().to_owned());
         }
         Self {
             object: workload.object.clone(),
-            file: reported.spot.as_ref().map(|spot| spot.file.to_string()),
-            line: reported.spot.as_ref().map(|spot| spot.span.start.line),
+            file: checked.spot.as_ref().map(|spot| spot.file.to_string()),
+            line: checked.spot.as_ref().map(|spot| spot.span.start.line),
             labels,
             topology: workload.topology.name().to_owned(),
             replicas: workload.replicas.value().copied(),
-            servers: workload.servers().map(|server| SavedServer::new(workload, server, reported.writes)).collect(),
+            servers: workload.servers().map(|server| SavedServer::new(workload, server, checked.writes)).collect(),
             asked: !workload.live.is_empty(),
         }
     }
