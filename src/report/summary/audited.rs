@@ -1,4 +1,4 @@
-//! Joins the sections of a saved audit to their workloads.
+//! Groups the risks, incidents and running servers of a saved audit by workload.
 
 use std::collections::HashMap;
 
@@ -6,7 +6,7 @@ use crate::kubernetes::ObjectRef;
 use crate::report::saved::{RunningServer, SavedReport, SavedRisk, SavedWorkload};
 use crate::report::triage::Incident;
 
-/// The audit's knowledge of one workload.
+/// The risk, the incidents and the running servers that an audit recorded for one workload.
 #[derive(Clone)]
 pub(in crate::report) struct Audited<'a> {
     pub(in crate::report) risk: &'a SavedRisk,
@@ -14,7 +14,7 @@ pub(in crate::report) struct Audited<'a> {
     pub(in crate::report) servers: Vec<&'a RunningServer>,
 }
 
-/// The same of all workloads, by name and component.
+/// The audit results of all workloads, keyed by object and component.
 pub(super) struct AuditIndex<'a>(HashMap<(&'a ObjectRef, Option<&'a str>), Audited<'a>>);
 
 impl<'a> AuditIndex<'a> {

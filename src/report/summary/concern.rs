@@ -1,4 +1,5 @@
-//! The troubles by which workloads are counted. A workload has one risk, its worst, but may have several concerns.
+//! The concerns (kinds of problem) by which a summary counts workloads. A workload has only one risk level, but may
+//! have several concerns.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,12 +9,12 @@ use crate::report::triage::{Assessed, Incident, Risk};
 use crate::report::{CheckedWorkload, RunReport};
 use crate::rules::{self, Harm, Severity};
 
-/// A trouble of a workload, the most urgent first.
+/// A kind of problem by which a summary counts workloads. The most urgent variant comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::report) enum Concern {
     /// An audit found an outage.
     Down,
-    /// Its manifest has a fatal finding.
+    /// The workload's manifest has a fatal finding.
     CannotServe,
     Open,
     OutOfMemory,
@@ -21,7 +22,7 @@ pub(in crate::report) enum Concern {
     NoPassword,
 }
 
-/// The facts of a workload beside its findings. A run and a saved report each fill them in.
+/// The inputs, other than findings, that decide a workload's concerns. They come from a run or from a saved report.
 pub(in crate::report) struct Symptoms {
     pub(in crate::report) risk: Risk,
     pub(in crate::report) purpose: Option<Purpose>,
@@ -33,7 +34,8 @@ pub(in crate::report) struct Symptoms {
 #[derive(Debug, Clone)]
 pub(in crate::report) struct Totals {
     pub(in crate::report) workloads: usize,
-    /// Only the concerns that the report can know: manifests don't tell what is down.
+    /// The number of workloads by concern. A concern that the report can't detect, such as an outage in manifests, has
+    /// no entry.
     pub(in crate::report) counts: BTreeMap<Concern, usize>,
 }
 
@@ -49,7 +51,7 @@ impl Concern {
         traits.finds_no_password.then_some(Self::NoPassword)
     }
 
-    /// Returns its name in the page's links.
+    /// Returns the name of this concern in the links of the HTML report.
     pub(in crate::report) fn name(self) -> &'static str {
         match self {
             Self::Down | Self::CannotServe => "down",
@@ -60,7 +62,7 @@ impl Concern {
         }
     }
 
-    /// Returns the words that follow its count.
+    /// Returns the phrase that follows the number of workloads with this concern, such as `can lose data`.
     pub(in crate::report) fn words(self) -> &'static str {
         match self {
             Self::Down => "down",
@@ -74,7 +76,7 @@ impl Concern {
 }
 
 impl Symptoms {
-    /// Lists the concerns of a workload. `findings` are the rules and severities of those that count.
+    /// Lists the concerns of a workload. `findings` has the rule id and the severity of each unsuppressed finding.
     pub(super) fn list_concerns<'a>(&self, findings: impl Iterator<Item = (&'a str, Severity)>) -> BTreeSet<Concern> {
         if self.risk == Risk::Idle {
             return BTreeSet::new();
@@ -85,48 +87,49 @@ impl Symptoms {
             concerns.remove(&Concern::DataLoss);
         }
         concerns.extend(self.is_down.then_some(Concern::Down));
-        // `--rule` may have left out its finding.
+        // The risk is checked too, since `--rule` may have filtered out the finding that the server is exposed.
         concerns.extend((self.risk == Risk::Open).then_some(Concern::Open));
         concerns.extend(self.runs_out_of_memory.then_some(Concern::OutOfMemory));
         concerns
     }
 }
 
-/// Lists the concerns of a workload for the text of an audit, which does without the memory that a saved report takes.
-pub(in crate::report) fn list_concerns(checked: &CheckedWorkload, assessed: &Assessed) -> BTreeSet<Concern> {
+/// Lists the concerns of a workload directly from a run, so that the text output needs no memory for a saved report.
+pub(in crate::report) fn list_concerns(checked: &CheckedWorkload, assessment: &Assessed) -> BTreeSet<Concern> {
     let symptoms = Symptoms {
-        risk: assessed.risk,
+        risk: assessment.risk,
         purpose: checked.purpose.as_ref().map(|purpose| purpose.value),
-        is_down: assessed.has_outage(checked),
-        runs_out_of_memory: assessed.growth.is_deadly() || assessed.incidents.iter().any(Incident::is_current_oom_kill),
+        is_down: assessment.has_outage(checked),
+        runs_out_of_memory: assessment.growth.is_deadly()
+            || assessment.incidents.iter().any(Incident::is_current_oom_kill),
     };
-    let counted = checked.findings.iter().filter(|found| found.counts());
-    symptoms.list_concerns(counted.map(|found| (found.finding().rule.as_str(), found.finding().severity)))
+    let counted = checked.findings.iter().filter(|finding| finding.counts());
+    symptoms.list_concerns(counted.map(|finding| (finding.finding().rule.as_str(), finding.finding().severity)))
 }
 
-/// Lists the reasons why the totals may be too low. `unknown` is the number of unknown facts.
-pub(in crate::report) fn list_caveats(settings: Option<&RunSettings>, unknown: usize) -> Vec<&'static str> {
+/// Lists warnings that the summary's totals may be too low, because of lenient settings or unknown facts.
+pub(in crate::report) fn list_caveats(settings: Option<&RunSettings>, unknown_fact_count: usize) -> Vec<&'static str> {
     let mut caveats = Vec::new();
     if settings.is_some_and(RunSettings::misses_data_loss) {
         caveats.push("These settings miss some servers that can lose data: add --profile resilient --ruleset latest.");
     }
-    if unknown > 0 {
+    if unknown_fact_count > 0 {
         caveats.push("Some facts are unknown, so more workloads may lose data or be refused.");
     }
     caveats
 }
 
 impl Totals {
-    /// Starts at zero. `outage` is the concern that stands for one in this kind of report.
-    pub(super) fn new(outage: Concern) -> Self {
-        let concerns = [outage, Concern::Open, Concern::OutOfMemory, Concern::DataLoss, Concern::NoPassword];
+    /// Returns totals of zero. `outage_concern` is `Down` for an audit, and `CannotServe` for manifests.
+    pub(super) fn new(outage_concern: Concern) -> Self {
+        let concerns = [outage_concern, Concern::Open, Concern::OutOfMemory, Concern::DataLoss, Concern::NoPassword];
         Self { workloads: 0, counts: concerns.map(|concern| (concern, 0)).into() }
     }
 
     pub(in crate::report) fn of_audit(report: &RunReport) -> Self {
         let mut totals = Self::new(Concern::Down);
-        for (checked, assessed) in report.assessed() {
-            totals.add(&list_concerns(checked, assessed));
+        for (checked, assessment) in report.assessed() {
+            totals.add(&list_concerns(checked, assessment));
         }
         totals
     }
@@ -155,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_high_exposure_is_open() {
+    fn counts_an_exposure_as_open_only_at_high_severity() {
         assert_eq!(Concern::of_finding("exposed-outside", Severity::High), Some(Concern::Open));
         assert_eq!(Concern::of_finding("exposed-outside", Severity::Medium), None);
         assert_eq!(Concern::of_finding("dragonfly-auth-missing", Severity::High), Some(Concern::NoPassword));
@@ -163,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cache_and_an_idle_server_lose_no_data() {
+    fn reports_no_data_loss_for_a_cache_or_an_idle_server() {
         for (risk, purpose, severity, loses) in [
             (Risk::Endangered, None, Severity::High, true),
             (Risk::Low, None, Severity::Low, false),
@@ -177,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_workload_counts_under_each_of_its_concerns() {
+    fn counts_a_workload_under_each_of_its_concerns() {
         let mut totals = Totals::new(Concern::Down);
         totals.add(&[Concern::Down, Concern::NoPassword].into());
         totals.add(&[Concern::NoPassword].into());

@@ -1,5 +1,5 @@
-//! Sums up a report for a manager: each workload's risk, the totals, the change since an earlier report, and the first
-//! tasks. The page and the text both count here.
+//! Summarises a report: each workload's risk, the totals, the changes since an earlier report, and the most useful
+//! tasks. The HTML and the text output both take their counts from here.
 
 mod audited;
 mod concern;

@@ -1,4 +1,4 @@
-//! The change since an earlier report.
+//! Summarises the changes between an earlier report and a newer one.
 
 use std::collections::HashSet;
 
@@ -10,30 +10,34 @@ use crate::report::difference::{DiffStatus, Difference};
 use crate::report::page::counted;
 use crate::report::saved::SavedReport;
 
-/// The totals of the earlier report, and what has happened since.
+/// The totals of an earlier report, and the changes since that report.
 #[derive(Debug, Clone)]
 pub(crate) struct Progress {
     pub(in crate::report) since: Timestamp,
     pub(in crate::report) before: Totals,
-    /// A sentence that counts the findings that came and went.
+    /// A phrase that counts the new, fixed and other findings, such as `2 new findings, 1 fixed`.
     pub(in crate::report) findings: String,
-    /// The first workloads that have a new concern; empty if none has.
+    /// The names of the first few workloads that have a new concern; empty if no workload has one.
     pub(in crate::report) worsened: String,
-    /// The ways in which the reports are not comparable.
+    /// Warnings that the two reports have different settings or scopes, and so may not be comparable.
     pub(in crate::report) warnings: Vec<String>,
 }
 
 impl Progress {
     pub(crate) fn new(difference: &Difference) -> Self {
         let (old, new) = (list_standings(difference.old), list_standings(difference.new));
-        let mut known = HashSet::new();
-        for standing in &old {
-            known.extend(standing.concerns.iter().map(|concern| (standing.workload.title(), concern.name())));
+        let mut old_concerns = HashSet::new();
+        for summary in &old {
+            old_concerns.extend(summary.concerns.iter().map(|concern| (summary.workload.title(), concern.name())));
         }
         let mut worsened: Vec<&Standing> = Vec::new();
-        for standing in &new {
-            if standing.concerns.iter().any(|concern| !known.contains(&(standing.workload.title(), concern.name()))) {
-                worsened.push(standing);
+        for summary in &new {
+            if summary
+                .concerns
+                .iter()
+                .any(|concern| !old_concerns.contains(&(summary.workload.title(), concern.name())))
+            {
+                worsened.push(summary);
             }
         }
         let mut parts = vec![counted(difference.of(DiffStatus::New).count(), "new finding")];
@@ -57,11 +61,13 @@ impl Difference<'_> {
     /// Describes the current incidents that the earlier report lacks, or that have become outages.
     pub(in crate::report) fn list_new_incidents(&self) -> Vec<String> {
         let mut lines = Vec::new();
-        for now in self.new.current_incidents() {
-            let mut before =
-                self.old.current_incidents().filter(|it| it.workload == now.workload && it.component == now.component);
-            if !before.any(|it| it.kind == now.kind && (it.is_down || !now.is_down)) {
-                lines.push(format!("{}: {}", now.workload, now.describe()));
+        for incident in self.new.current_incidents() {
+            let mut before = self
+                .old
+                .current_incidents()
+                .filter(|old| old.workload == incident.workload && old.component == incident.component);
+            if !before.any(|old| old.kind == incident.kind && (old.is_down || !incident.is_down)) {
+                lines.push(format!("{}: {}", incident.workload, incident.describe()));
             }
         }
         lines
@@ -69,18 +75,20 @@ impl Difference<'_> {
 }
 
 impl SavedReport {
-    /// Warns if findings may have come or gone only because an earlier run had other settings or another scope.
+    /// Lists warnings if `earlier` had other settings or another scope, which alone could add or remove findings.
     pub(crate) fn compare_runs(&self, earlier: &Self) -> Vec<String> {
         let settings = self.sections.settings.as_ref().zip(earlier.sections.settings.as_ref());
-        let how = settings.and_then(|(now, before)| now.compare(before));
-        let warning = how
-            .map(|how| format!("the reports were judged by different settings, which may explain every change: {how}"));
+        let difference = settings.and_then(|(now, before)| now.compare(before));
+        let warning = difference.map(|difference| {
+            format!("the reports were judged by different settings, which may explain every change: {difference}")
+        });
         warning.into_iter().chain(self.compare_scope(earlier)).collect()
     }
 
     fn compare_scope(&self, earlier: &Self) -> Option<String> {
         let (before, now) = (earlier.describe_scope()?, self.describe_scope()?);
-        let [old, new] = [earlier, self].map(|it| it.workloads.iter().map(|one| &one.object).collect::<HashSet<_>>());
+        let [old, new] = [earlier, self]
+            .map(|report| report.workloads.iter().map(|workload| &workload.object).collect::<HashSet<_>>());
         if before == now || (old == new && earlier.chosen_rules() == self.chosen_rules()) {
             return None;
         }

@@ -11,25 +11,25 @@ use crate::report::triage::{Risk, adds_maxmemory, is_outage};
 use crate::rules;
 use crate::workload::FactName;
 
-/// A workload with its findings, and what they amount to.
+/// A workload of a saved report, with its findings, memory headroom, purpose and concerns.
 pub(in crate::report) struct Standing<'a> {
     pub(in crate::report) workload: &'a SavedWorkload,
     pub(in crate::report) findings: Vec<&'a SavedFinding>,
-    /// The same by their causes, without those that are suppressed.
+    /// The workload's unsuppressed findings, grouped by cause.
     pub(in crate::report) counted: Vec<Counted<'a>>,
-    /// `None` unless the report is an audit's.
+    /// The audit's results for this workload; `None` unless the report comes from an audit.
     pub(in crate::report) audited: Option<Audited<'a>>,
-    /// That of its most endangered server; `None` if it runs none.
+    /// The worst memory headroom among the workload's servers; `None` if no server runs.
     pub(in crate::report) headroom: Option<Headroom>,
     pub(in crate::report) purpose: Option<KnownPurpose>,
     pub(in crate::report) concerns: BTreeSet<Concern>,
 }
 
-/// Lists the workloads in the order of the report.
+/// Summarises each workload, in the order of the report.
 pub(in crate::report) fn list_standings(report: &SavedReport) -> Vec<Standing<'_>> {
     let audit = AuditIndex::new(report);
     let mut purposes = report.purposes.clone();
-    let mut standings = Vec::with_capacity(report.workloads.len());
+    let mut summaries = Vec::with_capacity(report.workloads.len());
     let tally = Tally::new(report);
     for (workload, numbered) in report.group_findings().workloads {
         let (findings, counted): (Vec<_>, _) =
@@ -37,46 +37,47 @@ pub(in crate::report) fn list_standings(report: &SavedReport) -> Vec<Standing<'_
         let headroom =
             workload.headroom().or_else(|| has_unknown_role(workload, &findings).then_some(Headroom::Unknown));
         let (audited, purpose) = (audit.find(workload), purposes.take(workload));
-        let mut standing =
+        let mut summary =
             Standing { workload, findings, counted, audited, headroom, purpose, concerns: BTreeSet::new() };
-        standing.concerns = standing.find_concerns(report);
-        standings.push(standing);
+        summary.concerns = summary.find_concerns(report);
+        summaries.push(summary);
     }
-    standings
+    summaries
 }
 
-/// Counts some or all workloads of a report.
+/// Counts the workloads in `summaries` by concern. They may be all of the report's workloads, or a subset.
 pub(in crate::report) fn count_totals<'a, 'r: 'a>(
     report: &SavedReport,
-    standings: impl IntoIterator<Item = &'a Standing<'r>>,
+    summaries: impl IntoIterator<Item = &'a Standing<'r>>,
 ) -> Totals {
     let mut totals = Totals::new(if report.sections.audit.is_some() { Concern::Down } else { Concern::CannotServe });
     let chosen = report.chosen_rules();
-    let finds_no_password = |rule: &String| rules::entry(rule).is_some_and(|it| it.traits.finds_no_password);
-    // Only findings tell these totals, and `--rule` may have left them out.
+    let finds_no_password = |rule: &String| rules::entry(rule).is_some_and(|entry| entry.traits.finds_no_password);
+    // The totals for passwords and data loss come only from findings, so they are omitted if `--rule` may have filtered
+    // those out.
     if !chosen.is_empty() && !chosen.iter().any(finds_no_password) {
         totals.counts.remove(&Concern::NoPassword);
     }
     if !chosen.is_empty() {
         totals.counts.remove(&Concern::DataLoss);
     }
-    for standing in standings {
-        totals.add(&standing.concerns);
+    for summary in summaries {
+        totals.add(&summary.concerns);
     }
     totals
 }
 
 /// Names the first three workloads, and counts the others.
-pub(super) fn name_some(standings: &[&Standing]) -> String {
-    let names: Vec<String> = standings.iter().take(3).map(|standing| standing.name()).collect();
-    match standings.len() - names.len() {
+pub(super) fn name_some(summaries: &[&Standing]) -> String {
+    let names: Vec<String> = summaries.iter().take(3).map(|summary| summary.name()).collect();
+    match summaries.len() - names.len() {
         0 => names.join(", "),
         others => format!("{} and {others} more", names.join(", ")),
     }
 }
 
 impl<'a> Standing<'a> {
-    /// Returns the audit's risk, or the same as far as manifests tell it.
+    /// Returns the risk that the audit found, or else an estimate from the manifests.
     pub(in crate::report) fn risk(&self) -> Risk {
         let without_findings = match &self.audited {
             Some(audited) => return audited.risk.risk,
@@ -110,7 +111,8 @@ impl<'a> Standing<'a> {
             is_down: self.audited.as_ref().is_some_and(is_down),
             runs_out_of_memory: self.outgrows_memory(),
         };
-        let mut concerns = symptoms.list_concerns(self.list_known().map(|it| (it.rule.as_str(), it.severity)));
+        let mut concerns =
+            symptoms.list_concerns(self.list_known().map(|finding| (finding.rule.as_str(), finding.severity)));
         if self.audited.is_none() && symptoms.risk != Risk::Idle && self.list_known().any(SavedFinding::is_fatal) {
             concerns.insert(Concern::CannotServe);
         }
@@ -124,14 +126,14 @@ impl<'a> Standing<'a> {
         }
         match self.headroom {
             Some(Headroom::NoLimit) => self.workload.servers.iter().any(|server| server.maxmemory_bytes.is_none()),
-            // Report objects have findings, but no memory figures.
+            // A report that was rebuilt from a cluster's report objects has no memory figures, so its findings decide.
             None | Some(Headroom::Unknown) => self.list_known().any(|finding| adds_maxmemory(&finding.rule)),
             Some(headroom) => headroom.is_deadly(),
         }
     }
 }
 
-/// Returns true if a workload runs a container that may be a server.
+/// Returns true if a workload runs a container whose role is unknown, and which may therefore be a Redis server.
 fn has_unknown_role(workload: &SavedWorkload, findings: &[&SavedFinding]) -> bool {
     let is_role = |subject: &str| subject.rsplit('/').next() == Some(FactName::Role.field());
     workload.replicas != Some(0) && findings.iter().any(|finding| finding.is_unknown() && is_role(&finding.subject))

@@ -1,4 +1,5 @@
-//! Chooses the few tasks that help most: those that end a concern, then the worst and most common other findings.
+//! Chooses the few most useful tasks for a summary: first those that resolve a concern, such as an outage, then those
+//! for the worst and most common other findings.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,61 +13,61 @@ use crate::rules::{self, Harm, Severity, Urgency};
 
 const MAX_TASKS: usize = 4;
 
-/// One thing to do for several workloads.
+/// One task of the summary, which may cover several workloads.
 pub(in crate::report) struct Task<'a> {
     pub(in crate::report) subject: TaskSubject<'a>,
     pub(in crate::report) sentence: String,
-    /// The first of its workloads.
+    /// The names of the first few affected workloads.
     pub(in crate::report) names: String,
 }
 
-/// The trouble that a task ends.
+/// The problem that a task resolves: a concern, or the findings of one rule.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::report) enum TaskSubject<'a> {
     Concern(Concern),
     Rule(Urgency, &'a str),
 }
 
-pub(in crate::report) fn choose_tasks<'a>(standings: &[Standing<'a>]) -> Vec<Task<'a>> {
+pub(in crate::report) fn choose_tasks<'a>(summaries: &[Standing<'a>]) -> Vec<Task<'a>> {
     let mut affected: BTreeMap<TaskSubject, Vec<&Standing>> = BTreeMap::new();
     let mut denied = BTreeSet::new();
-    for standing in standings.iter().filter(|standing| standing.risk() != Risk::Idle) {
-        let mut subjects: BTreeSet<TaskSubject> = standing.concerns.iter().copied().map(TaskSubject::Concern).collect();
-        for finding in standing.list_known() {
+    for summary in summaries.iter().filter(|summary| summary.risk() != Risk::Idle) {
+        let mut subjects: BTreeSet<TaskSubject> = summary.concerns.iter().copied().map(TaskSubject::Concern).collect();
+        for finding in summary.list_known() {
             if finding.is_denied() {
                 denied.insert(finding.rule.as_str());
             }
-            if (finding.severity >= Severity::Medium || finding.is_denied()) && !is_covered(standing, finding) {
+            if (finding.severity >= Severity::Medium || finding.is_denied()) && !is_covered(summary, finding) {
                 subjects.insert(TaskSubject::Rule(finding.urgency(), &finding.rule));
             }
         }
         for subject in subjects {
-            affected.entry(subject).or_default().push(standing);
+            affected.entry(subject).or_default().push(summary);
         }
     }
     let mut affected = Vec::from_iter(affected);
-    affected.sort_by_key(|(subject, standings)| match subject {
+    affected.sort_by_key(|(subject, summaries)| match subject {
         TaskSubject::Concern(_) => None,
-        TaskSubject::Rule(urgency, rule) => Some((*urgency, !denied.contains(rule), Reverse(standings.len()))),
+        TaskSubject::Rule(urgency, rule) => Some((*urgency, !denied.contains(rule), Reverse(summaries.len()))),
     });
     let mut tasks = Vec::new();
-    for (subject, standings) in affected.into_iter().take(MAX_TASKS) {
-        tasks.push(Task { subject, sentence: subject.describe(standings.len()), names: name_some(&standings) });
+    for (subject, summaries) in affected.into_iter().take(MAX_TASKS) {
+        tasks.push(Task { subject, sentence: subject.describe(summaries.len()), names: name_some(&summaries) });
     }
     tasks
 }
 
-/// Returns true if the task for one of the workload's concerns also ends this finding.
-fn is_covered(standing: &Standing, finding: &SavedFinding) -> bool {
+/// Returns true if the task for one of the workload's concerns also resolves `finding`.
+fn is_covered(summary: &Standing, finding: &SavedFinding) -> bool {
     let harm = rules::entry(&finding.rule).and_then(|entry| entry.traits.harm);
-    Concern::of_finding(&finding.rule, finding.severity).is_some_and(|concern| standing.concerns.contains(&concern))
-        || (harm == Some(Harm::OomKill) && standing.concerns.contains(&Concern::OutOfMemory))
-        || (finding.is_fatal() && standing.concerns.contains(&Concern::CannotServe))
+    Concern::of_finding(&finding.rule, finding.severity).is_some_and(|concern| summary.concerns.contains(&concern))
+        || (harm == Some(Harm::OomKill) && summary.concerns.contains(&Concern::OutOfMemory))
+        || (finding.is_fatal() && summary.concerns.contains(&Concern::CannotServe))
 }
 
 impl TaskSubject<'_> {
-    fn describe(self, count: usize) -> String {
-        let workloads = counted(count, "workload");
+    fn describe(self, workload_count: usize) -> String {
+        let workloads = counted(workload_count, "workload");
         match self {
             Self::Concern(Concern::Down) => format!("Bring {workloads} back up"),
             Self::Concern(Concern::CannotServe) => format!("Repair {workloads} that would not start or be reached"),
