@@ -1,4 +1,4 @@
-//! The sentences at the end of `check` that say what is left, and what to do about it.
+//! The closing lines of `check`: advice on unknown facts, unjudged inputs, available fixes and missing downloads.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -13,12 +13,12 @@ use crate::rules::{Applicability, Finding};
 use crate::workload::{FactName, Needs, Workload, is_known_image};
 
 impl Page<'_> {
-    /// Says once for each kind of cause how the unknown facts of files become known.
+    /// Writes advice on how to resolve the unknown facts in files, once for each kind of cause.
     pub(super) fn advice_on_unknown(&mut self, report: &RunReport) -> io::Result<()> {
         let mut sentences = BTreeSet::new();
-        for reported in report.workloads.iter().filter(|reported| reported.spot.is_some()) {
-            for unknown in reported.findings.iter().filter(|found| found.counts() && found.is_unknown()) {
-                sentences.extend(advise(unknown.finding(), &reported.workload));
+        for checked in report.workloads.iter().filter(|checked| checked.spot.is_some()) {
+            for unknown in checked.findings.iter().filter(|finding| finding.counts() && finding.is_unknown()) {
+                sentences.extend(advise(unknown.finding(), &checked.workload));
             }
         }
         for sentence in &sentences {
@@ -27,25 +27,25 @@ impl Page<'_> {
         if sentences.is_empty() { Ok(()) } else { writeln!(self.out) }
     }
 
-    /// Says that the numbers above leave out a Redis.
+    /// Writes a warning or a failure if inputs that may run Redis were not judged, and so are missing from the totals.
     pub(super) fn unjudged(&mut self, report: &RunReport) -> io::Result<()> {
         let servers: Vec<_> = report.unjudged.iter().filter(|input| report.misses_server(input)).collect();
         let Some(ruleset) = servers.iter().map(|input| input.ruleset_to_fail()).min() else { return Ok(()) };
-        let what = match servers.len() {
+        let message = match servers.len() {
             1 => "1 input that may run Redis was not judged".to_owned(),
             count => format!("{count} inputs that may run Redis were not judged"),
         };
         if servers.iter().any(|input| report.fails_for(input, Strictness::Usual)) {
-            return writeln!(self.out, "{0}Failed: {what}.{0:#}", AnsiColor::Red.on_default().bold());
+            return writeln!(self.out, "{0}Failed: {message}.{0:#}", AnsiColor::Red.on_default().bold());
         }
-        writeln!(self.out, "{0}{what}; that fails with --ruleset {ruleset}.{0:#}", AnsiColor::Yellow.on_default())
+        writeln!(self.out, "{0}{message}; that fails with --ruleset {ruleset}.{0:#}", AnsiColor::Yellow.on_default())
     }
 
-    /// Gives the command that repairs findings, with their number if that is known.
+    /// Writes the `plimsoll fix` command to run, with the number of findings that it repairs if that is known.
     pub(super) fn fixable(&mut self, report: &RunReport) -> io::Result<()> {
         let command = format!("plimsoll fix{}", printable(&report.fix_arguments));
-        let findings = report.workloads.iter().flat_map(|reported| &reported.findings).filter(|found| found.counts());
-        let tried: Vec<Applicability> = findings.filter_map(|found| found.tried_fix).collect();
+        let findings = report.workloads.iter().flat_map(|checked| &checked.findings).filter(|finding| finding.counts());
+        let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
         match report.rehearsal {
             Some(Rehearsal { count: 0, .. }) => Ok(()),
             Some(Rehearsal { count, are_suggested }) => {
@@ -66,7 +66,7 @@ impl Page<'_> {
     }
 }
 
-/// Returns `None` if the finding, or another beside it, says what to change.
+/// Returns advice on how to resolve an unknown fact; `None` if this finding or a related one already has that advice.
 fn advise(finding: &Finding, workload: &Workload) -> Option<&'static str> {
     let container = workload.containers.iter().find(|container| finding.at.at.is_within(&container.at));
     let mut problems =

@@ -1,4 +1,4 @@
-//! The cases of policies for people: what `policy test` prints.
+//! The text output of `policy test`: the result of each test case.
 
 use std::io;
 

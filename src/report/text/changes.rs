@@ -1,4 +1,4 @@
-//! The lines with which `check --before` begins.
+//! The opening section of `check --before`, which describes the effect of the change on each workload.
 
 use std::io;
 

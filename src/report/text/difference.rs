@@ -1,4 +1,4 @@
-//! What has changed between two reports, for people: what is new first.
+//! The text output for the difference between two reports, with new incidents and findings first.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! The examples of a rule's page as users meet them: whole manifests, and the answers of running servers.
+//! Expands the abbreviated examples on a rule's page into whole manifests and `redis-cli` sessions.
 
 use std::fmt::Write as _;
 
@@ -7,13 +7,13 @@ use serde_json::Value;
 use crate::kubernetes::plain;
 use crate::rules::expand_fragment;
 
-/// The longest line that holds a map or a list in flow style.
+/// The maximum length of a line on which a YAML map or list is written in flow style.
 const WIDTH: usize = 76;
 
-/// Returns the Markdown of a doc comment, with its examples written out.
-pub(super) fn expand_examples(page: &str) -> String {
-    // Doc comments carry one blank before each line.
-    let lines: Vec<&str> = page.lines().map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
+/// Converts a rule's doc comment to Markdown, and expands its examples into whole manifests.
+pub(super) fn expand_examples(doc_comment: &str) -> String {
+    // Each line of a doc comment starts with one space, which is removed.
+    let lines: Vec<&str> = doc_comment.lines().map(|line| line.strip_prefix(' ').unwrap_or(line)).collect();
     let markdown = lines.join("\n");
     let mut text = String::new();
     let mut rest = markdown.as_str();
@@ -54,7 +54,7 @@ fn expand_example(example: &str) -> String {
     blocks.join("\n")
 }
 
-/// Shows what a running server answers, as in a session of `redis-cli`.
+/// Formats the replies of an example's running server as a `redis-cli` session.
 fn describe_answers(server: &Value) -> String {
     let name = plain(&server["live"]);
     let mut text = String::new();
@@ -81,44 +81,45 @@ fn describe_answers(server: &Value) -> String {
     text
 }
 
-/// Writes the entries of a map or a list, each on one line if it fits. A serializer's block style would triple their length.
-fn write_block(text: &mut String, value: &Value, indent: usize) {
+/// Writes the entries of a map or a list as YAML, each on one line if it fits. A serializer's block style would triple
+/// their length.
+fn write_block(yaml: &mut String, value: &Value, indent: usize) {
     for (key, value) in value.as_object().into_iter().flatten() {
-        write_entry(text, &format!("{:indent$}{}:", "", quote(key)), value, indent + 2);
+        write_entry(yaml, &format!("{:indent$}{}:", "", quote(key)), value, indent + 2);
     }
     for item in value.as_array().into_iter().flatten() {
-        let start = format!("{:indent$}-", "");
-        if item.is_object() && !fits(&start, item) {
+        let prefix = format!("{:indent$}-", "");
+        if item.is_object() && !fits(&prefix, item) {
             let mut block = String::new();
             write_block(&mut block, item, indent + 2);
-            let _ = write!(text, "{start} {}", block.trim_start());
+            let _ = write!(yaml, "{prefix} {}", block.trim_start());
         } else {
-            write_entry(text, &start, item, indent + 2);
+            write_entry(yaml, &prefix, item, indent + 2);
         }
     }
 }
 
-fn write_entry(text: &mut String, start: &str, value: &Value, indent: usize) {
+fn write_entry(yaml: &mut String, prefix: &str, value: &Value, indent: usize) {
     match value {
         Value::String(lines) if lines.contains('\n') => {
-            let _ = writeln!(text, "{start} |{}", if lines.ends_with('\n') { "" } else { "-" });
+            let _ = writeln!(yaml, "{prefix} |{}", if lines.ends_with('\n') { "" } else { "-" });
             for line in lines.lines() {
-                let _ = writeln!(text, "{:indent$}{line}", "");
+                let _ = writeln!(yaml, "{:indent$}{line}", "");
             }
         }
-        Value::Object(_) | Value::Array(_) if !fits(start, value) => {
-            let _ = writeln!(text, "{start}");
-            write_block(text, value, indent);
+        Value::Object(_) | Value::Array(_) if !fits(prefix, value) => {
+            let _ = writeln!(yaml, "{prefix}");
+            write_block(yaml, value, indent);
         }
         _ => {
-            let _ = writeln!(text, "{start} {}", to_flow(value));
+            let _ = writeln!(yaml, "{prefix} {}", to_flow(value));
         }
     }
 }
 
-fn fits(start: &str, value: &Value) -> bool {
+fn fits(prefix: &str, value: &Value) -> bool {
     let flow = to_flow(value);
-    start.len() + flow.len() < WIDTH && !flow.contains("\\n")
+    prefix.len() + flow.len() < WIDTH && !flow.contains("\\n")
 }
 
 fn to_flow(value: &Value) -> String {
@@ -151,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn the_manifests_of_a_page_are_the_objects_that_its_rule_is_tested_on() {
+    fn expands_examples_to_the_objects_that_the_rule_is_tested_on() {
         for rule in crate::rules::all() {
             let mut written = read_examples(&rule.page.replace("\n ", "\n"));
             written.retain(|document| document.get("live").is_none());

@@ -1,4 +1,4 @@
-//! The source lines of a finding, with carets under its place and labels at the related ones.
+//! Prints the source lines of a finding, with carets under the faulty value and labels at related locations.
 
 use std::io;
 
@@ -16,53 +16,59 @@ const GUTTER: usize = 7;
 /// The width of an excerpt if the output is not a terminal.
 const WIDTH: usize = 140;
 const NARROWEST: usize = 40;
-/// The most related places of one finding that are shown.
+/// The maximum number of related source locations that are shown for one finding.
 const MAX_RELATED: usize = 3;
 
-/// One place of a finding.
+/// A source location of a finding, with the excerpt and the label to print for it.
 struct Mark<'a> {
     location: &'a Location,
     excerpt: &'a Excerpt,
-    /// `None` for the finding's own place.
+    /// The label of a related location; `None` for the finding's primary location.
     label: Option<String>,
 }
 
 impl Page<'_> {
-    /// Writes the lines of a finding: first those of its own file, in their order.
-    pub(super) fn excerpts(&mut self, found: &CheckedFinding, excerpts: &Excerpts, carets: Style) -> io::Result<()> {
-        let Some(spot) = &found.spot else { return Ok(()) };
-        let mut marks = Vec::new();
-        marks.extend(excerpts.get(spot).map(|excerpt| Mark { location: spot, excerpt, label: None }));
-        for (related, location) in found.finding().related.iter().zip(&found.related).take(MAX_RELATED) {
+    /// Writes the source lines of a finding in line order, starting with the file of its primary location.
+    pub(super) fn excerpts(
+        &mut self,
+        checked: &CheckedFinding,
+        excerpts: &Excerpts,
+        caret_style: Style,
+    ) -> io::Result<()> {
+        let Some(spot) = &checked.spot else { return Ok(()) };
+        let mut annotations = Vec::new();
+        annotations.extend(excerpts.get(spot).map(|excerpt| Mark { location: spot, excerpt, label: None }));
+        for (related, location) in checked.finding().related.iter().zip(&checked.related).take(MAX_RELATED) {
             let Some(location) = location.as_ref().filter(|location| *location != spot) else { continue };
             let label = Some(printable(&related.label));
-            marks.extend(excerpts.get(location).map(|excerpt| Mark { location, excerpt, label }));
+            annotations.extend(excerpts.get(location).map(|excerpt| Mark { location, excerpt, label }));
         }
-        marks.sort_by_key(|mark| (mark.location.file != spot.file, mark.location));
+        annotations.sort_by_key(|annotation| (annotation.location.file != spot.file, annotation.location));
         let mut file = &spot.file;
-        for line in marks.chunk_by(is_same_line) {
+        for line in annotations.chunk_by(is_same_line) {
             let Some(first) = line.first() else { continue };
             if first.location.file != *file {
                 writeln!(self.out, "{:GUTTER$}{DIM}::: {}{DIM:#}", "", printable(&first.location.to_string()))?;
                 file = &first.location.file;
             }
-            self.source_line(first, line, carets)?;
+            self.source_line(first, line, caret_style)?;
         }
         Ok(())
     }
 
-    fn source_line(&mut self, first: &Mark, marks: &[Mark], carets: Style) -> io::Result<()> {
+    fn source_line(&mut self, first: &Mark, annotations: &[Mark], caret_style: Style) -> io::Result<()> {
         let number = first.location.span.start.line;
         let mut snippet = Snippet::source(first.excerpt.text.as_str()).line_start(number);
-        for mark in marks {
-            let kind = if mark.label.is_some() { AnnotationKind::Context } else { AnnotationKind::Primary };
-            snippet = snippet.annotation(kind.span(mark.excerpt.marked.clone()).label(mark.label.as_deref()));
+        for annotation in annotations {
+            let kind = if annotation.label.is_some() { AnnotationKind::Context } else { AnnotationKind::Primary };
+            snippet =
+                snippet.annotation(kind.span(annotation.excerpt.marked.clone()).label(annotation.label.as_deref()));
         }
         let indent = GUTTER.saturating_sub(number.to_string().len());
         let width = self.width.map_or(WIDTH, |width| width.max(NARROWEST)) - indent;
-        let renderer = Renderer::styled().term_width(width).error(carets).line_num(DIM).context(DIM);
+        let renderer = Renderer::styled().term_width(width).error(caret_style).line_num(DIM).context(DIM);
         let rendered = renderer.render(&[Group::with_level(Level::ERROR).element(snippet)]);
-        // The first line is an empty gutter.
+        // The first rendered line is an empty gutter, so it is skipped.
         for line in rendered.lines().skip(1) {
             writeln!(self.out, "{:indent$}{line}", "")?;
         }
@@ -70,8 +76,8 @@ impl Page<'_> {
     }
 }
 
-fn is_same_line(one: &Mark, other: &Mark) -> bool {
-    one.location.file == other.location.file
-        && one.location.span.start.line == other.location.span.start.line
-        && one.excerpt.text == other.excerpt.text
+fn is_same_line(first: &Mark, other: &Mark) -> bool {
+    first.location.file == other.location.file
+        && first.location.span.start.line == other.location.span.start.line
+        && first.excerpt.text == other.excerpt.text
 }

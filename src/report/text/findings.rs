@@ -1,4 +1,4 @@
-//! Findings for people: grouped by workload, the worst first.
+//! The text output of findings, grouped by workload, the worst first.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,16 +20,17 @@ use crate::report::summary::{Totals, list_caveats};
 use crate::report::{CheckedFinding, CheckedWorkload, Gate, NewerAction, RunReport};
 use crate::rules::{self, Finding, Severity};
 
-/// The indentation of what belongs to a finding: that of its rule id.
+/// The indentation of a finding's message and advice, which aligns them with the rule id.
 const INDENT: usize = 10;
 
-/// A report whose text may fold minor findings into a count.
+/// A report with the options for its text output.
 pub(crate) struct ReportText<'a> {
     pub(crate) report: &'a RunReport,
+    /// True if minor findings are only counted, and are not listed.
     pub(crate) is_folded: bool,
-    /// True if a finding has only its place, its effect and its fix.
+    /// True if each finding is shown with only its location, its effect and its fix.
     pub(crate) is_brief: bool,
-    /// The findings that decide the exit code are never folded.
+    /// The condition that fails the run. Findings that decide the exit code are always listed.
     pub(crate) gate: Gate,
 }
 
@@ -41,84 +42,87 @@ impl ToText for ReportText<'_> {
 
 impl RunReport {
     fn write_findings(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
-        let ReportText { is_folded, gate, .. } = *text;
+        let ReportText { is_folded: is_collapsed, gate, .. } = *text;
         if let Some(comparison) = &self.comparison {
             page.changes(comparison)?;
         }
-        page.incidents(self, is_folded)?;
-        page.verdicts(self, is_folded)?;
-        if is_folded && self.is_of_fleet() {
+        page.incidents(self, is_collapsed)?;
+        page.verdicts(self, is_collapsed)?;
+        if is_collapsed && self.is_of_fleet() {
             return self.write_fleet(page, text);
         }
-        // A finding that was asked for is not minor.
-        let is_folded = is_folded && self.chosen_rules().is_empty();
-        let mut folded: BTreeMap<&str, usize> = BTreeMap::new();
-        let repeats = Repeats::of_report(self, is_folded);
-        // A large audit has no findings in full without `--all`, so that merges them too.
-        let repeats = if is_folded || (self.triage.is_some() && self.chosen_rules().is_empty()) {
-            repeats.with_causes(self, text.is_brief, |found| !(is_folded && found.is_aside))
+        // Findings that the user selected with `--rule` are always listed, even if they are minor.
+        let is_collapsed = is_collapsed && self.chosen_rules().is_empty();
+        let mut minor_counts: BTreeMap<&str, usize> = BTreeMap::new();
+        let repeats = Repeats::of_report(self, is_collapsed);
+        // Findings with the same cause are also merged in an audit with `--all`, since a large audit lists findings in
+        // full only under that option.
+        let repeats = if is_collapsed || (self.triage.is_some() && self.chosen_rules().is_empty()) {
+            repeats.with_causes(self, text.is_brief, |finding| !(is_collapsed && finding.is_aside))
         } else {
             repeats
         };
         let worst = self.find_highest(gate);
-        // A repeated finding is shown at its first workload, so only the last ones can do without theirs.
-        let running = self.workloads.iter().rposition(|reported| !reported.is_scaled_to_zero());
-        for (index, (reported, findings)) in self.number_findings().into_iter().enumerate() {
-            if is_folded && text.is_brief && self.comparison.is_none() && Some(index) > running {
-                page.scaled_to_zero(reported)?;
+        // Only the scaled-to-zero workloads after the last running one are shortened, since a repeated finding is shown
+        // at the first workload that has it.
+        let running = self.workloads.iter().rposition(|checked| !checked.is_scaled_to_zero());
+        for (index, (checked, findings)) in self.number_findings().into_iter().enumerate() {
+            if is_collapsed && text.is_brief && self.comparison.is_none() && Some(index) > running {
+                page.scaled_to_zero(checked)?;
                 continue;
             }
-            let shown = findings.iter().filter(|found| found.counts() && !found.is_unknown());
-            let shown = shown.filter(|found| repeats.is_first(found) && !(is_folded && found.is_aside));
+            let shown = findings.iter().filter(|finding| finding.counts() && !finding.is_unknown());
+            let shown = shown.filter(|finding| repeats.is_first(finding) && !(is_collapsed && finding.is_aside));
             let (minor, mut shown): (Vec<_>, Vec<_>) =
-                shown.partition(|found| is_folded && is_minor(found, gate, worst));
-            shown.sort_by_key(|found| found.finding().severity < Severity::High && !is_never_minor(found));
-            for found in minor {
-                *folded.entry(&found.item.finding().rule).or_default() += 1;
+                shown.partition(|finding| is_collapsed && is_minor(finding, gate, worst));
+            shown.sort_by_key(|finding| finding.finding().severity < Severity::High && !is_never_minor(finding));
+            for finding in minor {
+                *minor_counts.entry(&finding.item.finding().rule).or_default() += 1;
             }
             if !shown.is_empty() {
-                // Findings name their own files, but not the overlay or release that they are rendered by.
-                let spot = if text.is_brief && !reported.is_rendered { None } else { reported.spot.as_ref() };
-                page.title(&reported.title(), spot)?;
+                // A finding shows its own file, but not the overlay or release that renders it, so the title keeps the
+                // location of a rendered workload.
+                let spot = if text.is_brief && !checked.is_rendered { None } else { checked.spot.as_ref() };
+                page.title(&checked.title(), spot)?;
                 page.findings(&shown, text, &repeats)?;
             }
         }
         page.exceptions(text)?;
-        page.folded(&folded)?;
-        if is_folded && self.is_all_down() {
+        page.folded(&minor_counts)?;
+        if is_collapsed && self.is_all_down() {
             page.repairs(&self.repairs)?;
             page.summary(text)?;
             return page.next_steps(self);
         }
-        self.write_closing(page, text, &repeats, is_folded)
+        self.write_closing(page, text, &repeats, is_collapsed)
     }
 
-    /// Writes the sections after the findings.
+    /// Writes the sections that follow the findings, from the unknown facts to the next steps.
     fn write_closing(
         &self,
         page: &mut Page<'_>,
         text: &ReportText,
         repeats: &Repeats,
-        is_folded: bool,
+        is_collapsed: bool,
     ) -> io::Result<()> {
-        page.quiet_section("Not determined", self, repeats, |found| found.counts() && found.is_unknown())?;
+        page.quiet_section("Not determined", self, repeats, |finding| finding.counts() && finding.is_unknown())?;
         page.advice_on_unknown(self)?;
-        // A baseline may hold hundreds: the summary counts them.
-        page.quiet_section("Suppressed", self, &Repeats::of_suppressed(self), |found| {
-            found.suppressed_by().is_some_and(|by| !(is_folded && by == "baseline"))
+        // Findings that a baseline suppresses may number hundreds, so by default only the summary counts them.
+        page.quiet_section("Suppressed", self, &Repeats::of_suppressed(self), |finding| {
+            finding.suppressed_by().is_some_and(|by| !(is_collapsed && by == "baseline"))
         })?;
         page.repairs(&self.repairs)?;
         page.rollouts(self, Naming::All)?;
         page.namespace_modes(&self.namespace_modes)?;
         page.deaths(self)?;
-        if !is_folded {
+        if !is_collapsed {
             page.repeats_shown(self, repeats)?;
         }
         page.summary(text)?;
         page.next_steps(self)
     }
 
-    /// Writes an audit with one line for each workload.
+    /// Writes the short form of a large audit, with one table row for each workload.
     fn write_fleet(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
         page.fleet(self)?;
         page.exceptions(text)?;
@@ -131,91 +135,91 @@ impl RunReport {
 }
 
 impl Page<'_> {
-    /// Sums up the findings of a workload without Pods in one line.
-    fn scaled_to_zero(&mut self, reported: &CheckedWorkload) -> io::Result<()> {
-        let findings = reported.findings.iter().filter(|found| found.counts() && !found.is_unknown());
-        let Some(worst) = findings.clone().map(|found| found.finding().severity).max() else { return Ok(()) };
-        let spot = reported.spot.as_ref().map_or(String::new(), |spot| format!(" ({spot})"));
+    /// Writes one line that summarises the findings of a workload which is scaled to zero.
+    fn scaled_to_zero(&mut self, checked: &CheckedWorkload) -> io::Result<()> {
+        let findings = checked.findings.iter().filter(|finding| finding.counts() && !finding.is_unknown());
+        let Some(worst) = findings.clone().map(|finding| finding.finding().severity).max() else { return Ok(()) };
+        let spot = checked.spot.as_ref().map_or(String::new(), |spot| format!(" ({spot})"));
         let count = counted(findings.count(), "finding");
         self.wrapped(
-            &format!("{}{spot} is scaled to 0; `--all` shows its {count}, up to {worst}", reported.title()),
+            &format!("{}{spot} is scaled to 0; `--all` shows its {count}, up to {worst}", checked.title()),
             0,
         )?;
         writeln!(self.out)
     }
 
     fn exceptions(&mut self, text: &ReportText) -> io::Result<()> {
-        for found in &number(&text.report.exceptions, 0) {
-            self.title(&found.finding().at.object, None)?;
-            self.findings(&[found], text, &Repeats::default())?;
+        for finding in &number(&text.report.exceptions, 0) {
+            self.title(&finding.finding().at.object, None)?;
+            self.findings(&[finding], text, &Repeats::default())?;
         }
         Ok(())
     }
 
     fn findings(
         &mut self,
-
         findings: &[&Numbered<CheckedFinding>],
         text: &ReportText,
         repeats: &Repeats,
     ) -> io::Result<()> {
         if !text.is_brief {
-            return findings.iter().try_for_each(|located| self.finding(located, text, repeats));
+            return findings.iter().try_for_each(|checked| self.finding(checked, text, repeats));
         }
-        for (index, located) in findings.iter().enumerate() {
-            // The caveat of a chart holds for the whole workload, so only the first finding states it.
-            let later = located.weighed.assumed.as_ref().filter(|_| index > 0);
+        for (index, checked) in findings.iter().enumerate() {
+            // A chart's caveat applies to the whole workload, so only the first finding's message includes it.
+            let later = checked.weighed.assumed.as_ref().filter(|_| index > 0);
             let message =
-                later.and_then(|assumed| assumed.without_caveat.as_deref()).unwrap_or(located.brief_message());
-            self.brief_finding(located, message, text, repeats)?;
+                later.and_then(|assumed| assumed.without_caveat.as_deref()).unwrap_or(checked.brief_message());
+            self.brief_finding(checked, message, text, repeats)?;
         }
         writeln!(self.out)
     }
 
     fn brief_finding(
         &mut self,
-        located: &Numbered<CheckedFinding>,
+        checked: &Numbered<CheckedFinding>,
         message: &str,
         text: &ReportText,
         repeats: &Repeats,
     ) -> io::Result<()> {
         let report = text.report;
-        let finding = located.finding();
-        let spot = match &located.spot {
+        let finding = checked.finding();
+        let spot = match &checked.spot {
             Some(spot) => printable(&spot.to_string()),
             None if finding.at.object == finding.workload => printable(&finding.at.at.to_string()),
             None => place(&finding.at),
         };
         // Under `--fail-on`, the action decides the exit code.
         let action = match text.gate {
-            Gate::Action(_) => Some(describe_webhook(located, located.action(), report)),
+            Gate::Action(_) => Some(describe_webhook(checked, checked.action(), report)),
             Gate::Severity(_) => None,
         };
         self.heading(finding, &spot, action.as_deref())?;
         self.wrapped(message, INDENT)?;
-        if let Some(list) = repeats.list(located) {
+        if let Some(list) = repeats.list(checked) {
             self.wrapped(list, INDENT)?;
         }
-        if let Some((applicability, advice)) = located.brief_fix() {
-            // A fix that is safe for a new server need not be safe for a running one.
-            let action = if report.is_left_at_rollout(finding) { Action::Warn } else { located.action() };
-            self.advice(located, report, introduce_fix(applicability, action), advice)?;
+        if let Some((applicability, advice)) = checked.brief_fix() {
+            // An audit does not promise a fix that the next rollout skips: a fix that is safe for a new server may be
+            // unsafe for a running one.
+            let action = if report.is_left_at_rollout(finding) { Action::Warn } else { checked.action() };
+            self.advice(checked, report, introduce_fix(applicability, action), advice)?;
         }
-        for sentence in repeats.list_merged(located) {
+        for sentence in repeats.list_merged(checked) {
             self.wrapped(&sentence, INDENT)?;
         }
         Ok(())
     }
 
     /// Writes the severity, the rule, the place and the webhook's action, on one line if they fit.
-    fn heading(&mut self, finding: &Finding, spot: &str, action: Option<&str>) -> io::Result<()> {
+    fn heading(&mut self, finding: &Finding, location: &str, action: Option<&str>) -> io::Result<()> {
         let style = color(finding.severity);
         let start = format!("  {style}{:<6}{style:#}  {BOLD}{}{BOLD:#}", finding.severity.name(), finding.rule);
         let end = action.map(|action| format!("  {action}")).unwrap_or_default();
-        if spot.is_empty() {
+        if location.is_empty() {
             return writeln!(self.out, "{start}{end}");
         }
-        let heading = format!("{start}  {DIM}{spot}{DIM:#}{end}");
+        let heading = format!("{start}  {DIM}{location}{DIM:#}{end}");
         if self.fits(&heading) {
             return writeln!(self.out, "{heading}");
         }
@@ -225,95 +229,95 @@ impl Page<'_> {
             }
             _ => writeln!(self.out, "{start}{end}")?,
         }
-        writeln!(self.out, "{:INDENT$}{DIM}{spot}{DIM:#}", "")
+        writeln!(self.out, "{:INDENT$}{DIM}{location}{DIM:#}", "")
     }
 
     fn advice(
         &mut self,
-        located: &CheckedFinding,
+        checked: &CheckedFinding,
         report: &RunReport,
         introduction: &str,
         advice: &str,
     ) -> io::Result<()> {
-        let when = if report.has_quicker_cure(located.finding()) { " for good, after the step below" } else { "" };
-        let effect = if located.restarts { " (restarts its Pods)" } else { "" };
+        let when = if report.has_quicker_cure(checked.finding()) { " for good, after the step below" } else { "" };
+        let effect = if checked.restarts { " (restarts its Pods)" } else { "" };
         self.wrapped(&format!("{introduction}{when}: {advice}{effect}"), INDENT)
     }
 
-    fn finding(&mut self, found: &Numbered<CheckedFinding>, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
-        let (finding, report) = (found.finding(), text.report);
+    fn finding(&mut self, checked: &Numbered<CheckedFinding>, text: &ReportText, repeats: &Repeats) -> io::Result<()> {
+        let (finding, report) = (checked.finding(), text.report);
         let action = match text.gate {
-            Gate::Action(_) => found.action(),
-            Gate::Severity(_) => report.find_action_at_creation(found),
+            Gate::Action(_) => checked.action(),
+            Gate::Severity(_) => report.find_action_at_creation(checked),
         };
-        let spot = found.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
-        self.heading(finding, &spot, Some(&describe_webhook(found, action, report)))?;
+        let spot = checked.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
+        self.heading(finding, &spot, Some(&describe_webhook(checked, action, report)))?;
         self.wrapped(&finding.message, INDENT)?;
-        if let Some(list) = repeats.list(found) {
+        if let Some(list) = repeats.list(checked) {
             self.wrapped(list, INDENT)?;
         }
-        self.excerpts(found, &report.excerpts, color(finding.severity))?;
+        self.excerpts(checked, &report.excerpts, color(finding.severity))?;
         if let Some(fix) = &finding.fix {
-            self.advice(found, report, introduce_fix(fix.applicability, found.action()), &fix.description)?;
+            self.advice(checked, report, introduce_fix(fix.applicability, checked.action()), &fix.description)?;
         }
-        // The fix's description has named a lack of room.
+        // A lack of capacity is not repeated as the reason, since the fix's description already mentions it.
         let no_room = finding.fix.as_ref().and_then(|fix| fix.no_room.as_ref());
-        if let Some(why) = found.weighed.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
+        if let Some(why) = checked.weighed.judged.unapplied.as_ref().filter(|why| Some(*why) != no_room) {
             self.wrapped(&format!("not applied at admission: {why}"), INDENT)?;
         }
-        for sentence in repeats.list_merged(found) {
+        for sentence in repeats.list_merged(checked) {
             self.wrapped(&sentence, INDENT)?;
         }
         writeln!(self.out)
     }
 
-    /// Counts the folded findings by their rules.
-    fn folded(&mut self, counts: &BTreeMap<&str, usize>) -> io::Result<()> {
-        if counts.is_empty() {
+    /// Writes the number of minor findings of each rule, in place of those findings.
+    fn folded(&mut self, counts_by_rule: &BTreeMap<&str, usize>) -> io::Result<()> {
+        if counts_by_rule.is_empty() {
             return Ok(());
         }
         writeln!(
             self.out,
             "{DIM}{} of low or info; `--all` shows each{DIM:#}",
-            counted(counts.values().sum(), "finding")
+            counted(counts_by_rule.values().sum(), "finding")
         )?;
-        let rules: Vec<String> = counts.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
+        let rules: Vec<String> = counts_by_rule.iter().map(|(rule, count)| format!("{rule} ({count})")).collect();
         self.wrapped(&rules.join(", "), 2)?;
         writeln!(self.out)
     }
 
-    /// A section for what is not at fault.
+    /// Writes a dimmed section, such as "Suppressed", with the findings for which `should_list` returns true.
     fn quiet_section(
         &mut self,
         title: &str,
         report: &RunReport,
         repeats: &Repeats,
-        belongs: impl Fn(&CheckedFinding) -> bool,
+        should_list: impl Fn(&CheckedFinding) -> bool,
     ) -> io::Result<()> {
         let mut is_empty = true;
-        for (reported, findings) in report.number_findings() {
-            let mut found = findings.iter().filter(|found| belongs(found) && repeats.is_first(found)).peekable();
-            if found.peek().is_none() {
+        for (checked, findings) in report.number_findings() {
+            let mut listed = findings.iter().filter(|item| should_list(item) && repeats.is_first(item)).peekable();
+            if listed.peek().is_none() {
                 continue;
             }
             if is_empty {
                 writeln!(self.out, "{DIM}{title}{DIM:#}")?;
             }
             is_empty = false;
-            self.quiet_title(reported)?;
-            let found: Vec<&Numbered<CheckedFinding>> = found.collect();
-            let findings: Vec<&Finding> = found.iter().map(|found| found.finding()).collect();
+            self.quiet_title(checked)?;
+            let listed: Vec<&Numbered<CheckedFinding>> = listed.collect();
+            let findings: Vec<&Finding> = listed.iter().map(|item| item.finding()).collect();
             for group in group_findings(&findings) {
                 let line = match group {
                     ReportedFinding::Unseen(text) => text,
                     ReportedFinding::Finding(finding) => {
-                        let located = found.iter().find(|found| std::ptr::eq(found.finding(), finding));
-                        located.map(|found| quiet_line(found)).unwrap_or_default()
+                        let matching = listed.iter().find(|item| std::ptr::eq(item.finding(), finding));
+                        matching.map(|item| quiet_line(item)).unwrap_or_default()
                     }
                 };
                 self.wrapped(&line, 4)?;
-                let own = found.iter().find(|found| quiet_line(found) == line);
-                if let Some(list) = own.and_then(|found| repeats.list(found)) {
+                let source = listed.iter().find(|item| quiet_line(item) == line);
+                if let Some(list) = source.and_then(|item| repeats.list(item)) {
                     self.wrapped(list, 6)?;
                 }
             }
@@ -321,16 +325,20 @@ impl Page<'_> {
         if is_empty { Ok(()) } else { writeln!(self.out) }
     }
 
-    fn quiet_title(&mut self, reported: &CheckedWorkload) -> io::Result<()> {
-        let spot = reported.spot.as_ref().map_or(String::new(), |spot| format!("  {spot}"));
-        let object = printable(&reported.title());
+    fn quiet_title(&mut self, checked: &CheckedWorkload) -> io::Result<()> {
+        let spot = checked.spot.as_ref().map_or(String::new(), |spot| format!("  {spot}"));
+        let object = printable(&checked.title());
         writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
     }
 
-    /// Says why the text has more findings than its summary counts.
+    /// Writes a note if the text lists more findings than the summary counts, because some have the same cause.
     fn repeats_shown(&mut self, report: &RunReport, shown: &Repeats) -> io::Result<()> {
         let totals = Repeats::of_totals(report);
-        match number(report.all(), 0).iter().filter(|found| shown.is_first(found) && !totals.is_first(found)).count() {
+        match number(report.all(), 0)
+            .iter()
+            .filter(|finding| shown.is_first(finding) && !totals.is_first(finding))
+            .count()
+        {
             0 => Ok(()),
             1 => self.wrapped("1 finding above has the cause of another, and is counted with it.", 0),
             count => {
@@ -346,10 +354,10 @@ impl Page<'_> {
         }
         let parts = count_findings(report);
         let workloads = counted(report.workloads.len(), "Redis workload");
-        let found = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
+        let counts = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
         let objects = counted(report.objects, "object");
         let namespace = report.namespace.as_ref().map_or(String::new(), |name| format!(" of namespace {name}"));
-        let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{found}", printable(&namespace));
+        let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{counts}", printable(&namespace));
         writeln!(self.out, "{}", self.width.map(|width| fill(&summary, width, "")).unwrap_or(summary))?;
         if report.is_of_fleet() && report.chosen_rules().is_empty() {
             self.wrapped(&Totals::of_audit(report).describe(), 0)?;
@@ -371,7 +379,7 @@ impl Page<'_> {
             writeln!(self.out, "{DIM}`-n NAMESPACE` audits another namespace, `-A` all of them.{DIM:#}")?;
         }
         self.fixable(report)?;
-        if report.counted().any(|found| !found.is_unknown()) {
+        if report.counted().any(|finding| !finding.is_unknown()) {
             let offer = if text.is_brief {
                 "how to fix or silence one; `--details` shows more"
             } else {
@@ -383,15 +391,15 @@ impl Page<'_> {
     }
 }
 
-/// Counts the findings by severity, and then what was not judged.
+/// Lists the summary's counts: the findings by severity, then the unknown, suppressed, unjudged and unreadable items.
 fn count_findings(report: &RunReport) -> Vec<String> {
     let repeats = Repeats::of_totals(report);
     let mut shown = number(report.all(), 0);
-    shown.retain(|found| found.counts() && repeats.is_first(found));
+    shown.retain(|finding| finding.counts() && repeats.is_first(finding));
     let mut parts = Vec::new();
     for severity in Severity::ALL.into_iter().rev() {
-        let known = shown.iter().filter(|found| !found.is_unknown());
-        let count = known.filter(|found| found.finding().severity == severity).count();
+        let known = shown.iter().filter(|finding| !finding.is_unknown());
+        let count = known.filter(|finding| finding.finding().severity == severity).count();
         if count > 0 {
             parts.push(format!("{0}{count} {severity}{0:#}", color(severity)));
         }
@@ -401,7 +409,7 @@ fn count_findings(report: &RunReport) -> Vec<String> {
         parts.push(if report.comparison.is_some() { "no new finding" } else { "nothing wrong" }.to_owned());
     }
     let others = [
-        (shown.iter().filter(|found| found.is_unknown()).count(), "unknown"),
+        (shown.iter().filter(|finding| finding.is_unknown()).count(), "unknown"),
         (report.suppressed(), "suppressed"),
         (report.passed_over, "not judged"),
         (report.unreadable.len(), "unreadable"),
@@ -414,12 +422,12 @@ fn count_findings(report: &RunReport) -> Vec<String> {
     parts
 }
 
-/// Says what the webhook does about a finding, and what more it would do under a newer ruleset.
-fn describe_webhook(located: &CheckedFinding, action: Action, report: &RunReport) -> String {
+/// Describes the webhook's action on a finding, and any stronger action that a newer ruleset would bring.
+fn describe_webhook(checked: &CheckedFinding, action: Action, report: &RunReport) -> String {
     let style = if action == Action::Deny { BOLD } else { DIM };
-    let newer = report.newer_action(located).map(describe_newer_action).unwrap_or_default();
-    let is_left = action == Action::Mutate && report.is_left_at_rollout(located.finding());
-    let when = if is_left { " on create" } else { "" };
+    let newer = report.newer_action(checked).map(describe_newer_action).unwrap_or_default();
+    let is_unfixed = action == Action::Mutate && report.is_left_at_rollout(checked.finding());
+    let when = if is_unfixed { " on create" } else { "" };
     format!("{style}webhook: {}{when}{newer}{style:#}", describe_action(action))
 }
 
@@ -437,10 +445,10 @@ fn describe_newer_action(NewerAction { action, ruleset, source, .. }: NewerActio
     format!("; {} with {setting} {ruleset}", describe_action(action))
 }
 
-/// One line of a quiet section.
-fn quiet_line(found: &CheckedFinding) -> String {
-    let finding = found.finding();
-    match (found.suppressed_by(), &found.spot) {
+/// Formats a suppressed finding or an unknown fact as one line.
+fn quiet_line(checked: &CheckedFinding) -> String {
+    let finding = checked.finding();
+    match (checked.suppressed_by(), &checked.spot) {
         (Some(by), _) => format!("{} {} by {by}: {}", finding.severity, finding.rule, finding.message),
         (None, Some(spot)) if finding.at.line.is_some() => format!("{} ({spot})", finding.message),
         (None, _) => finding.message.clone(),
@@ -456,14 +464,13 @@ pub(super) fn color(severity: Severity) -> Style {
     }
 }
 
-/// Returns true for a finding of low or info that is not denied, and does not decide the exit code. `worst` is the
-/// highest severity that fails the run.
-fn is_minor(found: &CheckedFinding, gate: Gate, worst: Option<Severity>) -> bool {
-    let severity = found.finding().severity;
-    let decides = found.fails(gate) && (matches!(gate, Gate::Action(_)) || worst == Some(severity));
-    severity <= Severity::Low && found.action() != Action::Deny && !decides && !is_never_minor(found)
+/// Returns true for a finding of severity low or info that is not denied and does not decide the exit code.
+fn is_minor(checked: &CheckedFinding, gate: Gate, worst_failing_severity: Option<Severity>) -> bool {
+    let severity = checked.finding().severity;
+    let decides = checked.fails(gate) && (matches!(gate, Gate::Action(_)) || worst_failing_severity == Some(severity));
+    severity <= Severity::Low && checked.action() != Action::Deny && !decides && !is_never_minor(checked)
 }
 
-fn is_never_minor(found: &CheckedFinding) -> bool {
-    rules::entry(&found.finding().rule).is_some_and(|entry| entry.traits.is_never_minor)
+fn is_never_minor(checked: &CheckedFinding) -> bool {
+    rules::entry(&checked.finding().rule).is_some_and(|entry| entry.traits.is_never_minor)
 }

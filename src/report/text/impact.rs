@@ -1,4 +1,4 @@
-//! The impact of a policy for people: only what differs between the two policies.
+//! The text output of `policy impact`, which shows only the differences between the old and the new policies.
 
 use std::io;
 
@@ -43,7 +43,7 @@ impl ToText for Impact {
     }
 }
 
-/// What is said of one workload.
+/// The output lines for one workload: the effects on its creation, on its next rollout and on its Pods.
 struct WorkloadLines {
     create: Vec<String>,
     rollout: Vec<String>,
@@ -78,7 +78,7 @@ impl WorkloadLines {
     }
 }
 
-/// A line for each change that there is.
+/// Returns one line for each kind of change, such as `denied: RULE` or `no longer warned: RULE`.
 fn rule_lines(changes: &RuleChanges) -> Vec<String> {
     let named = [
         ("denied", &changes.denied),
@@ -89,9 +89,9 @@ fn rule_lines(changes: &RuleChanges) -> Vec<String> {
         ("no longer warned", &changes.no_longer_warned),
     ];
     let mut lines = Vec::new();
-    for (what, rules) in named {
+    for (label, rules) in named {
         if !rules.is_empty() {
-            lines.push(format!("{what}: {}", rules.join(", ")));
+            lines.push(format!("{label}: {}", rules.join(", ")));
         }
     }
     if changes.unsettled {
@@ -131,16 +131,16 @@ fn write_summary(page: &mut Page<'_>, summary: &Summary) -> io::Result<()> {
             "At that rollout {drifting} will drift, and {losing_values} will lose values that Plimsoll wrote."
         )?;
     }
-    let (given, left) = (summary.given_maxmemory, summary.left_without_maxmemory);
-    if given + left == 0 {
+    let (given, without) = (summary.given_maxmemory, summary.left_without_maxmemory);
+    if given + without == 0 {
         return Ok(());
     }
     let (gets, its) = if given == 1 { ("gets", "its") } else { ("get", "their") };
-    let stay = if left == 1 { "stays" } else { "stay" };
+    let stay = if without == 1 { "stays" } else { "stay" };
     let given = counted(given, "existing server");
     writeln!(
         page.out,
-        "{given} {gets} a maxmemory at {its} next rollout, {left} {stay} without (spec.maxmemory.existing)."
+        "{given} {gets} a maxmemory at {its} next rollout, {without} {stay} without (spec.maxmemory.existing)."
     )
 }
 
@@ -159,7 +159,7 @@ pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) 
         writeln!(page.out, "  {}  {}{nodes}", printable(namespace), signed_size(memory.added.bytes))?;
         for quota in &memory.quotas {
             writeln!(page.out, "    {}", printable(&describe_quota(quota)))?;
-            assumes_no_default_class |= quota.left.as_ref().is_ok_and(|left| left.assumes_no_default_class);
+            assumes_no_default_class |= quota.left.as_ref().is_ok_and(|remaining| remaining.assumes_no_default_class);
         }
     }
     if assumes_no_default_class {
@@ -170,21 +170,22 @@ pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) 
 
 fn describe_quota(quota: &Quota) -> String {
     let hard = format!("quota {} of {}", quota.name, size::quantity(quota.hard));
-    let left = match &quota.left {
-        Ok(left) => left,
+    let remaining = match &quota.left {
+        Ok(remaining) => remaining,
         Err(why) => return format!("{hard}: can't be counted, since {why}"),
     };
-    let scopes = if left.scopes.is_empty() { String::new() } else { format!(" ({})", left.scopes.join("; ")) };
-    let bytes = size::quantity(left.bytes.unsigned_abs());
-    let bytes = if left.bytes < 0 { format!("exceeded by {bytes}") } else { format!("{bytes} left") };
-    let nodes = match left.each_node {
+    let scopes =
+        if remaining.scopes.is_empty() { String::new() } else { format!(" ({})", remaining.scopes.join("; ")) };
+    let bytes = size::quantity(remaining.bytes.unsigned_abs());
+    let bytes = if remaining.bytes < 0 { format!("exceeded by {bytes}") } else { format!("{bytes} left") };
+    let nodes = match remaining.each_node {
         0 => String::new(),
         amount => format!(" with one node, {} for each node more", signed_size(amount.saturating_neg())),
     };
     format!("{hard}{scopes}: {bytes}{nodes}")
 }
 
-/// An amount with its sign.
+/// Formats a number of bytes as a quantity with a leading `+` or `-`.
 fn signed_size(bytes: i64) -> String {
     format!("{}{}", if bytes < 0 { '-' } else { '+' }, size::quantity(bytes.unsigned_abs()))
 }

@@ -1,4 +1,4 @@
-//! Marks for people: what `why` prints.
+//! The text output of `plimsoll why`: the values that Plimsoll wrote, as recorded in each workload's mark.
 
 use std::io;
 
@@ -17,8 +17,9 @@ impl ToText for Marks {
 fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<()> {
     let name = &workload.object;
     if workload.is_unreadable {
-        let what = format!("its annotation {MARK_ANNOTATION} can't be read, so no value counts as written by Plimsoll");
-        return writeln!(page.out, "{name}: {what}");
+        let message =
+            format!("its annotation {MARK_ANNOTATION} can't be read, so no value counts as written by Plimsoll");
+        return writeln!(page.out, "{name}: {message}");
     }
     if workload.values.is_empty() {
         let hint = if name.kind == "Pod" { "; for the values of its Pod template, ask about its workload" } else { "" };
@@ -32,14 +33,14 @@ fn write_workload(page: &mut Page<'_>, workload: &MarkedWorkload) -> io::Result<
         if let Some(source) = describe_source(value) {
             writeln!(page.out, "    from:   {source}")?;
         }
-        // The JSON keeps the released word.
+        // The JSON output keeps the released status `holds`; only the text shows `still in effect`.
         let now = if value.holds { value.now.replacen("holds", "still in effect", 1) } else { value.now.clone() };
         writeln!(page.out, "    now:    {now}")?;
     }
     Ok(())
 }
 
-/// Where a directive comes from, and how it is delivered.
+/// Describes how a directive's value was derived and where it was written; `None` if the value has no delivery.
 fn describe_source(value: &MarkedValue) -> Option<String> {
     let delivery = match value.via.as_deref()?.split_once(':') {
         Some(("env", name)) => format!("the environment variable {name}"),
@@ -56,7 +57,7 @@ fn describe_source(value: &MarkedValue) -> Option<String> {
     let Some(percent) = measure_share(&value.set, limit) else {
         return Some(format!("the limit {limit} by {derive}, added to {delivery}"));
     };
-    // The ratio in another derivation's name is only its ceiling.
+    // Only a derivation other than `ratio` is named, and without its ratio, which is only an upper bound there.
     let method = match derive.split(':').next() {
         Some("ratio") | None => String::new(),
         Some(name) => format!(" ({name})"),

@@ -1,4 +1,5 @@
-//! Reports for people, one file a report; here is the text of the models, with places that editors and terminals open.
+//! The text output of reports, one submodule for each kind. This file prints the models for `inspect`, with source
+//! locations that editors and terminals can open.
 
 mod advice;
 mod audit;
@@ -69,20 +70,20 @@ impl Page<'_> {
         Ok(())
     }
 
-    /// The line above what is said of an object.
+    /// Writes the heading of an object: its name, and its source location if it has one.
     fn title(&mut self, object: &dyn Display, spot: Option<&Location>) -> io::Result<()> {
         let spot = spot.map_or(String::new(), |spot| format!("  {DIM}{}{DIM:#}", printable(&spot.to_string())));
         writeln!(self.out, "{BOLD}{}{BOLD:#}{spot}", printable(&object.to_string()))
     }
 }
 
-/// A place whose object is in no file.
+/// Formats a place as its object and JSON pointer, for an object that has no source file.
 fn place(place: &Place) -> String {
     let line = place.line.map_or(String::new(), |line| format!(" line {line}"));
     printable(format!("{} {}{line}", place.object, place.at).trim_end())
 }
 
-/// The model of one workload.
+/// The methods that print the model of one workload for `inspect`.
 impl Page<'_> {
     fn workload(&mut self, model: &Model, facts: &ModelFacts) -> io::Result<()> {
         let workload = &model.workload;
@@ -135,9 +136,9 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn head(&mut self, what: &str, name: &str, more: &str) -> io::Result<()> {
+    fn head(&mut self, label: &str, name: &str, details: &str) -> io::Result<()> {
         let name = if name.is_empty() { String::new() } else { format!(" {BOLD}{}{BOLD:#}", printable(name)) };
-        writeln!(self.out, "  {what}{name}{DIM}{}{DIM:#}", printable(more))
+        writeln!(self.out, "  {label}{name}{DIM}{}{DIM:#}", printable(details))
     }
 
     fn line(&mut self, depth: usize, key: &str, value: &str) -> io::Result<()> {
@@ -178,7 +179,7 @@ impl Page<'_> {
         Ok(())
     }
 
-    fn config(&mut self, model: &Model, config: &Config, stored: Option<&Storage>) -> io::Result<()> {
+    fn config(&mut self, model: &Model, config: &Config, data_storage: Option<&Storage>) -> io::Result<()> {
         self.line(2, "maxmemory", &model.show(&config.maxmemory, |bytes| show_maxmemory(config, *bytes), "unset"))?;
         self.line(2, "policy", &model.show(&config.maxmemory_policy, Clone::clone, "unset, so noeviction"))?;
         let persistence = match &config.persistence {
@@ -187,8 +188,8 @@ impl Page<'_> {
             Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         };
         self.line(2, "persistence", &persistence)?;
-        if let Some(found) = stored {
-            self.line(2, "storage", &storage::storage(found))?;
+        if let Some(data_storage) = data_storage {
+            self.line(2, "storage", &storage::storage(data_storage))?;
         }
         for problem in &config.problems {
             let certainty = if problem.certain { "refused" } else { "maybe refused" };
@@ -207,11 +208,11 @@ fn show_maxmemory(config: &Config, bytes: u64) -> String {
 }
 
 impl Model {
-    /// A value with its origin, or why there is none.
-    fn show<T>(&self, fact: &Fact<Setting<T>>, show: impl Fn(&T) -> String, unset: &str) -> String {
+    /// Formats a fact as its value and origin, as `unset_text`, or as the reason why it is unknown.
+    fn show<T>(&self, fact: &Fact<Setting<T>>, format_value: impl Fn(&T) -> String, unset_text: &str) -> String {
         match fact {
-            Fact::Set(setting) => format!("{}, from {}", show(&setting.value), self.origin(&setting.origin)),
-            Fact::Unset => unset.to_owned(),
+            Fact::Set(setting) => format!("{}, from {}", format_value(&setting.value), self.origin(&setting.origin)),
+            Fact::Unset => unset_text.to_owned(),
             Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
         }
     }
@@ -230,13 +231,13 @@ fn describe_service(governing: &GoverningService) -> String {
     if governing.name.is_empty() {
         return "none named".to_owned();
     }
-    let what = match &governing.service {
+    let state = match &governing.service {
         Fact::Set(service) if service.headless => "headless".to_owned(),
         Fact::Set(_) => "not headless".to_owned(),
         Fact::Unset => "not found".to_owned(),
         Fact::Unknown(needs) => format!("unknown: {}", needs.reason()),
     };
-    format!("{}, {what}", governing.name)
+    format!("{}, {state}", governing.name)
 }
 
 fn describe_strategy(strategy: Strategy) -> &'static str {
@@ -263,7 +264,7 @@ fn describe_memory(memory: &Memory) -> String {
     }
 }
 
-/// Both as written, if one of them is not a valid memory quantity.
+/// Describes the memory request and limit as they are written, for the case that either is not a valid quantity.
 fn describe_malformed(memory: &Memory) -> String {
     let wrong = memory.malformed.iter().map(|wrong| {
         let name = if wrong.is_limit { "limit" } else { "request" };
@@ -275,7 +276,7 @@ fn describe_malformed(memory: &Memory) -> String {
     request.chain(limit).chain(wrong).collect::<Vec<_>>().join("; ")
 }
 
-/// What a LimitRange gives.
+/// Describes the default memory request and limit that a LimitRange supplies.
 fn describe_defaults(memory: &Memory) -> String {
     let amount = |bytes: u64| Quantity::of_bytes(bytes).to_string();
     let limit = memory.default_limit.map(|bytes| format!("limit {}", amount(bytes)));
@@ -318,7 +319,7 @@ fn describe_probe(probe: &Probe) -> String {
     )
 }
 
-/// Bytes as redis.conf writes them.
+/// Formats bytes in redis.conf's unit `mb` if that is exact, and otherwise as `N bytes`.
 fn size(bytes: u64) -> String {
     match bytes {
         bytes if bytes >= 1 << 20 && bytes % (1 << 20) == 0 => format!("{}mb", bytes >> 20),

@@ -1,4 +1,4 @@
-//! The namespaces of an audit by their mode, and by whether they could be enforced.
+//! Lists the namespaces of an audit, grouped by mode and by whether `enforce` would deny any of their workloads.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,7 +8,7 @@ use crate::kubernetes::printable;
 use crate::policy::Mode;
 use crate::report::page::{BOLD, Page, counted};
 
-/// The most namespaces that one line names.
+/// The maximum number of namespaces that one line lists by name.
 const MAX_NAMED: usize = 30;
 
 impl Page<'_> {

@@ -1,4 +1,4 @@
-//! What differs between two states of an object, as YAML with the place of each change.
+//! Prints the difference between two versions of an object as a YAML diff, with the field path of each change.
 
 use std::io;
 
@@ -15,11 +15,11 @@ const ADDED: Style = AnsiColor::Green.on_default();
 const REMOVED: Style = AnsiColor::Red.on_default();
 const PLACE: Style = AnsiColor::Cyan.on_default();
 
-/// Lines of context around a change.
+/// The number of unchanged lines that are shown around a change.
 const CONTEXT: usize = 1;
 const INDENT: usize = 4;
 
-/// Writes what differs.
+/// Writes the change of an object as a YAML diff.
 pub(super) fn write_diff(page: &mut Page<'_>, change: &ObjectChange) -> io::Result<()> {
     let (before, after) = (yaml_lines::lines(change.before.value()), yaml_lines::lines(change.after.value()));
     let (old, new) = (collect_texts(&before), collect_texts(&after));
@@ -34,7 +34,7 @@ fn collect_texts(lines: &[Line]) -> Vec<&str> {
     lines.iter().map(|line| line.text.as_str()).collect()
 }
 
-/// The lines of one group of changes. Leading context locates a change; trailing context adds nothing.
+/// Returns the lines of one diff hunk. Leading context is kept to locate the change, and trailing context is dropped.
 fn changed_lines<'a>(group: &[DiffOp], before: &'a [Line], after: &'a [Line]) -> Vec<(ChangeTag, &'a Line)> {
     let mut lines = Vec::new();
     for operation in group {
@@ -57,25 +57,26 @@ fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &Line)]) -> io::Result<(
     writeln!(page.out, "{:INDENT$}{PLACE}@@ {place} @@{PLACE:#}", "")?;
     let common = lines.iter().map(|(_, line)| measure_indent(&line.text)).min().unwrap_or(0);
     for (tag, line) in lines {
-        let (sign, style) = match tag {
+        let (marker, style) = match tag {
             ChangeTag::Equal => (' ', DIM),
             ChangeTag::Delete => ('-', REMOVED),
             ChangeTag::Insert => ('+', ADDED),
         };
         let text = truncate_line(line.text.get(common..).unwrap_or_default(), page_width(page));
-        writeln!(page.out, "{:INDENT$}{style}{sign} {text}{style:#}", "")?;
+        writeln!(page.out, "{:INDENT$}{style}{marker} {text}{style:#}", "")?;
     }
     Ok(())
 }
 
-/// A line of YAML is cut rather than wrapped: the mark is long and says nothing that the rest does not.
+/// Truncates a YAML line to the page width. Lines are not wrapped, since the mark annotation is long and only repeats
+/// the rest of the diff.
 fn truncate_line(text: &str, width: usize) -> String {
     let text = printable(text);
-    let room = width.saturating_sub(INDENT + 2).max(20);
-    if text.chars().count() <= room {
+    let max_chars = width.saturating_sub(INDENT + 2).max(20);
+    if text.chars().count() <= max_chars {
         return text;
     }
-    text.chars().take(room - 1).chain(['…']).collect()
+    text.chars().take(max_chars - 1).chain(['…']).collect()
 }
 
 fn measure_indent(text: &str) -> usize {
@@ -87,7 +88,7 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    fn diff(before: &Value, after: &Value) -> String {
+    fn format_diff(before: &Value, after: &Value) -> String {
         let mut out = Vec::new();
         let change = ObjectChange::between(before, after).unwrap();
         write_diff(&mut Page::new(&mut out, Some(80)), &change).unwrap();
@@ -95,17 +96,17 @@ mod tests {
     }
 
     #[test]
-    fn a_change_beside_a_password_is_only_mentioned() {
+    fn hides_a_change_next_to_a_password() {
         let text = |seconds: u8| json!({"probe": format!("REDISCLI_AUTH=hunter2 timeout {seconds} redis-cli ping")});
-        assert_eq!(diff(&text(1), &text(5)), "    (the change is next to a password: not shown)\n");
+        assert_eq!(format_diff(&text(1), &text(5)), "    (the change is next to a password: not shown)\n");
         assert!(ObjectChange::between(&text(1), &text(1)).is_none());
     }
 
     #[test]
-    fn a_diff_names_the_container() {
+    fn names_the_container_in_the_hunk_header() {
         let object = |memory: &str| json!({"containers": [{"name": "redis", "requests": {"memory": memory}}, {"name": "other", "a": 1}]});
         assert_eq!(
-            diff(&object("1Mi"), &object("1Gi")),
+            format_diff(&object("1Mi"), &object("1Gi")),
             "    @@ containers[redis].requests @@\n      requests:\n    -   memory: 1Mi\n    +   memory: 1Gi\n"
         );
     }

@@ -1,4 +1,4 @@
-//! A saved report for people: counted in a table, with its past.
+//! The text overview of a saved report: a table of finding counts, and the trend over earlier reports.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -30,9 +30,9 @@ impl ToText for Overview<'_> {
         if !selection.is_empty() {
             page.wrapped(&format!("only {}", selection.join("; ")), 0)?;
         }
-        let mut standings = list_standings(self.report);
-        standings.sort_by_cached_key(Standing::risk);
-        page.wrapped(&count_totals(self.report, &standings).describe(), 0)?;
+        let mut summaries = list_standings(self.report);
+        summaries.sort_by_cached_key(Standing::risk);
+        page.wrapped(&count_totals(self.report, &summaries).describe(), 0)?;
         for caveat in list_caveats(self.report.sections.settings.as_ref(), summary.unknown) {
             page.wrapped(caveat, 0)?;
         }
@@ -57,7 +57,7 @@ impl ToText for Overview<'_> {
         }
         writeln!(page.out, "{}", self.groups())?;
         if !selection.is_empty() {
-            write_work_list(page, self.report, &standings)?;
+            write_work_list(page, self.report, &summaries)?;
         }
         if self.trend.len() > 1 {
             writeln!(page.out, "\n{}", format_trend(self.trend))?;
@@ -83,27 +83,27 @@ impl Overview<'_> {
 }
 
 /// Writes each workload with its incidents, its high, medium and denied findings, and then the first tasks.
-fn write_work_list(page: &mut Page<'_>, report: &SavedReport, standings: &[Standing]) -> io::Result<()> {
+fn write_work_list(page: &mut Page<'_>, report: &SavedReport, summaries: &[Standing]) -> io::Result<()> {
     let steps = report.sections.audit.as_ref().map(|audit| audit.next_steps.as_slice()).unwrap_or_default();
-    for standing in standings {
-        let title = printable(&standing.workload.title());
-        writeln!(page.out, "\n{BOLD}{title}{BOLD:#} (risk: {})", standing.risk().words())?;
-        write_incidents(page, standing, steps)?;
+    for workload_summary in summaries {
+        let title = printable(&workload_summary.workload.title());
+        writeln!(page.out, "\n{BOLD}{title}{BOLD:#} (risk: {})", workload_summary.risk().words())?;
+        write_incidents(page, workload_summary, steps)?;
         let mut minor = 0;
-        for folded in standing.counted.iter().filter(|folded| !folded.lead.is_unknown()) {
+        for cause_group in workload_summary.counted.iter().filter(|cause_group| !cause_group.lead.is_unknown()) {
             let is_refusing =
-                folded.others.iter().chain([&folded.lead]).any(|finding| refuses_creation(report, finding));
-            if folded.lead.severity < Severity::Medium && !is_refusing && !folded.lead.is_denied() {
+                cause_group.others.iter().chain([&cause_group.lead]).any(|finding| refuses_creation(report, finding));
+            if cause_group.lead.severity < Severity::Medium && !is_refusing && !cause_group.lead.is_denied() {
                 minor += 1;
             } else {
-                write_finding(page, folded, is_refusing)?;
+                write_finding(page, cause_group, is_refusing)?;
             }
         }
         if minor > 0 {
             writeln!(page.out, "  {DIM}{}; `-o short` shows each{DIM:#}", counted(minor, "minor finding"))?;
         }
     }
-    let tasks = choose_tasks(standings);
+    let tasks = choose_tasks(summaries);
     if !tasks.is_empty() {
         writeln!(page.out, "\n{BOLD}What helps most{BOLD:#}")?;
     }
@@ -113,22 +113,23 @@ fn write_work_list(page: &mut Page<'_>, report: &SavedReport, standings: &[Stand
     Ok(())
 }
 
-/// Returns true if the webhook would refuse to create the workload because of a finding. An audit has simulated that.
+/// Returns true if the webhook would refuse to create the workload because of `finding`. For an audit, the simulated
+/// creation decides.
 fn refuses_creation(report: &SavedReport, finding: &SavedFinding) -> bool {
     let Some(refusals) = &report.sections.refusals else { return finding.is_denied() };
     refusals.iter().any(|refusal| refusal.workload == finding.workload && refusal.rules.contains(&finding.rule))
 }
 
-fn write_finding(page: &mut Page<'_>, folded: &Counted, is_refusing: bool) -> io::Result<()> {
-    let finding = folded.lead;
-    let mark = if is_refusing { "  (refused if created)" } else { "" };
-    writeln!(page.out, "  {:<6}  {}{mark}", finding.severity, printable(&finding.rule))?;
+fn write_finding(page: &mut Page<'_>, cause_group: &Counted, is_creation_refused: bool) -> io::Result<()> {
+    let finding = cause_group.lead;
+    let note = if is_creation_refused { "  (refused if created)" } else { "" };
+    writeln!(page.out, "  {:<6}  {}{note}", finding.severity, printable(&finding.rule))?;
     page.wrapped(&finding.message, 10)?;
     if let Some(advice) = finding.advice() {
         page.wrapped(&advice, 10)?;
     }
     let mut rules = BTreeSet::new();
-    for other in &folded.others {
+    for other in &cause_group.others {
         if other.rule == finding.rule {
             page.wrapped(&format!("also: {}", other.message), 10)?;
         } else {
@@ -141,9 +142,9 @@ fn write_finding(page: &mut Page<'_>, folded: &Counted, is_refusing: bool) -> io
     page.wrapped(&format!("same cause: {}", Vec::from_iter(rules).join(", ")), 10)
 }
 
-/// Writes the current incidents of a workload, and then its own steps.
-fn write_incidents(page: &mut Page<'_>, standing: &Standing, steps: &[NextStep]) -> io::Result<()> {
-    let incidents = standing.audited.iter().flat_map(|audited| &audited.incidents);
+/// Writes the current incidents of a workload, and then the next steps that concern only this workload.
+fn write_incidents(page: &mut Page<'_>, workload_summary: &Standing, steps: &[NextStep]) -> io::Result<()> {
+    let incidents = workload_summary.audited.iter().flat_map(|audited| &audited.incidents);
     let mut current = incidents.filter(|incident| incident.is_current).peekable();
     if current.peek().is_none() {
         return Ok(());
@@ -151,7 +152,7 @@ fn write_incidents(page: &mut Page<'_>, standing: &Standing, steps: &[NextStep])
     for incident in current {
         page.wrapped(&format!("incident: {}", incident.describe()), 2)?;
     }
-    for step in steps.iter().filter(|step| step.workloads == std::slice::from_ref(&standing.workload.object)) {
+    for step in steps.iter().filter(|step| step.workloads == std::slice::from_ref(&workload_summary.workload.object)) {
         page.wrapped(&format!("next step: {}", step.message), 2)?;
         if !step.command.is_empty() {
             writeln!(page.out, "    {BOLD}{}{BOLD:#}", printable(&step.command))?;
@@ -171,13 +172,13 @@ fn format_trend(points: &[TrendPoint]) -> String {
     table.trim_fmt()
 }
 
-fn empty_table<const N: usize>(head: [&str; N]) -> Table {
+fn empty_table<const N: usize>(header: [&str; N]) -> Table {
     let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_header(head);
+    table.load_style(presets::NOTHING).set_header(header);
     table
 }
 
-/// Zeros are left out, so the table shows only what needs work.
+/// Formats the counts of high, medium, low and info findings. A zero becomes `-`, so that only open work stands out.
 fn format_counts(findings: BySeverity) -> [String; 4] {
     let counts = [findings.high, findings.medium, findings.low, findings.info];
     counts.map(|count| if count == 0 { "-".to_owned() } else { count.to_string() })

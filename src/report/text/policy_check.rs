@@ -1,4 +1,4 @@
-//! What is wrong with policy files, for people: what `policy check` prints.
+//! The text output of `policy check`: the errors and warnings in policy files.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! What an API server says to the fixes, for people.
+//! Prints whether the API server accepted each fix in a server-side dry run.
 
 use std::io;
 
@@ -8,7 +8,7 @@ use crate::report::page::{BOLD, Page};
 use crate::rules::Applicability;
 
 impl Page<'_> {
-    /// Writes them in their order; nothing where nobody was asked.
+    /// Writes the result of each fix's server-side dry run, in the given order. An empty list writes no section.
     pub(super) fn repairs(&mut self, repairs: &[Repair]) -> io::Result<()> {
         if repairs.is_empty() {
             return Ok(());
@@ -19,7 +19,7 @@ impl Page<'_> {
             let effect = if repair.restarts { "restarts its Pods" } else { "restarts nothing" };
             let answer = match &repair.refused {
                 None => format!("accepted; {trust}, {effect}"),
-                Some(words) => format!("refused: {}", printable(words)),
+                Some(reason) => format!("refused: {}", printable(reason)),
             };
             writeln!(self.out, "  {}  {}", printable(&repair.workload.to_string()), repair.rule)?;
             self.wrapped(&repair.fix, 4)?;

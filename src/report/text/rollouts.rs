@@ -1,4 +1,4 @@
-//! What enforcing would do, for people: one line for each workload that would notice.
+//! Prints the forecast for enforcing the policies: one line for each workload whose next rollout would be affected.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,21 +13,23 @@ use crate::report::rollout::LOWERED;
 use crate::report::triage::adds_maxmemory;
 use crate::rules::maxmemory::size;
 
-/// The most workloads that one line names.
+/// The maximum number of workloads that one line lists by name.
 const MAX_NAMED: usize = 5;
 
-/// The workloads that get a line of their own. The others are counted.
+/// Selects the workloads that get their own line in the rollout forecast. The other workloads are only counted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Naming {
-    /// All that would notice.
+    /// Every workload whose next rollout is patched or denied.
     All,
-    /// Those whose rollout is denied or drifts, or whose Pods lose memory or a value, or fit no node.
+    /// Only workloads whose rollout is denied or drifts from the manifest, or whose Pods lose memory or a value, or fit
+    /// on no node.
     Denied,
 }
 
 impl Page<'_> {
-    /// Writes them with what they add to the memory requests of namespaces and nodes; nothing where there are none to speak of.
-    pub(super) fn rollouts(&mut self, report: &RunReport, naming: Naming) -> io::Result<()> {
+    /// Writes the forecast of each workload's next rollout, and the memory requests that the rollouts add to namespaces
+    /// and nodes. Empty sections are omitted.
+    pub(super) fn rollouts(&mut self, report: &RunReport, listing: Naming) -> io::Result<()> {
         let rollouts = &report.rollouts;
         if !report.chosen_rules().is_empty() {
             return Ok(());
@@ -52,7 +54,7 @@ impl Page<'_> {
                 unchanged += 1;
                 continue;
             }
-            if naming == Naming::Denied
+            if listing == Naming::Denied
                 && rollout.denied.is_empty()
                 && notes.is_empty()
                 && rollout.exceeds_nodes.is_none()
@@ -73,19 +75,19 @@ impl Page<'_> {
                 writeln!(self.out, "    its Pods will wait for a larger node: each asks for {bytes} then")?;
             }
         }
-        for (fate, names) in alike {
+        for (outcome, names) in alike {
             let subject = if let [name] = names.as_slice() { name.clone() } else { counted(names.len(), "workload") };
-            writeln!(self.out, "  {subject}: {fate}")?;
+            writeln!(self.out, "  {subject}: {outcome}")?;
         }
         if unchanged > 0 {
             writeln!(self.out, "  {}: nothing changes", counted(unchanged, "workload"))?;
         }
-        self.after_rollouts(report, naming)
+        self.after_rollouts(report, listing)
     }
 
-    /// Writes the workloads that could not be created anew, by rule.
-    pub(super) fn refusals(&mut self, refusals: &[Refusal], workloads: usize) -> io::Result<()> {
-        writeln!(self.out, "{BOLD}{}{BOLD:#}", describe_total(refusals, workloads))?;
+    /// Writes the workloads that the webhook would refuse if they were created again, grouped by rule.
+    pub(super) fn refusals(&mut self, refusals: &[Refusal], workload_count: usize) -> io::Result<()> {
+        writeln!(self.out, "{BOLD}{}{BOLD:#}", describe_total(refusals, workload_count))?;
         for line in describe_by_rule(refusals) {
             self.wrapped(&line, 2)?;
         }
@@ -95,8 +97,9 @@ impl Page<'_> {
         writeln!(self.out)
     }
 
-    /// Writes what is left after all rollouts, and the memory that they add.
-    fn after_rollouts(&mut self, report: &RunReport, naming: Naming) -> io::Result<()> {
+    /// Writes the state after all rollouts: excluded namespaces, workloads still without maxmemory, and added memory
+    /// requests.
+    fn after_rollouts(&mut self, report: &RunReport, listing: Naming) -> io::Result<()> {
         let RunReport { namespaces, nodes, .. } = report;
         for (namespace, why) in &report.excluded {
             self.wrapped(&format!("namespace {namespace}: nothing changes, as {why}"), 2)?;
@@ -104,27 +107,29 @@ impl Page<'_> {
         self.without_maxmemory(report)?;
         write_memory(self, namespaces)?;
         let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
-        if let Some(nodes) = nodes.filter(|nodes| added != 0 || nodes.left_after(0) < 0 || naming == Naming::All) {
+        if let Some(nodes) = nodes.filter(|nodes| added != 0 || nodes.left_after(0) < 0 || listing == Naming::All) {
             writeln!(self.out, "  {}", describe_nodes(nodes, added))?;
         }
         writeln!(self.out)
     }
 
-    /// Counts the workloads that a rollout leaves without maxmemory, and advises `adopt` where it would help.
+    /// Writes the number of workloads that still lack a maxmemory after a rollout, and suggests `adopt` if that would
+    /// help.
     fn without_maxmemory(&mut self, report: &RunReport) -> io::Result<()> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
         let (adoptable, others): (Vec<_>, Vec<_>) = without.partition(|rollout| {
             report.adoptable.get(&rollout.workload).into_iter().flatten().any(|rule| adds_maxmemory(rule))
         });
         if !adoptable.is_empty() {
-            let fate = match adoptable.len() {
+            let outcome = match adoptable.len() {
                 1 => "1 running workload gets no maxmemory, because its data may not fit".to_owned(),
                 count => format!("{count} running workloads get no maxmemory, because their data may not fit"),
             };
-            self.wrapped(&format!("{fate}; `plimsoll adopt` measures it"), 2)?;
+            self.wrapped(&format!("{outcome}; `plimsoll adopt` measures it"), 2)?;
         }
         if !others.is_empty() {
-            let names: Vec<String> = others.iter().take(MAX_NAMED).map(|one| one.workload.to_string()).collect();
+            let names: Vec<String> =
+                others.iter().take(MAX_NAMED).map(|rollout| rollout.workload.to_string()).collect();
             let more = if others.len() > MAX_NAMED { ", …" } else { "" };
             let verb = if others.len() == 1 { "stays" } else { "stay" };
             let staying = format!("{} {verb}", counted(others.len(), "workload"));
@@ -134,19 +139,23 @@ impl Page<'_> {
     }
 }
 
-/// What the nodes have, and what is left of it once these bytes are requested too.
-fn describe_nodes(nodes: NodeMemory, added: i64) -> String {
-    let (has, asked) = (rounded_down(nodes.allocatable), size::rounded_up(nodes.requested));
-    let left = nodes.left_after(added);
-    let then = match u64::try_from(left) {
+/// Describes the allocatable memory of the nodes, and how much remains once `added_bytes` are requested too.
+fn describe_nodes(nodes: NodeMemory, added_bytes: i64) -> String {
+    let (allocatable, requested) = (rounded_down(nodes.allocatable), size::rounded_up(nodes.requested));
+    let remaining = nodes.left_after(added_bytes);
+    let outlook = match u64::try_from(remaining) {
         Err(_) if nodes.left_after(0) < 0 => {
             let missing = format!("{} are missing already", size::rounded_up(nodes.left_after(0).unsigned_abs()));
-            if added == 0 { missing } else { format!("{missing}, and {} then", size::rounded_up(left.unsigned_abs())) }
+            if added_bytes == 0 {
+                missing
+            } else {
+                format!("{missing}, and {} then", size::rounded_up(remaining.unsigned_abs()))
+            }
         }
-        Ok(left) => format!("{} will be left", rounded_down(left)),
-        Err(_) => format!("{} will be missing", size::rounded_up(left.unsigned_abs())),
+        Ok(remaining) => format!("{} will be left", rounded_down(remaining)),
+        Err(_) => format!("{} will be missing", size::rounded_up(remaining.unsigned_abs())),
     };
-    format!("nodes that take Pods have {has}; {asked} requested now, {then}")
+    format!("nodes that take Pods have {allocatable}; {requested} requested now, {outlook}")
 }
 
 fn rounded_down(bytes: u64) -> String {

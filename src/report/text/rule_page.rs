@@ -1,4 +1,5 @@
-//! The page of a rule, or of another finding, lightly rendered: headings and code stand out on a terminal, and the text stays Markdown elsewhere.
+//! Prints the page of a rule or of a notice. On a terminal, headings and code are styled; elsewhere the output is
+//! Markdown.
 
 use std::io::{self, Write};
 
@@ -31,7 +32,7 @@ impl ToText for Topic {
     }
 }
 
-/// Says how to accept a finding, in each place where the rule is checked.
+/// Returns a Markdown section on how to suppress the rule's findings, at each entry point where the rule runs.
 fn describe_silencing(rule: &RuleInfo) -> String {
     let id = rule.id;
     let mut paragraphs = Vec::new();
@@ -59,10 +60,10 @@ impl ToText for Notice {
     }
 }
 
-/// Prints the page of a rule. `width` is that of the terminal; nothing where there is none: then Markdown is printed.
+/// Prints the page of a rule. `width` is the width of the terminal; with `None`, plain Markdown is printed.
 ///
 /// # Errors
-/// When `out` can't be written to.
+/// Fails if writing to `out` fails.
 pub fn page(
     out: &mut dyn Write,
     rule: &RuleInfo,
@@ -81,7 +82,8 @@ pub fn page(
     write_body(out, &(describe_ruleset(rule, profiles) + expand_examples(rule.page).trim_start()), width)
 }
 
-/// Returns a paragraph for a rule whose denials or patches wait for its ruleset; for any other rule, nothing.
+/// Returns a paragraph that names the ruleset from which a rule denies or patches; empty if the rule is in the first
+/// ruleset, or never does more than warn.
 fn describe_ruleset(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     let ruleset = Ruleset(rule.since);
     let mut strongest = Action::Off;
@@ -96,10 +98,10 @@ fn describe_ruleset(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     format!("This rule is enforced from ruleset {ruleset} on; see `plimsoll explain rulesets`.\n\n")
 }
 
-/// Prints the page of a finding that no rule makes, alike.
+/// Prints the page of a notice, which is a finding that no rule produces. The layout is that of a rule's page.
 ///
 /// # Errors
-/// When `out` can't be written to.
+/// Fails if writing to `out` fails.
 pub fn notice_page(out: &mut dyn Write, notice: &Notice, width: Option<usize>) -> io::Result<()> {
     let doors = describe_doors(notice.doors);
     let facts = format!("severity {}; checked {doors}; reported, whatever the policy", notice.severity);
@@ -135,7 +137,7 @@ fn describe_doors(doors: Doors) -> String {
     places.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
-/// What a page begins with.
+/// The header of a rule's or a notice's page.
 struct Head<'a> {
     id: &'a str,
     summary: &'a str,
@@ -149,10 +151,10 @@ fn write_head(out: &mut dyn Write, Head { id, summary, facts }: &Head, width: Op
     writeln!(out, "{BOLD}{id}{BOLD:#}\n\n{summary}\n{DIM}{facts}{DIM:#}\n")
 }
 
-fn write_body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Result<()> {
+fn write_body(out: &mut dyn Write, markdown: &str, width: Option<usize>) -> io::Result<()> {
     let mut in_code = false;
     let mut paragraph: Vec<&str> = Vec::new();
-    for line in page.trim().lines() {
+    for line in markdown.trim().lines() {
         let Some(width) = width else {
             writeln!(out, "{line}")?;
             continue;
@@ -179,7 +181,7 @@ fn write_body(out: &mut dyn Write, page: &str, width: Option<usize>) -> io::Resu
     flush_paragraph(out, &mut paragraph, width.unwrap_or(80))
 }
 
-/// Prints the paragraph so far, with its code marked.
+/// Prints the collected lines as one wrapped paragraph with styled inline code, and clears `paragraph`.
 fn flush_paragraph(out: &mut dyn Write, paragraph: &mut Vec<&str>, width: usize) -> io::Result<()> {
     if paragraph.is_empty() {
         return Ok(());
@@ -201,7 +203,7 @@ fn flush_paragraph(out: &mut dyn Write, paragraph: &mut Vec<&str>, width: usize)
 mod tests {
     use crate::policy::{PROFILE_NAMES, Policies};
 
-    fn assert_fits(page: &[u8], markdown: &str) {
+    fn assert_fits_and_has_all_words(page: &[u8], markdown: &str) {
         let page = anstream::adapter::strip_str(std::str::from_utf8(page).unwrap()).to_string();
         let text = page.replace(char::is_whitespace, "");
         for word in markdown.split_whitespace().filter(|word| !word.starts_with("```") && *word != "##") {
@@ -212,17 +214,17 @@ mod tests {
     }
 
     #[test]
-    fn pages_fit_the_terminal_and_lose_no_word() {
+    fn wraps_pages_to_the_terminal_without_losing_words() {
         let profiles: Vec<_> = PROFILE_NAMES.iter().map(|name| (*name, Policies::profile(name).unwrap())).collect();
         for rule in crate::rules::all() {
             let mut page = Vec::new();
             super::page(&mut page, &rule, &profiles, Some(80)).unwrap();
-            assert_fits(&page, &super::expand_examples(rule.page));
+            assert_fits_and_has_all_words(&page, &super::expand_examples(rule.page));
         }
         for notice in crate::rules::NOTICES {
             let mut page = Vec::new();
             super::notice_page(&mut page, &notice, Some(80)).unwrap();
-            assert_fits(&page, notice.page);
+            assert_fits_and_has_all_words(&page, notice.page);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The list of rules, by group.
+//! Prints the list of all rules, by group.
 
 use std::io;
 
@@ -14,7 +14,7 @@ const FOOTER: &str =
 
 impl ToText for RuleTable {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        for group in self.rules.chunk_by(|one, other| one.group == other.group) {
+        for group in self.rules.chunk_by(|first, other| first.group == other.group) {
             writeln!(page.out, "{BOLD}{}{BOLD:#}", group.first().map_or("", |rule| rule.group))?;
             for rule in group {
                 let (major, minor) = rule.since;
@@ -38,7 +38,7 @@ fn describe_fix(fix: FixSafety) -> &'static str {
     }
 }
 
-/// Says what each profile does about a finding of the rule's severity.
+/// Describes each profile's action on a finding that has the rule's own severity.
 fn describe_actions(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     let mut actions = Vec::new();
     for (name, policies) in profiles {
@@ -47,7 +47,7 @@ fn describe_actions(rule: &RuleInfo, profiles: &[(&str, Policies)]) -> String {
     actions.join("; ")
 }
 
-/// Says what a profile does when no ruleset is named, and what more it does under the rule's own.
+/// Describes a profile's action for a rule if no ruleset is named, and any stronger action under the rule's ruleset.
 pub(super) fn describe_action(rule: &RuleInfo, profile: &Policies) -> String {
     let (action, otherwise) = profile.of(&Target::namespace("")).action(rule.id, rule.severity);
     let full =

@@ -1,4 +1,5 @@
-//! One line a finding, in the form that editors and `grep` read: `FILE:LINE:COLUMN: SEVERITY RULE: WORKLOAD: MESSAGE`.
+//! Prints one line for each finding, in a form for editors and `grep`: `FILE:LINE:COLUMN: SEVERITY RULE: WORKLOAD:
+//! MESSAGE`.
 
 use std::io;
 
@@ -9,7 +10,7 @@ use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
 use crate::report::saved::{SavedReport, describe_unread_redis};
 
-/// The findings of a report that count.
+/// The output format `short`: one line for each unsuppressed finding of a report.
 pub(crate) struct ShortText<'a>(pub(crate) &'a SavedReport);
 
 impl ToText for ShortText<'_> {

@@ -1,8 +1,8 @@
-//! Where a server writes its data set, in words.
+//! Describes where a Redis server stores its data, for `inspect`.
 
 use crate::workload::{Claim, Fact, Storage, VolumeSource};
 
-/// The directory, the volume and the claim.
+/// Describes a server's data directory, with the volume and the claim behind it.
 pub(crate) fn storage(storage: &Storage) -> String {
     let directory = storage.directory.value().map_or("directory unknown", String::as_str);
     match &storage.volume {

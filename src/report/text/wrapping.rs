@@ -1,4 +1,4 @@
-//! Text in lines for the story of `try`.
+//! Wraps text for the output of `plimsoll try`.
 
 use std::io;
 
@@ -9,14 +9,14 @@ use crate::report::page::Page;
 
 /// The maximum page width, also used when the output is not a terminal.
 const WIDEST: usize = 100;
-/// Below this, wrapping makes nothing more readable.
+/// The minimum page width. Wrapping to fewer columns does not make the text more readable.
 const NARROWEST: usize = 60;
-/// The width that the story is written for.
+/// Returns the width to which `plimsoll try` wraps its text: the terminal's width, within `NARROWEST` and `WIDEST`.
 pub(super) fn page_width(page: &Page<'_>) -> usize {
     page.width.map_or(WIDEST, |width| width.clamp(NARROWEST, WIDEST))
 }
 
-/// Writes a text in lines of one style.
+/// Writes `text` as wrapped, indented lines, all in `style`.
 pub(super) fn write_wrapped(page: &mut Page<'_>, indent: usize, style: Style, text: &str) -> io::Result<()> {
     for line in wrap(text, indent, page_width(page)) {
         let words = line.trim_start();
@@ -26,7 +26,7 @@ pub(super) fn write_wrapped(page: &mut Page<'_>, indent: usize, style: Style, te
     Ok(())
 }
 
-/// Sets words into lines. Further lines are moved in by two more columns.
+/// Wraps `text` into lines. If `indent` is not zero, the lines after the first are indented by two more columns.
 pub(super) fn wrap(text: &str, indent: usize, width: usize) -> Vec<String> {
     let text = printable(text);
     let words: Vec<&str> = text.split_whitespace().collect();

@@ -4,42 +4,42 @@ use serde_json::Value;
 
 use crate::kubernetes::is_unprintable;
 
-/// One line, and the place of what it belongs to, such as `spec.template.spec.containers[redis].resources`.
+/// One line of YAML, with the path of its parent field, such as `spec.template.spec.containers[redis].resources`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Line {
     pub(crate) text: String,
     pub(crate) place: String,
 }
 
-/// Where a value is written.
+/// The position at which a value is written in the YAML output.
 #[derive(Clone, Copy, Default)]
 struct Cursor<'a> {
-    /// What its first line starts with.
+    /// The text before the value on its first line, such as a key or a list dash.
     lead: &'a str,
-    /// Of its other lines.
+    /// The indentation of the value's further lines.
     indent: usize,
-    /// The place that its first line belongs to.
+    /// The field path that is recorded for the value's first line.
     place: &'a str,
 }
 
-/// The lines of an object.
+/// Converts an object to YAML lines, each with its field path.
 pub(crate) fn lines(object: &Value) -> Vec<Line> {
     let mut lines = Vec::new();
     write(&mut lines, Cursor::default(), object);
     lines
 }
 
-/// Writes a map or a list.
-fn write(lines: &mut Vec<Line>, at: Cursor, value: &Value) {
-    let Cursor { lead, indent, place } = at;
+/// Appends the YAML lines of a map or a list to `lines`.
+fn write(lines: &mut Vec<Line>, cursor: Cursor, value: &Value) {
+    let Cursor { lead, indent, place } = cursor;
     let blank = " ".repeat(indent);
     let start = |index: usize| if index == 0 && !lead.is_empty() { lead.to_owned() } else { blank.clone() };
     match value {
         Value::Object(map) => {
             for (index, (key, value)) in map.iter().enumerate() {
                 let start = format!("{}{}:", start(index), format_scalar(&Value::String(key.clone())));
-                let below = if place.is_empty() { key.clone() } else { format!("{place}.{key}") };
-                write_member(lines, Cursor { lead: &start, ..at }, value, &below);
+                let child_path = if place.is_empty() { key.clone() } else { format!("{place}.{key}") };
+                write_member(lines, Cursor { lead: &start, ..cursor }, value, &child_path);
             }
         }
         Value::Array(list) => {
@@ -50,28 +50,28 @@ fn write(lines: &mut Vec<Line>, at: Cursor, value: &Value) {
                     let (lead, place) = (format!("{start} "), format!("{place}[{name}]"));
                     write(lines, Cursor { lead: &lead, indent: indent + 2, place: &place }, value);
                 } else {
-                    write_member(lines, Cursor { lead: &start, ..at }, value, place);
+                    write_member(lines, Cursor { lead: &start, ..cursor }, value, place);
                 }
             }
         }
-        _ => write_member(lines, at, value, place),
+        _ => write_member(lines, cursor, value, place),
     }
 }
 
-/// Writes the value after a key or a dash.
-fn write_member(lines: &mut Vec<Line>, at: Cursor, value: &Value, below: &str) {
-    let Cursor { lead: start, indent, place } = at;
+/// Appends the YAML lines of a value that follows a key or a list dash.
+fn write_member(lines: &mut Vec<Line>, cursor: Cursor, value: &Value, child_path: &str) {
+    let Cursor { lead: start, indent, place } = cursor;
     let mut push = |text: String, place: &str| lines.push(Line { text, place: place.to_owned() });
     match value {
         Value::String(text) if text.contains('\n') => {
             push(format!("{start} {}", if text.ends_with('\n') { "|" } else { "|-" }), place);
             for line in text.lines() {
-                push(format!("{}{line}", " ".repeat(indent + 2)).trim_end().to_owned(), below);
+                push(format!("{}{line}", " ".repeat(indent + 2)).trim_end().to_owned(), child_path);
             }
         }
         _ if is_block(value) => {
             push(start.to_owned(), place);
-            write(lines, Cursor { lead: "", indent: indent + 2, place: below }, value);
+            write(lines, Cursor { lead: "", indent: indent + 2, place: child_path }, value);
         }
         _ => push(format!("{start} {}", format_scalar(value)), place),
     }
@@ -85,7 +85,7 @@ fn is_block(value: &Value) -> bool {
     }
 }
 
-/// Quoted where it has to be; in single quotes where that saves escapes.
+/// Formats a YAML scalar, quoted only if necessary, and in single quotes if that avoids escapes.
 fn format_scalar(value: &Value) -> String {
     if let Value::String(text) = value
         && text.contains('"')
@@ -103,12 +103,12 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn text(value: &Value) -> String {
+    fn format_yaml(value: &Value) -> String {
         lines(value).into_iter().map(|line| line.text + "\n").collect()
     }
 
     #[test]
-    fn reads_back_as_it_was() {
+    fn writes_yaml_that_parses_back_to_the_same_object() {
         let object = json!({
             "kind": "StatefulSet",
             "metadata": {"annotations": {"a/b": "true", "c": "{\"v\":1}"}, "labels": {}},
@@ -121,12 +121,12 @@ mod tests {
                 ],
             },
         });
-        let back: Value = serde_saphyr::from_str(&text(&object)).unwrap();
-        assert_eq!(back, object, "{}", text(&object));
+        let back: Value = serde_saphyr::from_str(&format_yaml(&object)).unwrap();
+        assert_eq!(back, object, "{}", format_yaml(&object));
     }
 
     #[test]
-    fn lines_know_their_container() {
+    fn includes_the_container_name_in_the_path_of_a_line() {
         let object = json!({"containers": [{"name": "redis", "limits": {"memory": "1Gi"}}]});
         let lines = lines(&object);
         assert_eq!(lines.last().unwrap().text, "      memory: 1Gi");

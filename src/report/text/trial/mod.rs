@@ -1,4 +1,4 @@
-//! The story of `try` for people: what each stage shows, the objects, and how to go on.
+//! The text output of `plimsoll try`: the heading of each stage, the result of each object, and the next steps.
 
 mod object;
 
@@ -27,7 +27,7 @@ impl ToText for TrialStory<'_> {
     }
 }
 
-fn write_event(page: &mut Page<'_>, story: &TrialStory, event: &TrialEvent) -> io::Result<()> {
+fn write_event(page: &mut Page<'_>, trial_text: &TrialStory, event: &TrialEvent) -> io::Result<()> {
     match event {
         TrialEvent::Problem(diagnostic) => write_wrapped(page, 2, BAD, &diagnostic.to_string()),
         TrialEvent::NothingToTry => write_text(page, "Nothing to try: no Kubernetes object could be read."),
@@ -37,13 +37,13 @@ fn write_event(page: &mut Page<'_>, story: &TrialStory, event: &TrialEvent) -> i
                 "This is the webhook that `plimsoll serve` runs, on {address} with a temporary certificate, called as an API server would call it. Nothing is installed, no cluster is touched."
             ),
         ),
-        TrialEvent::Stage(stage) => write_stage(page, stage, story.demo_ruleset),
+        TrialEvent::Stage(stage) => write_stage(page, stage, trial_text.demo_ruleset),
         TrialEvent::Object(object) => write_object(page, object),
         TrialEvent::PassedUnchanged(number) => write_text(page, &format!("{number} objects pass as they are.")),
         TrialEvent::KeptAway(reasons) => write_kept_away(page, reasons),
         TrialEvent::NotReviewed(kinds) => write_not_reviewed(page, kinds),
         TrialEvent::Counted(counts) => write_counts(page, *counts),
-        TrialEvent::Ended { tried, reviews, took } => write_end(page, *tried, story.options, *reviews, *took),
+        TrialEvent::Ended { tried, reviews, took } => write_end(page, *tried, trial_text.options, *reviews, *took),
     }
 }
 
@@ -59,11 +59,11 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
     let production = format!("profile production, ruleset {ruleset}");
     let bounded = shows_bounded(Some(ruleset)).then(|| format!("profile bounded, ruleset {ruleset}"));
     match stage {
-        TrialStage::Manifests(by) => {
-            write_heading(page, &format!("Your manifests, in the order that Helm uses ({by})"))
+        TrialStage::Manifests(settings) => {
+            write_heading(page, &format!("Your manifests, in the order that Helm uses ({settings})"))
         }
-        TrialStage::Release(by) => {
-            write_heading(page, &format!("1. A release that looks reasonable ({by})"))?;
+        TrialStage::Release(settings) => {
+            write_heading(page, &format!("1. A release that looks reasonable ({settings})"))?;
             write_text(
                 page,
                 "Two Redis with a Sentinel beside each, in the order that Helm applies them, then an operator's resource. \
@@ -72,8 +72,11 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
         }
         TrialStage::Production => {
             match &bounded {
-                Some(by) => {
-                    write_heading(page, &format!("2. The same release under the profile that `init` chooses ({by})"))?;
+                Some(settings) => {
+                    write_heading(
+                        page,
+                        &format!("2. The same release under the profile that `init` chooses ({settings})"),
+                    )?;
                 }
                 None => write_heading(page, &format!("2. The same release where data must survive ({production})"))?,
             }
@@ -86,7 +89,7 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
             )
         }
         TrialStage::Edited => match bounded {
-            Some(by) => write_heading(page, &format!("3. One line changed, as the refusal says ({by})")),
+            Some(settings) => write_heading(page, &format!("3. One line changed, as the refusal says ({settings})")),
             None => write_heading(page, &format!("3. Two lines changed, as the refusal says ({production})")),
         },
         TrialStage::Applied => {
@@ -100,16 +103,20 @@ fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io:
     }
 }
 
-fn write_kept_away(page: &mut Page<'_>, reasons: &BTreeMap<String, usize>) -> io::Result<()> {
-    let number: usize = reasons.values().sum();
-    let reasons: Vec<String> = reasons.iter().map(|(reason, count)| format!("{count} since {reason}")).collect();
-    write_text(page, &format!("{number} objects are not sent: {}.", reasons.join(", ")))
+fn write_kept_away(page: &mut Page<'_>, counts_by_reason: &BTreeMap<String, usize>) -> io::Result<()> {
+    let number: usize = counts_by_reason.values().sum();
+    let counts_by_reason: Vec<String> =
+        counts_by_reason.iter().map(|(reason, count)| format!("{count} since {reason}")).collect();
+    write_text(page, &format!("{number} objects are not sent: {}.", counts_by_reason.join(", ")))
 }
 
-fn write_not_reviewed(page: &mut Page<'_>, kinds: &BTreeMap<String, usize>) -> io::Result<()> {
-    let secrets = if kinds.contains_key("Secret") { " Secrets are discarded unread." } else { "" };
-    let kinds: Vec<String> = kinds.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    write_text(page, &format!("Not sent, since the webhook is not called for them: {}.{secrets}", kinds.join(", ")))
+fn write_not_reviewed(page: &mut Page<'_>, counts_by_kind: &BTreeMap<String, usize>) -> io::Result<()> {
+    let secrets = if counts_by_kind.contains_key("Secret") { " Secrets are discarded unread." } else { "" };
+    let counts_by_kind: Vec<String> = counts_by_kind.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
+    write_text(
+        page,
+        &format!("Not sent, since the webhook is not called for them: {}.{secrets}", counts_by_kind.join(", ")),
+    )
 }
 
 fn write_counts(page: &mut Page<'_>, counts: TrialCounts) -> io::Result<()> {
@@ -120,11 +127,17 @@ fn write_counts(page: &mut Page<'_>, counts: TrialCounts) -> io::Result<()> {
     write_text(page, &summary)
 }
 
-/// What can be done next, and how long the reviews took.
-fn write_end(page: &mut Page<'_>, tried: TrialInput, options: &str, reviews: usize, took: Duration) -> io::Result<()> {
+/// Writes the suggested next commands, and the time that the admission reviews took.
+fn write_end(
+    page: &mut Page<'_>,
+    input: TrialInput,
+    check_options: &str,
+    review_count: usize,
+    duration: Duration,
+) -> io::Result<()> {
     write_heading(page, "Next steps")?;
-    let check = format!("plimsoll check PATH...{options}");
-    let steps: &[(&str, &str)] = match tried {
+    let check = format!("plimsoll check PATH...{check_options}");
+    let steps: &[(&str, &str)] = match input {
         TrialInput::Release => &[
             ("plimsoll init", "sets up your repository: ruleset, profile, purposes"),
             ("plimsoll try PATH...", "yours: files, folders, helm template … | plimsoll try -"),
@@ -132,9 +145,9 @@ fn write_end(page: &mut Page<'_>, tried: TrialInput, options: &str, reviews: usi
         ],
         TrialInput::Manifests => &[(&check, "every finding with its line")],
     };
-    for (what, purpose) in steps.iter().chain(&[("docs/install.md", "installs the webhook in a cluster")]) {
-        writeln!(page.out, "  {BOLD}{what:<22}{BOLD:#}  {purpose}")?;
+    for (command, purpose) in steps.iter().chain(&[("docs/install.md", "installs the webhook in a cluster")]) {
+        writeln!(page.out, "  {BOLD}{command:<22}{BOLD:#}  {purpose}")?;
     }
-    let took = took.as_secs_f64() * 1000.0;
-    write_text(page, &format!("{reviews} reviews over TLS took {took:.0} ms."))
+    let duration = duration.as_secs_f64() * 1000.0;
+    write_text(page, &format!("{review_count} reviews over TLS took {duration:.0} ms."))
 }

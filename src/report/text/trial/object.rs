@@ -1,4 +1,4 @@
-//! What became of one object, in kubectl's words.
+//! Prints the result of applying one object in `plimsoll try`, in the style of kubectl's messages.
 
 use std::io;
 
@@ -14,9 +14,9 @@ pub(super) const BAD: Style = AnsiColor::Red.on_default();
 const GOOD: Style = AnsiColor::Green.on_default();
 const NOTE: Style = AnsiColor::Yellow.on_default();
 
-/// How far what belongs to an object is moved in.
+/// The indentation of the notes, warnings and diff below an object's name.
 const INDENT: usize = 4;
-/// The indentation of the lines that a denial gives to copy. Wrapping would break them.
+/// The indentation from which a line of a denial is code to copy. Such lines are not wrapped, which would break them.
 const CODE_DEPTH: usize = 6;
 
 pub(super) fn write_object(page: &mut Page<'_>, object: &TriedObject) -> io::Result<()> {
@@ -82,13 +82,13 @@ fn describe_remark(remark: Remark) -> String {
     format!("({} as above)", parts.join(" and "))
 }
 
-/// A refusal as kubectl prints it.
+/// Writes a denial as kubectl prints it.
 fn write_denial(page: &mut Page<'_>, denial: &Denial) -> io::Result<()> {
     let Denial { file, webhook, message } = denial;
     let mut lines = message.lines();
     let first = lines.next().unwrap_or_default();
-    let said = format!("error when creating \"{file}\": admission webhook \"{webhook}\" denied the request: {first}");
-    write_led(page, BAD, "Error from server (Forbidden):", &said)?;
+    let error = format!("error when creating \"{file}\": admission webhook \"{webhook}\" denied the request: {first}");
+    write_led(page, BAD, "Error from server (Forbidden):", &error)?;
     for line in lines {
         let depth = line.len() - line.trim_start().len();
         if depth >= CODE_DEPTH {
@@ -100,11 +100,11 @@ fn write_denial(page: &mut Page<'_>, denial: &Denial) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes a text about an object behind a lead in a style of its own.
-fn write_led(page: &mut Page<'_>, style: Style, lead: &str, text: &str) -> io::Result<()> {
-    for (index, line) in wrap(&format!("{lead} {text}"), INDENT, page_width(page)).iter().enumerate() {
-        match line.trim_start().strip_prefix(lead) {
-            Some(rest) if index == 0 => writeln!(page.out, "{:INDENT$}{style}{lead}{style:#}{rest}", "")?,
+/// Writes a wrapped message after a styled label, such as `Warning:`.
+fn write_led(page: &mut Page<'_>, style: Style, label: &str, message: &str) -> io::Result<()> {
+    for (index, line) in wrap(&format!("{label} {message}"), INDENT, page_width(page)).iter().enumerate() {
+        match line.trim_start().strip_prefix(label) {
+            Some(rest) if index == 0 => writeln!(page.out, "{:INDENT$}{style}{label}{style:#}{rest}", "")?,
             _ => writeln!(page.out, "{line}")?,
         }
     }
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn long_text_wraps_with_a_hanging_indent() {
+    fn wraps_long_text_with_a_hanging_indent() {
         let words = ["word"; 15].join(" ");
         let mut out = Vec::new();
         let mut page = Page::new(&mut out, Some(60));
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_controls_the_terminal() {
+    fn prints_no_terminal_control_characters() {
         let bell = "a\u{1b}]0;title\u{7}b";
         let (before, after) = (json!({"text": "one\n"}), json!({"text": format!("one\n{bell}\n"), "more": bell}));
         let mut object = object(vec![bell.to_owned()], ObjectChange::between(&before, &after));
