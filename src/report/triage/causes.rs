@@ -1,15 +1,15 @@
-//! Orders findings by their harm, joins an incident to the likeliest, and folds those of one cause.
+//! Ranks findings by harm, finds the finding that most likely caused an incident, and groups findings by cause.
 
 use super::incident::{Cause, Incident, IncidentKind};
 use crate::report::{CheckedFinding, CheckedWorkload};
 use crate::rules::{self, Fault, Finding, Harm, Severity, Urgency};
 
-/// The groups whose findings on one workload are mended together.
+/// The rule groups whose findings on one workload count as a single cause, since they are fixed together.
 const FOLDED_GROUPS: [&str; 3] = ["memory", "probes", "monitoring"];
 
-/// The findings of one cause.
+/// The worst finding and the number of findings among those that share one cause.
 pub(in crate::report) struct Folded<'a> {
-    /// The worst of them.
+    /// The worst finding with this cause.
     pub(in crate::report) lead: &'a Finding,
     pub(in crate::report) count: usize,
 }
@@ -19,16 +19,17 @@ pub(super) fn harm_of(finding: &Finding) -> Option<Harm> {
 }
 
 /// Lists the findings that are neither suppressed nor unknown facts.
-pub(super) fn list_known(reported: &CheckedWorkload) -> impl Iterator<Item = &Finding> {
-    reported.findings.iter().filter(|found| found.counts() && !found.is_unknown()).map(CheckedFinding::finding)
+pub(super) fn list_known(checked: &CheckedWorkload) -> impl Iterator<Item = &Finding> {
+    checked.findings.iter().filter(|finding| finding.counts() && !finding.is_unknown()).map(CheckedFinding::finding)
 }
 
-/// Finds a high finding with this harm.
-pub(super) fn find_high(reported: &CheckedWorkload, harm: Harm) -> Option<&Finding> {
-    list_known(reported).find(|finding| finding.severity == Severity::High && harm_of(finding) == Some(harm))
+/// Finds a finding of high severity whose rule leads to `harm`.
+pub(super) fn find_high(checked: &CheckedWorkload, harm: Harm) -> Option<&Finding> {
+    list_known(checked).find(|finding| finding.severity == Severity::High && harm_of(finding) == Some(harm))
 }
 
-/// Returns a key that is lowest for the worst finding. Within a group, the table of rules has causes before their effects.
+/// Returns a sort key that is lowest for the worst finding. Ties follow the table of rules, which lists causes before
+/// their effects within each group.
 fn rank(finding: &Finding) -> (Urgency, u8, usize) {
     let by_harm = match harm_of(finding) {
         Some(Harm::Outage | Harm::Intrusion) => 0,
@@ -39,9 +40,11 @@ fn rank(finding: &Finding) -> (Urgency, u8, usize) {
     (Urgency::of(&finding.rule, finding.severity), by_harm, position.unwrap_or(usize::MAX))
 }
 
-/// Finds the likely cause of an incident. A suppressed finding does the same harm as another.
-pub(super) fn find_cause(reported: &CheckedWorkload, incident: &Incident) -> Option<Cause> {
-    let findings = reported.findings.iter().map(CheckedFinding::finding).filter(|it| explains(reported, it, incident));
+/// Finds the finding that most likely caused an incident. Suppressed findings are included, since they do the same
+/// harm.
+pub(super) fn find_cause(checked: &CheckedWorkload, incident: &Incident) -> Option<Cause> {
+    let findings =
+        checked.findings.iter().map(CheckedFinding::finding).filter(|finding| explains(checked, finding, incident));
     let finding = findings.min_by_key(|finding| rank(finding))?;
     Some(Cause {
         rule: finding.rule.to_string(),
@@ -51,9 +54,10 @@ pub(super) fn find_cause(reported: &CheckedWorkload, incident: &Incident) -> Opt
     })
 }
 
-/// Returns true if a finding explains what was seen. Without evidence of the cause, only a certain failure does.
-fn explains(reported: &CheckedWorkload, finding: &Finding, incident: &Incident) -> bool {
-    if incident.container.as_ref().is_some_and(|container| !concerns(reported, finding, container)) {
+/// Returns true if `finding` can explain `incident`. Without evidence of the cause, only a finding of high severity
+/// can.
+fn explains(checked: &CheckedWorkload, finding: &Finding, incident: &Incident) -> bool {
+    if incident.container.as_ref().is_some_and(|container| !concerns(checked, finding, container)) {
         return false;
     }
     if let Some(fault) = incident.fault.filter(|fault| *fault != Fault::ProbeFailed) {
@@ -61,7 +65,7 @@ fn explains(reported: &CheckedWorkload, finding: &Finding, incident: &Incident) 
     }
     let is_harm_proved =
         matches!(incident.kind, IncidentKind::OomKilled | IncidentKind::SentinelsOnOneNode) || incident.fault.is_some();
-    // A readiness probe restarts nothing.
+    // A readiness probe never restarts a container, so its findings can explain only a lack of ready Pods.
     let can_cause = incident.kind == IncidentKind::NotReady || !finding.at.at.to_string().contains("readinessProbe");
     incident.harm.is_some()
         && harm_of(finding) == incident.harm
@@ -69,44 +73,45 @@ fn explains(reported: &CheckedWorkload, finding: &Finding, incident: &Incident) 
         && (is_harm_proved || finding.severity == Severity::High)
 }
 
-/// Marks the findings that have nothing to do with a workload's current incidents, if it has any.
-pub(super) fn set_aside(reported: &mut CheckedWorkload, incidents: &[Incident]) {
+/// Flags the findings that are unrelated to the workload's current incidents. Without a current incident, none is
+/// flagged.
+pub(super) fn set_aside(checked: &mut CheckedWorkload, incidents: &[Incident]) {
     let current: Vec<&Incident> = incidents.iter().filter(|incident| incident.is_current).collect();
     if current.is_empty() {
         return;
     }
-    let mut related = Vec::with_capacity(reported.findings.len());
-    for finding in reported.findings.iter().map(CheckedFinding::finding) {
-        // A fatal finding would keep it down once the incident is over.
+    let mut related = Vec::with_capacity(checked.findings.len());
+    for finding in checked.findings.iter().map(CheckedFinding::finding) {
+        // A fatal finding is always relevant, since it would keep the workload down after the incident is over.
         let is_fatal = Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal;
-        related.push(is_fatal || current.iter().any(|incident| explains(reported, finding, incident)));
+        related.push(is_fatal || current.iter().any(|incident| explains(checked, finding, incident)));
     }
-    for (found, is_related) in reported.findings.iter_mut().zip(related) {
-        found.is_aside = !is_related && found.counts() && !found.is_unknown();
+    for (finding, is_related) in checked.findings.iter_mut().zip(related) {
+        finding.is_aside = !is_related && finding.counts() && !finding.is_unknown();
     }
 }
 
-/// Returns true if a finding names this container, or names none and this one runs Redis.
-fn concerns(reported: &CheckedWorkload, finding: &Finding, container: &str) -> bool {
+/// Returns true if `finding` names this container, or if it names no container and this container runs Redis.
+fn concerns(checked: &CheckedWorkload, finding: &Finding, container_name: &str) -> bool {
     let names = |name: &str| finding.subject.split('/').any(|part| part == name);
-    let workload = &reported.workload;
-    names(container)
-        || (workload.redis_containers().any(|redis| redis.name == container)
+    let workload = &checked.workload;
+    names(container_name)
+        || (workload.redis_containers().any(|redis| redis.name == container_name)
             && !workload.containers.iter().any(|other| names(&other.name)))
 }
 
-/// Folds the findings of a workload by their cause, the worst first.
-pub(in crate::report) fn fold_findings(reported: &CheckedWorkload) -> Vec<Folded<'_>> {
-    let mut findings: Vec<&Finding> = list_known(reported).collect();
+/// Groups the findings of a workload by cause, the worst first.
+pub(in crate::report) fn fold_findings(checked: &CheckedWorkload) -> Vec<Folded<'_>> {
+    let mut findings: Vec<&Finding> = list_known(checked).collect();
     findings.sort_by_cached_key(|finding| rank(finding));
-    let mut folded: Vec<Folded> = Vec::new();
+    let mut groups: Vec<Folded> = Vec::new();
     for finding in findings {
-        match folded.iter_mut().find(|one| name_cause(one.lead) == name_cause(finding)) {
-            Some(one) => one.count += 1,
-            None => folded.push(Folded { lead: finding, count: 1 }),
+        match groups.iter_mut().find(|group| name_cause(group.lead) == name_cause(finding)) {
+            Some(group) => group.count += 1,
+            None => groups.push(Folded { lead: finding, count: 1 }),
         }
     }
-    folded
+    groups
 }
 
 fn name_cause(finding: &Finding) -> &str {

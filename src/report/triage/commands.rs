@@ -1,16 +1,18 @@
-//! The command lines of the next steps. Each names its namespace and its cluster, and is quoted for a shell.
+//! Builds the command lines of an audit's next steps. Each command names its namespace and cluster, and is
+//! shell-quoted.
 
 use std::collections::BTreeMap;
 
 use super::incident::{Incident, IncidentKind};
 use crate::kubernetes::{Kind, ObjectRef, shell_word};
 
-/// The options that make a suggested command see what the audit saw. Each starts with a space, or is empty.
+/// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
+/// policies. Each string of options starts with a space, or is empty.
 #[derive(Debug, Default)]
 pub(crate) struct Commands {
-    /// The options that chose the cluster; kubectl has the same.
+    /// The options that selected the cluster, which kubectl accepts too.
     pub(crate) cluster: String,
-    /// `--from-dump` with its paths, or `--live`.
+    /// The option that selects the audit's input: `--from-dump` with its paths, or `--live`.
     pub(crate) source: String,
     /// The values of `--live-address`.
     pub(crate) addresses: Vec<String>,
@@ -18,19 +20,19 @@ pub(crate) struct Commands {
     pub(crate) policies: String,
     /// The options that log in to running servers.
     pub(crate) login: String,
-    /// The same TLS settings as options of redis-cli.
+    /// The audit's TLS settings, written as options of `redis-cli`.
     pub(crate) tls: String,
     pub(crate) password: OwnPassword,
     /// True if a cluster was audited without `--logs`.
     pub(crate) offers_logs: bool,
-    /// True if `-n` chose the namespaces, so that `-A` would reach too far.
+    /// True if `-n` selected the namespaces, so that a command with `-A` would cover more than the audit did.
     pub(crate) names_namespaces: bool,
 }
 
 /// The place on the user's machine from which the audit took the default user's password.
 #[derive(Debug, Default)]
 pub(crate) enum OwnPassword {
-    /// `REDISCLI_AUTH`, which redis-cli reads too.
+    /// The environment variable `REDISCLI_AUTH`, which `redis-cli` reads too.
     Variable,
     File(String),
     #[default]
@@ -55,7 +57,8 @@ impl Commands {
         )
     }
 
-    /// Adds the addresses of these workloads to the source. That of another workload would be refused.
+    /// Returns the `source` option plus a `--live-address` for each of `workloads` that has one. The addresses of other
+    /// workloads are omitted, since the command would reject them.
     fn source_of(&self, workloads: &[&ObjectRef]) -> String {
         let mut options = vec![self.source.clone()];
         for address in &self.addresses {
@@ -70,7 +73,8 @@ impl Commands {
         options.concat()
     }
 
-    /// Returns a command for all these workloads, or one for each of the named namespaces.
+    /// Returns one command that covers all `workloads`, or one command for each namespace if `-n` selected the
+    /// namespaces.
     fn repeat_for(&self, workloads: &[&ObjectRef], command: &str, options: &str) -> String {
         let mut groups: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
         for workload in workloads {
@@ -93,7 +97,8 @@ impl Commands {
         format!("kubectl {verb}{}{}", select(&[object]), self.cluster)
     }
 
-    /// Returns the command that shows the log of the run that an incident ended.
+    /// Returns the `kubectl logs` command for a container that crashed or that a probe killed; `None` for other or past
+    /// incidents.
     pub(super) fn logs(&self, incident: &Incident) -> Option<String> {
         if !incident.is_current || !matches!(incident.kind, IncidentKind::Crashed | IncidentKind::ProbeKilled) {
             return None;
@@ -104,7 +109,7 @@ impl Commands {
     }
 }
 
-/// Returns the narrowest arguments that select all these objects.
+/// Returns the narrowest arguments that select all `objects`: `KIND/NAME`, `-n NAMESPACE` or `-A`.
 fn select(objects: &[&ObjectRef]) -> String {
     let Some(first) = objects.first() else { return String::new() };
     if objects.iter().any(|object| object.namespace != first.namespace) {
@@ -115,7 +120,7 @@ fn select(objects: &[&ObjectRef]) -> String {
     if objects.iter().any(|object| object != first) {
         return namespace;
     }
-    // A custom kind may share its name with another.
+    // A custom resource is named with its API group, since another kind may have the same name.
     let kind = match Kind::of(first).filter(|kind| kind.is_optional()) {
         Some(kind) => format!("{}.{}", kind.plural, kind.group()),
         None => short_kind(first),
@@ -123,7 +128,7 @@ fn select(objects: &[&ObjectRef]) -> String {
     format!(" {}{namespace}", shell_word(&format!("{kind}/{}", first.name)))
 }
 
-/// Names the kind of an object as people type it for kubectl.
+/// Returns the kind of an object as users type it for kubectl, such as `sts`.
 pub(in crate::report) fn short_kind(object: &ObjectRef) -> String {
     match Kind::of(object) {
         Some(kind) if kind.group() == "apps" && !kind.short.is_empty() => kind.short.to_owned(),

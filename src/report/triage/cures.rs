@@ -1,10 +1,11 @@
-//! Writes the actions of a cure as one line for a shell. No password appears in it: the shell fills those in.
+//! Formats the actions that recover a server as one shell command line. The line contains no password: the shell
+//! expands passwords when the line runs.
 
 use super::commands::{Commands, OwnPassword};
 use crate::diagnosis::{Action, Console, PasswordSource, Target};
 use crate::kubernetes::shell_word;
 
-/// The standard input of a client.
+/// The use of a `redis-cli` command's standard input.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Input {
     Unused,
@@ -32,7 +33,7 @@ impl Commands {
             Action::KeepCopy { of } => {
                 let directory = of.console.as_ref().and_then(|console| console.directory.as_deref()).unwrap_or(".");
                 let start = format!("{directory}/replaced-{}-{}-", of.port, of.host);
-                // With the time in its name, a second run can't overwrite the copy.
+                // The file name includes the time, so that a second run can't overwrite the backup.
                 self.client(of, &format!(" --rdb {}$(date +%s).rdb", shell_word(&start)), Input::Unused)
             }
             Action::ReturnSlots { node, peers } => self.return_slots(node, peers),
@@ -67,7 +68,8 @@ impl Commands {
         }
     }
 
-    /// The others forget the lost master only if the node then has exactly its slots. Otherwise joining would drop keys.
+    /// Returns a command that gives `node` the slots of the failed master, and then makes `peers` forget that master.
+    /// The peers forget it only if `node` has exactly its slots, since joining the cluster would otherwise drop keys.
     fn return_slots(&self, node: &Target, peers: &[Target]) -> String {
         const ADD: &str = r#"{for (i = 9; i <= NF; i++) {n = split($i, r, "-"); for (s = r[1]; s <= r[n]; s++) print "CLUSTER ADDSLOTS " s}}"#;
         let (table, own) = (self.list_nodes(peers.first().unwrap_or(node)), self.list_nodes(node));
@@ -89,7 +91,7 @@ impl Commands {
         self.client(node, " CLUSTER NODES", Input::Unused)
     }
 
-    fn client(&self, target: &Target, arguments: &str, input: Input) -> String {
+    fn client(&self, target: &Target, arguments: &str, stdin: Input) -> String {
         let Some(console) = &target.console else {
             let is_logged_in = !target.needs_password || matches!(self.password, OwnPassword::Variable);
             let login = if is_logged_in { String::new() } else { format!("REDISCLI_AUTH={} ", self.own_password()) };
@@ -103,15 +105,16 @@ impl Commands {
         };
         let port = if target.port == 6379 { String::new() } else { format!(" -p {}", target.port) };
         let client = format!("{}{port}{}", console.program, quote_all(&console.options));
-        let flags = if input == Input::Piped { " -i" } else { "" };
+        let flags = if stdin == Input::Piped { " -i" } else { "" };
         match &console.password {
             Some(source) if target.needs_password => {
                 let script = format!("REDISCLI_AUTH={} {client}{arguments}", expand(source));
                 self.exec(console, flags, &format!("sh -c {}", shell_word(&script)))
             }
-            // As an argument of `exec`, the password would reach the API server's log.
+            // The password is sent on standard input, since an argument of `kubectl exec` would reach the API server's
+            // log.
             None if target.needs_password => {
-                let rest = if input == Input::Piped { " cat;" } else { "" };
+                let rest = if stdin == Input::Piped { " cat;" } else { "" };
                 let script = format!("IFS= read -r p; REDISCLI_AUTH=\"$p\" {client}{arguments}");
                 let exec = self.exec(console, " -i", &format!("sh -c {}", shell_word(&script)));
                 format!("{{ printf '%s\\n' {};{rest} }} | {exec}", self.own_password())

@@ -1,4 +1,5 @@
-//! Events in the lives of a workload's Pods. They are no findings, so only `--fail-on outage` makes them fail a run.
+//! Incidents: events in a workload's Pods, such as an OOM kill. They are not findings, so they fail a run only under
+//! `--fail-on outage`.
 
 use std::collections::BTreeSet;
 
@@ -9,67 +10,68 @@ use crate::diagnosis::{Cure, ServingState, Verdict};
 use crate::kubernetes::ObjectRef;
 use crate::rules::{Fault, Harm};
 
-/// The facts about a running workload that its template does not tell.
+/// The runtime facts of a workload, which its Pod template does not show.
 #[derive(Debug, Default)]
 pub(crate) struct History {
-    /// The worst first.
+    /// The incidents of the workload, the worst first.
     pub(crate) incidents: Vec<Incident>,
     pub(crate) adoption: Adoption,
-    /// `None` unless servers were queried, and it leads their set.
+    /// The verdict on the running servers; `None` unless they were queried and this workload leads their set.
     pub(crate) verdict: Option<Verdict>,
 }
 
-/// The progress of a workload's adoption.
+/// The progress of `plimsoll adopt` on a workload.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Adoption {
     #[default]
     None,
-    /// It has the annotation.
+    /// The workload has the annotation `plimsoll.dev/adopt`.
     Marked,
-    /// `adopt --now` set maxmemory on its servers, and none has started since.
+    /// `adopt --now` set a maxmemory on all running servers, and no server has started since.
     Bounded,
 }
 
-/// One thing that has happened to one or more Pods of a workload.
+/// An event, such as an OOM kill, that has happened to one or more Pods of a workload.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Incident {
     pub(crate) workload: ObjectRef,
-    /// For an operator's resource, the name of the workload that the operator makes.
+    /// For an operator's resource, the name of the component that the operator creates.
     pub(crate) component: Option<String>,
     pub(crate) kind: IncidentKind,
     pub(crate) message: String,
     pub(crate) container: Option<String>,
-    /// The worst first. Of an older revision or a missed plan, only those that lack the template's maxmemory.
+    /// The names of the affected Pods, the worst first. For `OlderRevision` and `WithoutPlan`, only Pods that lack the
+    /// template's maxmemory are listed.
     pub(crate) pods: Vec<String>,
-    /// The sum over the Pods, for any reason: Kubernetes keeps only the last.
+    /// The total restarts of the affected Pods, whatever their reason, since Kubernetes keeps only the last reason.
     pub(crate) restarts: u64,
     pub(crate) last_time: Option<Timestamp>,
     /// True if a container can't start or is in a crash loop, or if no Pod is ready.
     #[serde(rename = "down")]
     pub(crate) is_down: bool,
-    /// True if a container is down or was killed within a day, or if ready Pods are lacking.
+    /// True if a container is down or was killed within the last day, or if too few Pods are ready.
     #[serde(rename = "current")]
     pub(crate) is_current: bool,
-    /// The kind of reason that Kubernetes gives in the message.
+    /// The category of the reason that Kubernetes gives for a Pod that is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) obstacle: Option<Obstacle>,
-    /// The time since which ready Pods are lacking.
+    /// The time since which too few Pods have been ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) since: Option<Timestamp>,
     pub(crate) likely_cause: Option<Cause>,
-    /// A cause that is no finding.
+    /// A description of the incident's cause, if that cause is not a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) explanation: Option<String>,
-    /// The cause, if there is evidence of one.
+    /// The fault that caused the incident, if there is evidence of one.
     #[serde(default, rename = "reason", skip_serializing_if = "Option::is_none")]
     pub(crate) fault: Option<Fault>,
-    /// The command that shows the log of a run that has ended.
+    /// The command that shows the log of the terminated container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) log_command: Option<String>,
     #[serde(skip)]
     pub(crate) cure: Option<Cure>,
-    /// The harm of the findings that may have caused it.
+    /// The kind of harm that a finding's rule must lead to for the finding to be a possible cause of this incident.
     #[serde(skip)]
     pub(crate) harm: Option<Harm>,
 }
@@ -106,7 +108,7 @@ pub(crate) enum Obstacle {
 }
 
 impl Obstacle {
-    /// Returns its name in JSON and in metrics.
+    /// Returns the name of this blocker in JSON and in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Node => "node",
@@ -128,7 +130,7 @@ pub(crate) struct Cause {
     pub(crate) rule: String,
     pub(crate) fingerprint: String,
     pub(crate) message: String,
-    /// The description of its fix.
+    /// The description of the finding's fix.
     #[serde(skip)]
     pub(crate) fix: Option<String>,
 }
@@ -157,7 +159,7 @@ impl Incident {
         }
     }
 
-    /// Names it in two or three words.
+    /// Returns a label of a few words for this incident, such as `OOMKilled earlier`.
     pub(crate) fn label(&self) -> &'static str {
         match self.kind {
             IncidentKind::OomKilled if self.is_current => "OOMKilled",
@@ -181,7 +183,7 @@ impl Incident {
         }
     }
 
-    /// Returns true if it makes its workload count as dying. One that still has a ready Pod does not.
+    /// Returns true if this incident gives its workload the risk `Dying`. A mere lack of some ready Pods does not.
     pub(crate) fn is_deadly(&self) -> bool {
         let still_serves =
             matches!(self.kind, IncidentKind::NotReady | IncidentKind::Degraded | IncidentKind::WithoutMaxmemory);
@@ -192,7 +194,7 @@ impl Incident {
         self.kind == IncidentKind::OomKilled && self.is_current
     }
 
-    /// Returns its message with its explanation.
+    /// Returns the incident's message, followed by its explanation if it has one.
     pub(crate) fn describe(&self) -> String {
         match &self.explanation {
             Some(explanation) => format!("{}; {explanation}", self.message),
@@ -200,7 +202,7 @@ impl Incident {
         }
     }
 
-    /// Returns true if it is of this kind, and names Pods that lack the template's maxmemory.
+    /// Returns true if this incident is of `kind`, and lists Pods that lack the template's maxmemory.
     pub(crate) fn has_unbounded_pods(&self, kind: IncidentKind) -> bool {
         self.kind == kind && !self.pods.is_empty()
     }
@@ -219,7 +221,7 @@ pub(in crate::report) fn is_outage<'a>(
         }
         failing.extend(&incident.pods);
     }
-    // A server that has just left its crash loop serves again.
+    // The verdict overrides the state of the Pods, since a server that has just left a crash loop already serves again.
     let serves = verdict.is_some_and(|verdict| verdict.diagnosis.state == ServingState::Serving);
     !serves && u64::try_from(failing.len()).is_ok_and(|failing| failing >= replicas.unwrap_or(1).max(1))
 }
@@ -229,8 +231,8 @@ mod tests {
     use super::Obstacle;
 
     #[test]
-    fn an_obstacle_has_the_same_name_in_metrics_and_in_json() {
-        for obstacle in [
+    fn uses_the_same_blocker_names_in_metrics_and_json() {
+        for blocker in [
             Obstacle::Node,
             Obstacle::Operator,
             Obstacle::Creation,
@@ -241,7 +243,7 @@ mod tests {
             Obstacle::Termination,
             Obstacle::Unknown,
         ] {
-            assert_eq!(serde_json::json!(obstacle), obstacle.name());
+            assert_eq!(serde_json::json!(blocker), blocker.name());
         }
     }
 }

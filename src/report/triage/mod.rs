@@ -1,4 +1,4 @@
-//! The order of an audit: what has happened to each workload, its risk, and the next steps.
+//! The triage of an audit: links incidents to their causes, sorts the workloads by risk, and chooses the next steps.
 
 mod causes;
 mod commands;
@@ -28,8 +28,8 @@ use crate::report::{CheckedWorkload, RunReport};
 use crate::rules;
 
 impl RunReport {
-    /// Orders the workloads by risk, keeps only the findings of `rules` if there are any, and chooses the next steps.
-    /// `histories` are those of the first workloads.
+    /// Sorts the workloads by risk, keeps only the findings of `rules` unless that is empty, and chooses the next
+    /// steps. `histories` is in the order of the workloads, and may be shorter.
     pub(crate) fn triage(&mut self, histories: Vec<History>, rules: Vec<String>, commands: &Commands) {
         let patched = self
             .rollouts
@@ -38,53 +38,54 @@ impl RunReport {
         let patched: HashSet<&ObjectRef> = patched.map(|rollout| &rollout.workload).collect();
         let mut histories = histories.into_iter();
         let mut all = Vec::with_capacity(self.workloads.len());
-        for mut reported in std::mem::take(&mut self.workloads) {
-            let is_patched = patched.contains(&reported.workload.object);
-            let mut assessed = Assessed::new(&reported, histories.next().unwrap_or_default(), is_patched);
-            for incident in &mut assessed.incidents {
+        for mut checked in std::mem::take(&mut self.workloads) {
+            let is_patched = patched.contains(&checked.workload.object);
+            let mut assessment = Assessed::new(&checked, histories.next().unwrap_or_default(), is_patched);
+            for incident in &mut assessment.incidents {
                 incident.log_command = commands.logs(incident);
             }
             if rules.is_empty() {
-                set_aside(&mut reported, &assessed.incidents);
+                set_aside(&mut checked, &assessment.incidents);
             }
-            all.push((reported, assessed));
+            all.push((checked, assessment));
         }
-        all.sort_by_cached_key(|(reported, assessed)| assessed.rank(reported));
+        all.sort_by_cached_key(|(checked, assessment)| assessment.rank(checked));
         if !rules.is_empty() {
-            let is_asked_for = |rule: &str| rules.iter().any(|one| one == rule);
-            self.exceptions.retain(|found| is_asked_for(&found.finding().rule));
-            for (reported, assessed) in &mut all {
-                // An unknown fact may hide a finding of these rules.
-                reported.findings.retain(|found| found.is_unknown() || is_asked_for(&found.finding().rule));
-                assessed.is_shown = list_known(reported).next().is_some();
+            let is_selected = |rule: &str| rules.iter().any(|selected| selected == rule);
+            self.exceptions.retain(|finding| is_selected(&finding.finding().rule));
+            for (checked, assessment) in &mut all {
+                // Unknown facts are kept, since they may hide a finding of the selected rules.
+                checked.findings.retain(|finding| finding.is_unknown() || is_selected(&finding.finding().rule));
+                assessment.is_shown = list_known(checked).next().is_some();
             }
         }
-        let shown = all.iter().filter(|(_, assessed)| assessed.is_shown);
-        let subjects: Vec<Subject> = shown.map(|(reported, assessed)| Subject { reported, assessed }).collect();
-        let steps = choose_steps(&subjects, commands);
-        let (workloads, assessed) = all.into_iter().unzip();
+        let shown = all.iter().filter(|(_, assessment)| assessment.is_shown);
+        let triaged: Vec<Subject> =
+            shown.map(|(checked, assessment)| Subject { reported: checked, assessed: assessment }).collect();
+        let steps = choose_steps(&triaged, commands);
+        let (workloads, assessments) = all.into_iter().unzip();
         self.workloads = workloads;
-        self.triage = Some(Triage { assessed, steps, rules });
+        self.triage = Some(Triage { assessed: assessments, steps, rules });
     }
 
     pub(crate) fn has_outage(&self) -> bool {
-        self.assessed().any(|(reported, assessed)| assessed.has_outage(reported))
+        self.assessed().any(|(checked, assessment)| assessment.has_outage(checked))
     }
 
-    /// Counts the sets of servers with the verdict `unknown`; `None` if there is none.
+    /// Returns a message that counts the sets of servers with the verdict `unknown`; `None` if there is no such set.
     pub(crate) fn describe_unknown_sets(&self) -> Option<String> {
-        let verdicts = self.assessed().filter_map(|(_, assessed)| assessed.verdict.as_ref());
+        let verdicts = self.assessed().filter_map(|(_, assessment)| assessment.verdict.as_ref());
         let states: Vec<ServingState> = verdicts.map(|verdict| verdict.diagnosis.state).collect();
         let unknown = states.iter().filter(|state| **state == ServingState::Unknown).count();
         (unknown > 0).then(|| format!("{unknown} of {} of servers could not be judged", counted(states.len(), "set")))
     }
 
-    /// Lists the workloads of an audit with their risks, worst first; none for manifests.
+    /// Lists the workloads of an audit with their risk assessments, the worst first. The list is empty for manifests.
     pub(super) fn assessed(&self) -> impl Iterator<Item = (&CheckedWorkload, &Assessed)> {
         self.workloads.iter().zip(self.triage.iter().flat_map(|triage| &triage.assessed))
     }
 }
 
-pub(super) fn adds_maxmemory(rule: &str) -> bool {
-    rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some("maxmemory"))
+pub(super) fn adds_maxmemory(rule_id: &str) -> bool {
+    rules::entry(rule_id).is_some_and(|entry| entry.info.adds_directive == Some("maxmemory"))
 }

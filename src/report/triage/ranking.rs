@@ -1,4 +1,4 @@
-//! The result of an audit's triage, as data.
+//! The data types for the result of an audit's triage: risks, data growth and next steps.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,33 +9,33 @@ use crate::kubernetes::ObjectRef;
 /// The parts of a report that only an audit has.
 #[derive(Debug, Default)]
 pub(crate) struct Triage {
-    /// One for each workload of the report, in its order.
+    /// The risk assessment of each workload, in the order of the report's workloads.
     pub(super) assessed: Vec<Assessed>,
     pub(crate) steps: Vec<NextStep>,
-    /// The rules whose findings were asked for; empty for all.
+    /// The rules that `--rule` selected; empty for all rules.
     pub(crate) rules: Vec<String>,
 }
 
-/// The urgency of a workload, the worst first.
+/// The risk level of a workload. The worst variant comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Risk {
     /// No Pod is ready, a container is down or was killed within a day, or a server refuses commands.
     Dying,
-    /// It is open outside the cluster, without a password.
+    /// The server is reachable from outside the cluster without a password.
     Open,
-    /// It is killed once its data grows enough.
+    /// The server will be OOM-killed once its data grows enough.
     WillDie,
-    /// The same after its next restart.
+    /// The server has a maxmemory only until its next restart, and will then be OOM-killed once its data grows enough.
     UntilRestart,
-    /// It has a high finding, or another incident.
+    /// The workload has a finding of high severity, or an incident that is not severe enough for `Dying`.
     #[serde(rename = "at-risk")]
     Endangered,
-    /// Plimsoll could not see its role or its maxmemory.
+    /// Plimsoll could not determine the role of the workload's containers, or its maxmemory.
     Unknown,
-    /// It has no high finding.
+    /// The workload has no finding of high severity.
     Low,
-    /// It is scaled to zero.
+    /// The workload is scaled to zero.
     Idle,
 }
 
@@ -46,13 +46,13 @@ pub(crate) struct Assessed {
     pub(crate) incidents: Vec<Incident>,
     pub(crate) verdict: Option<Verdict>,
     pub(crate) growth: Growth,
-    /// The percentage of its limit that the fullest server uses, if that was measured and is half or more.
+    /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
     pub(crate) fill: Option<u64>,
-    /// A sentence on its memory; empty if nothing is wrong with that.
+    /// A description of the workload's memory problem; empty if there is none.
     pub(crate) memory: String,
-    /// False if `--rule` left it no finding.
+    /// False if the workload has no finding of the rules that `--rule` selected.
     pub(crate) is_shown: bool,
-    /// The numbers of its high, medium and low findings.
+    /// The numbers of the workload's high, medium and low findings.
     pub(super) counts: [usize; 3],
 }
 
@@ -71,31 +71,33 @@ impl Risk {
     }
 }
 
-/// The end of a workload's growth.
+/// The outlook for a workload as its data grows: either a maxmemory stops the growth in time, or the reason why none
+/// does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Growth {
-    /// A maxmemory stops it in time, or that is unknown, or no server runs.
+    /// No OOM kill is expected: a maxmemory stops the growth in time, or the facts are unknown, or no server runs.
     Stops,
-    /// Only the running servers have a maxmemory that fits. Its size is known if they were asked.
+    /// Only the running servers have a maxmemory that fits, so a restart loses it. The size is known if they were
+    /// queried.
     StopsUntilRestart(Option<u64>),
     /// The configuration has no maxmemory.
     Unbounded,
-    /// The limit can't hold the maxmemory.
+    /// The maxmemory is too large for the memory limit.
     Overfull,
-    /// The template has a maxmemory that some Pods lack.
+    /// The Pod template has a maxmemory that Pods of an older revision lack.
     OldPods,
     /// The plan has a maxmemory that some Pods did not get.
     UnplannedPods,
-    /// A running server is near its limit, or has lost its configured maxmemory.
+    /// A running server is near its memory limit, or has lost its configured maxmemory.
     Measured,
 }
 
-/// One thing to do.
+/// A step that an audit recommends, with its command.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct NextStep {
     pub(crate) risk: Risk,
     pub(crate) message: String,
-    /// A line for a shell; empty if the user has to decide.
+    /// The shell command for the step; empty if the step needs a decision by the user.
     pub(crate) command: String,
     pub(crate) workloads: Vec<ObjectRef>,
 }

@@ -11,7 +11,8 @@ use crate::report::CheckedWorkload;
 use crate::rules::{self, Harm, Severity};
 
 impl Risk {
-    /// Raises it by the rules and severities of a workload's findings. Audits and manifests share this.
+    /// Returns this risk, raised if `findings` (rule id and severity) include a high one. Both audits and manifest
+    /// checks use this.
     pub(in crate::report) fn with_findings<'a>(self, findings: impl Iterator<Item = (&'a str, Severity)>) -> Self {
         let mut risk = self;
         for (rule, _) in findings.filter(|(_, severity)| *severity == Severity::High && self != Self::Idle) {
@@ -23,27 +24,30 @@ impl Risk {
 }
 
 impl Assessed {
-    /// Assesses a workload. `is_patched` says that its next rollout adds a maxmemory.
-    pub(super) fn new(reported: &CheckedWorkload, history: History, is_patched: bool) -> Self {
-        let workload = &reported.workload;
-        let (growth, fill) = (Growth::of(reported, &history), measure_fill(workload));
+    /// Assesses the risk of a workload. `rollout_adds_maxmemory` is true if its next rollout adds a maxmemory.
+    pub(super) fn new(checked: &CheckedWorkload, history: History, rollout_adds_maxmemory: bool) -> Self {
+        let workload = &checked.workload;
+        let (growth, fill) = (Growth::of(checked, &history), measure_fill(workload));
         let History { mut incidents, adoption, mut verdict } = history;
-        // The audit's own connection takes another way than those of clients.
-        if let (Some(verdict), Some(finding)) = (&mut verdict, find_high(reported, Harm::Unreachable)) {
+        // The audit connects by another route than clients do, so a finding that blocks clients makes the verdict
+        // worse.
+        if let (Some(verdict), Some(finding)) = (&mut verdict, find_high(checked, Harm::Unreachable)) {
             verdict.worsen(&Diagnosis::unknown(format!(
                 "it takes writes, but clients may not get through: see {}",
                 finding.rule
             )));
         }
         for incident in &mut incidents {
-            incident.likely_cause = find_cause(reported, incident);
+            incident.likely_cause = find_cause(checked, incident);
         }
         let counts = [Severity::High, Severity::Medium, Severity::Low]
-            .map(|severity| list_known(reported).filter(|finding| finding.severity == severity).count());
+            .map(|severity| list_known(checked).filter(|finding| finding.severity == severity).count());
         let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
             || (workload.is_dragonfly() && !workload.unknown.is_empty())
-            || workload.servers().any(|it| it.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
-        let risk = if incidents.iter().any(Incident::is_deadly) || find_high(reported, Harm::Outage).is_some() {
+            || workload
+                .servers()
+                .any(|server| server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
+        let risk = if incidents.iter().any(Incident::is_deadly) || find_high(checked, Harm::Outage).is_some() {
             Risk::Dying
         } else if workload.replicas.value() == Some(&0) {
             Risk::Idle
@@ -58,12 +62,12 @@ impl Assessed {
         } else {
             Risk::Low
         };
-        let risk = risk.with_findings(list_known(reported).map(|finding| (finding.rule.as_str(), finding.severity)));
+        let risk = risk.with_findings(list_known(checked).map(|finding| (finding.rule.as_str(), finding.severity)));
         let mut memory = growth.describe(workload);
         if let Some(fill) = fill.filter(|_| growth.is_deadly()) {
             memory = format!("{memory}; {fill}% of the limit is used");
         }
-        memory.push_str(describe_future(growth, adoption, is_patched));
+        memory.push_str(describe_future(growth, adoption, rollout_adds_maxmemory));
         Self { risk, incidents, verdict, growth, fill, memory, is_shown: true, counts }
     }
 
@@ -71,16 +75,16 @@ impl Assessed {
         self.incidents.iter().any(|incident| incident.kind == IncidentKind::NotServing)
     }
 
-    /// Returns true if its servers do not serve, or if none of its Pods works.
-    pub(in crate::report) fn has_outage(&self, reported: &CheckedWorkload) -> bool {
-        is_outage(&self.incidents, self.verdict.as_ref(), reported.workload.replicas.value().copied())
+    /// Returns true if the workload's servers do not serve, or if none of its Pods works.
+    pub(in crate::report) fn has_outage(&self, checked: &CheckedWorkload) -> bool {
+        is_outage(&self.incidents, self.verdict.as_ref(), checked.workload.replicas.value().copied())
     }
 
-    /// Returns a key that is lowest for the workload to look at first.
-    pub(super) fn rank(&self, reported: &CheckedWorkload) -> impl Ord + use<> {
+    /// Returns a sort key that is lowest for the most urgent workload.
+    pub(super) fn rank(&self, checked: &CheckedWorkload) -> impl Ord + use<> {
         let is_fatal = self.risk == Risk::Dying
             || self.incidents.iter().any(|incident| incident.is_current)
-            || (self.risk != Risk::Idle && reported.find_fatal().is_some());
+            || (self.risk != Risk::Idle && checked.find_fatal().is_some());
         let is_down = self.incidents.iter().any(|incident| incident.is_down);
         let was_oom_killed = self.incidents.iter().any(|incident| incident.kind == IncidentKind::OomKilled);
         let restarts = self.incidents.iter().map(|incident| incident.restarts).max();
@@ -89,14 +93,14 @@ impl Assessed {
     }
 }
 
-/// Says what a restart and a rollout do to the maxmemory of a workload.
-fn describe_future(growth: Growth, adoption: Adoption, is_patched: bool) -> &'static str {
+/// Returns a clause on how a restart and a rollout affect a workload's maxmemory; empty if neither matters.
+fn describe_future(growth: Growth, adoption: Adoption, rollout_adds_maxmemory: bool) -> &'static str {
     match growth {
-        Growth::StopsUntilRestart(_) if is_patched => {
+        Growth::StopsUntilRestart(_) if rollout_adds_maxmemory => {
             "; a Pod that restarts loses it, until the next rollout through the webhook writes it into the template"
         }
         Growth::StopsUntilRestart(_) => "; a Pod that restarts loses it, unless the Pod's configuration has it",
-        Growth::Unbounded if is_patched && adoption != Adoption::None => {
+        Growth::Unbounded if rollout_adds_maxmemory && adoption != Adoption::None => {
             "; it is adopted, so its next rollout through the webhook sets one, but a restart of a Pod does not"
         }
         _ => "",

@@ -14,42 +14,42 @@ use crate::rules::{self, Fault, Finding, Harm, Severity};
 use crate::workload::LONE_SERVER;
 
 const MAX_STEPS: usize = 5;
-/// The percentage of its limit from which a server without maxmemory gets a step of its own.
+/// The percentage of its memory limit above which a server counts as nearly full, and is highlighted in the next steps.
 const NEARLY_FULL: u64 = 75;
-/// A change by kubectl takes the field from Helm 4, also if Git then gets the same value.
+/// Advice for Helm 4: a change by kubectl takes field ownership from Helm, even if Git later gets the same value.
 const CONFLICTS: &str = "use --force-conflicts when Helm 4 reports a conflict";
 
-/// A workload with its risk.
+/// A workload with its risk assessment.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     pub(super) reported: &'a CheckedWorkload,
     pub(super) assessed: &'a Assessed,
 }
 
-/// Chooses the steps for these workloads, which come worst first.
-pub(super) fn choose_steps(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
-    let mut dying: Vec<NextStep> = subjects.iter().flat_map(|subject| subject.stop_dying(commands)).collect();
-    dying.extend(subjects.iter().filter_map(|subject| subject.check_silence(commands)));
-    let named: Vec<Subject> = subjects.iter().copied().filter(Subject::has_workload).collect();
-    let subjects = named.as_slice();
-    let open: Vec<NextStep> = subjects.iter().filter_map(|subject| subject.close(commands)).collect();
-    let fatal: Vec<NextStep> = subjects.iter().filter_map(|subject| subject.fix_fatal(commands)).collect();
-    let tiers = [dying, fatal, open, bound_memory(subjects, commands)];
-    let mut waiting = tiers.iter().filter(|tier| !tier.is_empty()).count();
+/// Chooses up to `MAX_STEPS` next steps for `workloads`, which are sorted with the worst first.
+pub(super) fn choose_steps(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
+    let mut dying: Vec<NextStep> = workloads.iter().flat_map(|workload| workload.stop_dying(commands)).collect();
+    dying.extend(workloads.iter().filter_map(|workload| workload.check_silence(commands)));
+    let named: Vec<Subject> = workloads.iter().copied().filter(Subject::has_workload).collect();
+    let workloads = named.as_slice();
+    let open: Vec<NextStep> = workloads.iter().filter_map(|workload| workload.close(commands)).collect();
+    let fatal: Vec<NextStep> = workloads.iter().filter_map(|workload| workload.fix_fatal(commands)).collect();
+    let tiers = [dying, fatal, open, bound_memory(workloads, commands)];
+    let mut later_tiers = tiers.iter().filter(|tier| !tier.is_empty()).count();
     let mut steps = Vec::new();
     for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()) {
-        // Each later kind of risk keeps one place.
+        // One slot is reserved for each later tier of steps, so that every kind of risk gets a step.
         waiting -= 1;
-        let room = MAX_STEPS.saturating_sub(steps.len() + waiting).min(tier.len());
-        let left_out: usize = tier.split_off(room).iter().map(|step| step.workloads.len()).sum();
-        if let Some(last) = tier.last_mut().filter(|_| left_out > 0) {
-            last.message = format!("{} ({left_out} more with this risk above)", last.message);
+        let capacity = MAX_STEPS.saturating_sub(steps.len() + later_tiers).min(tier.len());
+        let omitted: usize = tier.split_off(capacity).iter().map(|step| step.workloads.len()).sum();
+        if let Some(last) = tier.last_mut().filter(|_| omitted > 0) {
+            last.message = format!("{} ({omitted} more with this risk above)", last.message);
         }
         steps.extend(tier);
     }
-    steps.extend(keep_bounds(subjects, commands));
-    steps.extend(subjects.iter().find_map(|subject| subject.spread(commands)));
-    steps.extend(fix_common_findings(subjects, commands));
+    steps.extend(keep_bounds(workloads, commands));
+    steps.extend(workloads.iter().find_map(|workload| workload.spread(commands)));
+    steps.extend(fix_common_findings(workloads, commands));
     steps.truncate(MAX_STEPS);
     steps
 }
@@ -59,12 +59,12 @@ impl Subject<'_> {
         &self.reported.workload.object
     }
 
-    fn step(&self, risk: Risk, what: &str, command: String) -> NextStep {
-        let message = format!("{}: {what}", self.reported.title());
+    fn step(&self, risk: Risk, advice: &str, command: String) -> NextStep {
+        let message = format!("{}: {advice}", self.reported.title());
         NextStep { risk, message, command, workloads: vec![self.object().clone()] }
     }
 
-    /// Only redis-cli can name a server without a workload.
+    /// Returns false for a server that was audited without a Kubernetes workload, which only `redis-cli` can address.
     fn has_workload(&self) -> bool {
         self.object().kind != LONE_SERVER
     }
@@ -73,18 +73,20 @@ impl Subject<'_> {
         let mut current: Vec<&Incident> =
             self.assessed.incidents.iter().filter(|incident| incident.is_current).collect();
         current.retain(|incident| self.has_workload() || incident.cure.is_some());
-        // A verdict without a cure leaves the step to the incident of a Pod. So does a load that is killed each time.
-        let is_killed = current.iter().any(|it| {
-            (it.restarts > 0 && it.fault == Some(Fault::Loading)) || (it.is_down && it.kind == IncidentKind::OomKilled)
+        // A `NotServing` incident sorts last, so that a Pod's incident decides the step, if it has no recovery or if
+        // the server is killed each time it loads its data.
+        let is_killed = current.iter().any(|incident| {
+            (incident.restarts > 0 && incident.fault == Some(Fault::Loading))
+                || (incident.is_down && incident.kind == IncidentKind::OomKilled)
         });
-        current.sort_by_key(|it| {
-            it.kind == IncidentKind::NotServing
-                && (it.cure.is_none() || (is_killed && it.fault == Some(Fault::Loading)))
+        current.sort_by_key(|incident| {
+            incident.kind == IncidentKind::NotServing
+                && (incident.cure.is_none() || (is_killed && incident.fault == Some(Fault::Loading)))
         });
         let Some((first, others)) = current.split_first() else {
             let finding = find_high(self.reported, Harm::Outage).filter(|_| self.has_workload());
             return Vec::from_iter(
-                finding.map(|it| self.step(Risk::Dying, &with_fix(it), commands.audit_live(self.object()))),
+                finding.map(|finding| self.step(Risk::Dying, &with_fix(finding), commands.audit_live(self.object()))),
             );
         };
         let mut steps = vec![self.end_incident(first, commands)];
@@ -94,7 +96,7 @@ impl Subject<'_> {
         steps
     }
 
-    /// Returns the step for a server that does not answer, unless an incident tells why.
+    /// Returns the step for a server that does not respond; `None` if a current incident already explains that.
     fn check_silence(&self, commands: &Commands) -> Option<NextStep> {
         let diagnosis = &self.assessed.verdict.as_ref()?.diagnosis;
         if diagnosis.state != ServingState::Unknown
@@ -143,7 +145,7 @@ impl Subject<'_> {
         }
     }
 
-    /// Finds a fatal finding of a workload that should run, and that has no step for dying.
+    /// Finds a fatal finding; `None` if the workload is scaled to zero, or is `Dying` and so already has a step.
     fn find_fatal(&self) -> Option<&Finding> {
         if matches!(self.assessed.risk, Risk::Dying | Risk::Idle) {
             return None;
@@ -164,8 +166,8 @@ impl Subject<'_> {
     fn spread(&self, commands: &Commands) -> Option<NextStep> {
         let mut incidents = self.assessed.incidents.iter();
         let incident = incidents.find(|incident| incident.kind == IncidentKind::SentinelsOnOneNode)?;
-        let what = format!("{}; require their Pods to run on different nodes", incident.label());
-        Some(self.step(Risk::Endangered, &what, commands.kubectl("edit", self.object())))
+        let advice = format!("{}; require their Pods to run on different nodes", incident.label());
+        Some(self.step(Risk::Endangered, &advice, commands.kubectl("edit", self.object())))
     }
 }
 
@@ -183,8 +185,8 @@ fn describe_cure(cure: &Cure, commands: &Commands) -> String {
     if cure.changes_manifest() { format!("{advice}; make the same change in Git, and {CONFLICTS}") } else { advice }
 }
 
-fn advise_on(obstacle: Option<Obstacle>) -> &'static str {
-    match obstacle {
+fn advise_on(blocker: Option<Obstacle>) -> &'static str {
+    match blocker {
         Some(Obstacle::Node) => "check the Pod's node, and force the Pod's deletion only if that machine is off",
         Some(Obstacle::Operator) => "check that the operator runs, and read its log",
         Some(Obstacle::Creation) => "satisfy the quota or the admission check that refuses the Pod",
@@ -203,30 +205,31 @@ fn with_fix(finding: &Finding) -> String {
         .map_or_else(|| finding.message.clone(), |fix| format!("{}; {}", finding.message, fix.description))
 }
 
-/// Returns the steps for servers that will be killed: the fullest one, all without maxmemory, and each of the others.
-fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
+/// Returns the steps for servers that will be OOM-killed: one shared step for all workloads without a maxmemory, then
+/// one for each other workload, nearly full ones first.
+fn bound_memory(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
     let (mut steps, mut others) = (Vec::new(), Vec::new());
     let mut unbounded = Vec::new();
-    for subject in subjects.iter().filter(|subject| subject.assessed.risk != Risk::Dying) {
-        let Assessed { growth, memory, fill, .. } = subject.assessed;
+    for workload in workloads.iter().filter(|workload| workload.assessed.risk != Risk::Dying) {
+        let Assessed { growth, memory, fill, .. } = workload.assessed;
         let command = match growth {
             Growth::Stops | Growth::StopsUntilRestart(_) => continue,
             Growth::Unbounded => {
-                unbounded.push(*subject);
+                unbounded.push(*workload);
                 continue;
             }
-            Growth::Overfull => commands.audit(subject.object()),
-            Growth::OldPods | Growth::UnplannedPods | Growth::Measured => commands.audit_live(subject.object()),
+            Growth::Overfull => commands.audit(workload.object()),
+            Growth::OldPods | Growth::UnplannedPods | Growth::Measured => commands.audit_live(workload.object()),
         };
         let tier = if *fill > Some(NEARLY_FULL) { &mut steps } else { &mut others };
-        tier.push(subject.step(Risk::WillDie, memory, command));
+        tier.push(workload.step(Risk::WillDie, memory, command));
     }
     let plan = "measure the data, and see which maxmemory fits";
-    let fullest = unbounded.iter().max_by_key(|subject| subject.assessed.fill);
+    let fullest = unbounded.iter().max_by_key(|workload| workload.assessed.fill);
     let step = match (unbounded.as_slice(), fullest) {
         ([only], _) => {
-            let what = format!("{}; {plan}", only.assessed.memory);
-            Some(only.step(Risk::WillDie, &what, commands.adopt(&[only.object()])))
+            let advice = format!("{}; {plan}", only.assessed.memory);
+            Some(only.step(Risk::WillDie, &advice, commands.adopt(&[only.object()])))
         }
         (all, Some(fullest)) => {
             let urgent = match fullest.assessed.fill.filter(|fill| *fill > NEARLY_FULL) {
@@ -239,7 +242,7 @@ fn bound_memory(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
         }
         (_, None) => None,
     };
-    // It helps the most servers, so it is never crowded out.
+    // The shared step helps the most servers, so it comes first and is never cut off.
     step.into_iter().chain(steps).chain(others).collect()
 }
 
@@ -248,8 +251,8 @@ fn step_for_all(risk: Risk, message: String, command: String, objects: &[&Object
     NextStep { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
 }
 
-fn keep_bounds(subjects: &[Subject], commands: &Commands) -> Option<NextStep> {
-    let bounded = subjects.iter().filter(|subject| matches!(subject.assessed.growth, Growth::StopsUntilRestart(_)));
+fn keep_bounds(workloads: &[Subject], commands: &Commands) -> Option<NextStep> {
+    let bounded = workloads.iter().filter(|workload| matches!(workload.assessed.growth, Growth::StopsUntilRestart(_)));
     let objects: Vec<&ObjectRef> = bounded.map(Subject::object).collect();
     let message = format!(
         "The maxmemory lasts only until a restart in {}; roll them out through the webhook, or configure it",
@@ -259,21 +262,21 @@ fn keep_bounds(subjects: &[Subject], commands: &Commands) -> Option<NextStep> {
 }
 
 /// Returns a step for each rule with high findings that no other step covers, the most common first.
-fn fix_common_findings(subjects: &[Subject], commands: &Commands) -> Vec<NextStep> {
+fn fix_common_findings(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
     let mut by_rule: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
-    for subject in subjects.iter().filter(|subject| subject.assessed.risk != Risk::Idle) {
-        let Assessed { growth, incidents, .. } = subject.assessed;
+    for workload in workloads.iter().filter(|workload| workload.assessed.risk != Risk::Idle) {
+        let Assessed { growth, incidents, .. } = workload.assessed;
         if incidents.iter().any(|incident| incident.is_current) {
             continue;
         }
-        for finding in list_known(subject.reported).filter(|finding| finding.severity == Severity::High) {
+        for finding in list_known(workload.reported).filter(|finding| finding.severity == Severity::High) {
             let is_covered = match harm_of(finding) {
                 Some(Harm::Intrusion | Harm::Outage) => true,
                 Some(Harm::OomKill) => *growth != Growth::Stops,
                 _ => false,
             };
-            if !is_covered && subject.find_fatal().is_none_or(|fatal| fatal.rule != finding.rule) {
-                by_rule.entry(finding.rule.as_str()).or_default().push(subject.object());
+            if !is_covered && workload.find_fatal().is_none_or(|fatal| fatal.rule != finding.rule) {
+                by_rule.entry(finding.rule.as_str()).or_default().push(workload.object());
             }
         }
     }
