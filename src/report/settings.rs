@@ -1,4 +1,4 @@
-//! The settings and the gate of a run. A report keeps them, so that its readers know what it was judged by.
+//! The settings and the failure threshold (gate) of a run. A report stores them to show how its findings were judged.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,22 +7,22 @@ use crate::policy::{Action, Mode, Policies};
 use crate::rules::ruleset::follows_purposes;
 use crate::rules::{Ruleset, Severity};
 
-/// The most policies that a description names.
+/// The maximum number of policies that a description of the settings lists by name.
 const MAX_NAMED: usize = 5;
 
-/// The value of `settings` in the JSON.
+/// The profile, ruleset, mode and policies of a run: the field `settings` of the JSON report.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RunSettings {
     profile: String,
-    /// The origin of the profile, for people; `None` for the default.
+    /// The place that set the profile, such as `plimsoll.toml`; `None` for the default.
     pub(crate) profile_from: Option<String>,
     ruleset: Option<String>,
     pub(crate) ruleset_from: Option<String>,
     mode: Mode,
-    /// The highest priority first.
+    /// The policies of the run, with the highest priority first.
     policies: Vec<UsedPolicy>,
-    /// The options of the cluster's webhook, if the forecast follows them and the findings do not.
+    /// The options of the cluster's webhook, if the rollout forecast uses them but the findings do not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) forecast_options: Option<String>,
 }
@@ -34,7 +34,7 @@ struct UsedPolicy {
     checksum: String,
 }
 
-/// The value of `gate` in the JSON. It has either a threshold or an action.
+/// The condition that fails a run, either a severity threshold or an action: the field `gate` of the JSON report.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SavedGate {
@@ -45,7 +45,7 @@ pub(crate) struct SavedGate {
 }
 
 impl RunSettings {
-    /// Returns the settings of these policies, without their origins.
+    /// Returns the settings of `policies`, with `profile_from` and `ruleset_from` unset.
     pub(crate) fn new(policies: &Policies) -> Self {
         let defaults = policies.defaults();
         let mut used = Vec::new();
@@ -70,19 +70,20 @@ impl RunSettings {
         named.flatten().filter_map(|ruleset| ruleset.parse().ok()).max()
     }
 
-    /// Returns true if queues are not recognised, or if the default profile lets unsaved data pass.
+    /// Returns true if these settings can miss a risk of data loss: the ruleset does not recognise queues, or only the
+    /// profile `baseline` applies, which allows unsaved data.
     pub(super) fn misses_data_loss(&self) -> bool {
         !follows_purposes(self.newest_ruleset()) || (self.policies.is_empty() && self.profile == "baseline")
     }
 
-    /// Returns the line that a command prints.
+    /// Returns the line `Judged by …` that a command prints about these settings.
     pub(crate) fn to_sentence(&self) -> String {
         let options = self.forecast_options.as_ref();
         let forecast = options.map(|options| format!(" The forecast follows the cluster's webhook: {options}."));
         format!("Judged by {}.{}", self.describe(), forecast.unwrap_or_default())
     }
 
-    /// Returns words such as `profile resilient and ruleset 0.6 from plimsoll.toml`.
+    /// Returns a phrase such as `profile resilient and ruleset 0.6 from plimsoll.toml`.
     pub(crate) fn describe(&self) -> String {
         let origin = |from: Option<&str>| from.map_or(" by default".to_owned(), |from| format!(" from {from}"));
         let is_shared = self.profile_from == self.ruleset_from;
@@ -102,14 +103,17 @@ impl RunSettings {
         }
     }
 
-    /// Says how they differ from those of an earlier run. Their origins don't matter.
+    /// Describes how these settings differ from `earlier`; `None` if they are equal. The place that set them is
+    /// ignored.
     pub(super) fn compare(&self, earlier: &Self) -> Option<String> {
         let is_same = self.profile == earlier.profile && self.ruleset == earlier.ruleset && self.mode == earlier.mode;
         if is_same && self.policies == earlier.policies {
             return None;
         }
-        let edited =
-            self.policies.iter().find(|now| earlier.policies.iter().any(|it| it.name == now.name && it != *now));
+        let edited = self
+            .policies
+            .iter()
+            .find(|now| earlier.policies.iter().any(|before| before.name == now.name && before != *now));
         Some(match edited {
             Some(policy) if is_same => format!("policy {} has changed", policy.name),
             _ => format!("first {}; then {}", earlier.describe(), self.describe()),
@@ -129,7 +133,7 @@ impl SavedGate {
         }
     }
 
-    /// Returns the gate, which is the default one for a report that has saved none.
+    /// Converts this to a `Gate`. A report that saved no gate gets the default, severity `low`.
     pub(crate) fn gate(self) -> Gate {
         self.fail_on.map_or(Gate::Severity(self.threshold.unwrap_or(Severity::Low)), Gate::Action)
     }
@@ -139,21 +143,24 @@ impl SavedGate {
 mod tests {
     use super::*;
 
-    fn with_policy(spec: &str) -> RunSettings {
+    fn settings_with_policy(spec: &str) -> RunSettings {
         let text =
             format!("apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {{name: mine}}\nspec: {spec}\n");
         RunSettings::new(&Policies::parse(&[("mine.yaml".to_owned(), text)]).unwrap())
     }
 
     #[test]
-    fn an_edited_policy_differs_and_a_reordered_one_does_not() {
-        let before = with_policy("{extends: production, priority: 1}");
-        assert_eq!(with_policy("{priority: 1, extends: production}").compare(&before), None);
-        assert_eq!(with_policy("{extends: cache, priority: 1}").compare(&before).unwrap(), "policy mine has changed");
+    fn reports_an_edited_policy_but_not_reordered_keys() {
+        let before = settings_with_policy("{extends: production, priority: 1}");
+        assert_eq!(settings_with_policy("{priority: 1, extends: production}").compare(&before), None);
+        assert_eq!(
+            settings_with_policy("{extends: cache, priority: 1}").compare(&before).unwrap(),
+            "policy mine has changed"
+        );
     }
 
     #[test]
-    fn another_origin_is_named_and_is_no_difference() {
+    fn describes_the_origin_of_a_profile_but_ignores_it_in_comparisons() {
         let default = RunSettings::new(&Policies::profile("baseline").unwrap());
         let named = RunSettings { profile_from: Some("a.toml".to_owned()), ..default.clone() };
         assert_eq!(default.describe(), "profile baseline and no ruleset by default");

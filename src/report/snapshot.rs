@@ -1,4 +1,4 @@
-//! The write rate that a snapshot bears, as `inspect` shows it.
+//! The highest write rate at which a server can save a snapshot within its memory limit, as `inspect` shows it.
 
 use std::fmt;
 
@@ -26,7 +26,8 @@ pub(super) struct SnapshotView<'a> {
 }
 
 impl<'a> SnapshotView<'a> {
-    /// Returns `None` unless the server is known to fork, and has a limit.
+    /// Computes the highest safe write rate during a snapshot; `None` unless the server is known to fork and has a
+    /// memory limit.
     pub(super) fn of(workload: &Workload, server: &'a Container) -> Option<Self> {
         let (config, limit) = (server.config.as_ref()?, server.memory.limit_bytes()?);
         let (maxmemory, assumed) = match &config.maxmemory {

@@ -1,4 +1,4 @@
-//! Counts the findings of a saved report as the text of its run did: those with one cause count once.
+//! Counts the findings of a saved report as the run's text output did: findings with the same cause count once.
 
 use std::collections::HashMap;
 
@@ -7,19 +7,20 @@ use super::numbered::{Numbered, number};
 use super::repeats::Repeats;
 use super::saved::{BySeverity, SavedFinding, SavedReport};
 
-/// The longest chain: a finding follows from another, which repeats one of another role, of another overlay. A file may hold a circle.
+/// The maximum number of links followed from a finding to its cause. A real chain is short (to the cause, then to its
+/// repeat in another role, then in another overlay), but a saved file may contain a cycle.
 const MAX_LINKS: usize = 8;
 
-/// The findings of a report that are counted with another.
+/// Counts the findings of a saved report, merging those that have the same cause.
 pub(super) struct Tally<'a> {
     report: &'a SavedReport,
-    /// For each finding, the position of that other.
+    /// For each finding, the index of the finding with which it is counted; `None` if it counts on its own.
     links: Vec<Option<usize>>,
 }
 
-/// Findings that count as one.
+/// A group of findings that have the same cause, and so count as one finding.
 pub(super) struct Counted<'a> {
-    /// The cause, or the first of several alike.
+    /// The finding that represents the group: the cause, or the first of several equal findings.
     pub(super) lead: &'a SavedFinding,
     pub(super) others: Vec<&'a SavedFinding>,
     position: usize,
@@ -30,29 +31,30 @@ impl<'a> Tally<'a> {
         if report.counted_with.iter().any(Option::is_some) {
             return Self { report, links: report.counted_with.clone() };
         }
-        // Report objects and the files of earlier releases don't say it.
+        // A cluster's report objects and the files of earlier releases store no links between findings, so the links
+        // are computed here.
         let mut known = number(&report.findings, 0);
         known.retain(|finding| finding.counts() && !finding.is_unknown());
         let repeats = Repeats::of_saved(&known).with_saved_causes(report, &report.group_findings());
         Self { report, links: (0..report.findings.len()).map(|position| repeats.find_earlier(position)).collect() }
     }
 
-    /// Folds some findings of the report, and leaves out those that are suppressed.
+    /// Groups `findings`, which belong to the report, by cause. Suppressed findings are omitted.
     pub(super) fn fold(&self, findings: &[Numbered<'a, SavedFinding>]) -> Vec<Counted<'a>> {
-        let mut counting: Vec<_> = findings.iter().filter(|finding| finding.counts()).collect();
-        counting.sort_by_key(|finding| follow(&self.links, finding.position).count());
+        let mut unsuppressed: Vec<_> = findings.iter().filter(|finding| finding.counts()).collect();
+        unsuppressed.sort_by_key(|finding| follow(&self.links, finding.position).count());
         let mut by_root: HashMap<usize, Counted> = HashMap::new();
-        for &Numbered { position, item } in counting {
+        for &Numbered { position, item } in unsuppressed {
             let root = follow(&self.links, position).last().unwrap_or(position);
-            by_root.entry(root).and_modify(|counted| counted.others.push(item)).or_insert(Counted {
+            by_root.entry(root).and_modify(|group| group.others.push(item)).or_insert(Counted {
                 lead: item,
                 others: Vec::new(),
                 position,
             });
         }
-        let mut folded: Vec<Counted> = by_root.into_values().collect();
-        folded.sort_by_key(|counted| counted.position);
-        folded
+        let mut groups: Vec<Counted> = by_root.into_values().collect();
+        groups.sort_by_key(|group| group.position);
+        groups
     }
 
     pub(super) fn count_all(&self) -> Counts {
@@ -60,23 +62,23 @@ impl<'a> Tally<'a> {
     }
 }
 
-/// Lists the positions of the findings that one is counted with, the nearest first.
+/// Lists the indexes of the findings with which the finding at `position` is counted, the nearest link first.
 fn follow(links: &[Option<usize>], position: usize) -> impl Iterator<Item = usize> {
     std::iter::successors(Some(position), |position| *links.get(*position)?).skip(1).take(MAX_LINKS)
 }
 
-/// The numbers that people are shown.
+/// The numbers of findings that a report displays, after findings with the same cause are merged.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Counts {
-    /// Without unknown facts.
+    /// The number of findings of each severity, excluding unknown facts.
     pub(super) known: BySeverity,
     pub(super) unknown: usize,
 }
 
 impl Counts {
-    pub(super) fn of(folded: &[Counted]) -> Self {
+    pub(super) fn of(groups: &[Counted]) -> Self {
         let mut counts = Self::default();
-        for Counted { lead, .. } in folded {
+        for Counted { lead, .. } in groups {
             if lead.is_unknown() {
                 counts.unknown += 1;
             } else {
@@ -86,7 +88,7 @@ impl Counts {
         counts
     }
 
-    /// Lists words such as `3 high`, without zeros.
+    /// Lists a phrase such as `3 high` for each severity that has findings.
     pub(super) fn describe_known(self) -> Vec<String> {
         let BySeverity { high, medium, low, info } = self.known;
         let counts = [(high, "high"), (medium, "medium"), (low, "low"), (info, "info")];
@@ -95,7 +97,7 @@ impl Counts {
 }
 
 impl SavedReport {
-    /// Records which findings the text of the run counts with another.
+    /// Fills `counted_with`: for each finding, the finding with which the run's text output counts it.
     pub(super) fn link_findings(&mut self, run: &RunReport) {
         let repeats = Repeats::of_totals(run);
         let in_run = || self.unsaved.iter().map(|facts| facts.position_in_run);
@@ -103,10 +105,10 @@ impl SavedReport {
         self.counted_with = in_run().map(|position| positions.get(&repeats.find_earlier(position)?).copied()).collect();
     }
 
-    /// Returns the links among the findings at these positions, once the others are gone.
-    pub(super) fn narrow_links(&self, kept: &[usize]) -> Vec<Option<usize>> {
-        let positions: HashMap<usize, usize> = kept.iter().copied().zip(0..).collect();
-        let mut order = kept.to_vec();
+    /// Returns the new value of `counted_with` after all findings except those at `kept_positions` are removed.
+    pub(super) fn narrow_links(&self, kept_positions: &[usize]) -> Vec<Option<usize>> {
+        let positions: HashMap<usize, usize> = kept_positions.iter().copied().zip(0..).collect();
+        let mut order = kept_positions.to_vec();
         order.sort_by_key(|position| follow(&self.counted_with, *position).count());
         let (mut leads, mut links) = (HashMap::new(), HashMap::new());
         for position in order {
@@ -117,7 +119,7 @@ impl SavedReport {
                 links.insert(position, nearest.unwrap_or(lead));
             }
         }
-        kept.iter().map(|position| positions.get(links.get(position)?).copied()).collect()
+        kept_positions.iter().map(|position| positions.get(links.get(position)?).copied()).collect()
     }
 }
 
@@ -126,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_circle_or_a_position_beyond_the_end_is_followed_only_so_far() {
+    fn stops_following_links_in_a_cycle_or_beyond_the_end() {
         assert_eq!(follow(&[Some(1), Some(0)], 0).count(), MAX_LINKS);
         assert_eq!(follow(&[Some(9)], 0).collect::<Vec<_>>(), [9]);
         assert_eq!(follow(&[None, Some(0), Some(1)], 2).collect::<Vec<_>>(), [1, 0]);

@@ -60,7 +60,7 @@ const ABOUT_RULESETS: &str = "A ruleset keeps an upgrade from refusing or changi
     or a policy.\n\nThere are two exceptions. A policy without a ruleset enforces the rules that it names, and the profiles \
     bounded and resilient limit output buffers under any ruleset (docs/rulesets.md).";
 
-/// A page in Markdown.
+/// A Markdown page of `plimsoll explain` about profiles or rulesets.
 pub(crate) struct Topic(pub(super) String);
 
 impl Topic {
@@ -72,7 +72,7 @@ impl Topic {
         Self(parts.join("\n\n"))
     }
 
-    /// Describes a profile, which is loaded under the newest ruleset.
+    /// Returns the page of the profile `name`. `policies` is that profile, loaded under the newest ruleset.
     pub(crate) fn profile(name: &str, policies: &Policies) -> Self {
         let summary = PROFILES.iter().find(|(profile, _)| *profile == name).map_or("", |(_, summary)| summary);
         let policy = policies.of(&Target::namespace(""));
@@ -107,7 +107,7 @@ impl Topic {
         Self(parts.join("\n\n"))
     }
 
-    /// Returns `None` for a ruleset that this version does not have.
+    /// Returns the page of a ruleset; `None` if this version of Plimsoll does not have that ruleset.
     pub(crate) fn ruleset(ruleset: Ruleset) -> Option<Self> {
         let (_, summary) = RULESETS.iter().find(|(known, _)| *known == ruleset)?;
         let added: Vec<&str> = rules::all().iter().filter(|rule| rule.since == ruleset.0).map(|rule| rule.id).collect();

@@ -1,4 +1,4 @@
-//! How findings came and went over several saved reports.
+//! Counts the total, new and fixed findings over a series of saved reports.
 
 use jiff::Timestamp;
 
@@ -7,25 +7,25 @@ use super::saved::{BySeverity, SavedReport};
 use super::summary::{Concern, count_totals, list_standings};
 use super::tally::{Counts, Tally};
 
-/// One report among those before and after it.
+/// The counts of one report in a series of reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TrendPoint {
-    /// When it was made.
+    /// The time at which the report was made.
     pub time: Timestamp,
-    /// Redis workloads.
+    /// The number of Redis workloads.
     pub workloads: usize,
-    /// Those that are killed as their data grow.
+    /// The number of workloads that will be OOM-killed as their data grows.
     pub deadly: usize,
-    /// Findings of each severity; `info` holds what could not be seen, too.
+    /// The number of findings of each severity; `info` also includes the unknown facts.
     pub findings: BySeverity,
-    /// Findings that the report before did not have; nothing for the first.
+    /// The number of findings that the previous report did not have; `None` for the first report.
     pub new: Option<usize>,
-    /// Findings that were fixed since the report before; nothing for the first.
+    /// The number of findings that were fixed since the previous report; `None` for the first report.
     pub fixed: Option<usize>,
 }
 
 impl TrendPoint {
-    /// The points of reports in the order of their time.
+    /// Returns one point for each of `reports`, which must be sorted by time.
     #[must_use]
     pub fn of_all<'a>(reports: impl IntoIterator<Item = &'a SavedReport>) -> Vec<Self> {
         let mut points = Vec::new();

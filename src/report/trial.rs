@@ -1,4 +1,4 @@
-//! What `try` has seen: what the webhook was asked about, and what became of it.
+//! The record of a `plimsoll try` run: the objects that were sent to the webhook, and the result for each.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,197 +9,197 @@ use crate::redis::Redacted;
 use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
-/// All of it.
+/// The record of a whole `plimsoll try` run.
 #[derive(Debug, Default)]
 pub struct Trial {
-    /// In order.
+    /// The events of the run, in the order in which they happened.
     pub events: Vec<TrialEvent>,
 }
 
-/// A trial with the settings that its text names.
+/// A `plimsoll try` run, with the settings that its text output mentions.
 pub(crate) struct TrialStory<'a> {
     pub(crate) trial: &'a Trial,
-    /// The ruleset under which the built-in release meets a stricter profile.
+    /// The ruleset under which the built-in demo release is applied with a stricter profile.
     pub(crate) demo_ruleset: Ruleset,
-    /// The options that give a suggested command the same rules. Each starts with a space.
+    /// The options that make a suggested command use the same rules as this run. Each starts with a space.
     pub(crate) options: &'a str,
 }
 
-/// Something that happened, or was found out.
+/// One event of a `plimsoll try` run.
 #[derive(Debug)]
 pub enum TrialEvent {
-    /// Something can't be read, or not be judged.
+    /// An input could not be read or judged.
     Problem(Diagnostic),
     /// There is no object to try.
     NothingToTry,
-    /// The webhook answers at this address.
+    /// The webhook has started, and listens at this address.
     WebhookStarted(String),
-    /// Something else begins.
+    /// A new stage of the run begins.
     Stage(TrialStage),
     /// An object was applied, or edited.
     Object(Box<TriedObject>),
-    /// So many objects pass as they are, and are not listed.
+    /// The number of objects that the webhook admitted unchanged, and that are not listed individually.
     PassedUnchanged(usize),
-    /// Objects that no webhook is called for by its conditions, and that are not listed: their number by the reason.
+    /// The number of unlisted objects that a webhook's conditions kept from being sent, by reason.
     KeptAway(BTreeMap<String, usize>),
-    /// Objects that no webhook is called for by their kind: their number by the kind.
+    /// The number of objects, by kind, that were not sent because no webhook is called for their kind.
     NotReviewed(BTreeMap<String, usize>),
-    /// How all of them fared.
+    /// The totals of the reviewed, changed, warned and refused objects.
     Counted(TrialCounts),
-    /// All was tried.
+    /// The run has ended.
     Ended {
-        /// What was tried.
+        /// The input of the run: the built-in release or the user's manifests.
         tried: TrialInput,
-        /// How many reviews were sent.
+        /// The number of admission reviews that were sent.
         reviews: usize,
-        /// What they took.
+        /// The total time that the admission reviews took.
         took: Duration,
     },
 }
 
-/// What is tried.
+/// The source of the objects that `plimsoll try` applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrialInput {
-    /// The release that is built in.
+    /// The built-in demo release.
     Release,
     /// The user's manifests.
     Manifests,
 }
 
-/// What is done with the objects that follow.
+/// A stage of a `plimsoll try` run, which describes how the following objects are applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrialStage {
-    /// The user's manifests are applied, under the policies of this name.
+    /// The user's manifests are applied. The string names the policies in use.
     Manifests(String),
-    /// The built-in release is applied, under the policies of this name.
+    /// The built-in demo release is applied. The string names the policies in use.
     Release(String),
-    /// It is applied under a stricter profile.
+    /// The demo release is applied under a stricter profile.
     Production,
-    /// A person edits it as the refusal says.
+    /// The demo release is edited as the webhook's denial advises.
     Edited,
-    /// It is applied again.
+    /// The edited demo release is applied.
     Applied,
-    /// The same is applied once more.
+    /// The edited demo release is applied a second time, as by the next `helm upgrade`.
     AppliedAgain,
 }
 
-/// What became of one object.
+/// The result of applying one object in `plimsoll try`.
 #[derive(Debug)]
 pub struct TriedObject {
-    /// As kubectl names it.
+    /// The object's name as kubectl prints it, such as `statefulset.apps/cart`.
     pub name: String,
-    /// How it fared.
+    /// The outcome: the object was stored, refused, edited or not sent.
     pub result: ApplyResult,
-    /// The conditions of webhooks that could not be evaluated.
+    /// Notes on webhook conditions that could not be evaluated.
     pub notes: Vec<String>,
     /// The webhook's warnings.
     pub warnings: Vec<String>,
-    /// A note about what is omitted here.
+    /// A note on the details that this object's output omits.
     pub remark: Option<Remark>,
-    /// Why it is refused.
+    /// The webhook's denial, if the object was refused.
     pub denial: Option<Denial>,
-    /// What is changed in it.
+    /// The object before and after its change, if it was changed.
     pub change: Option<ObjectChange>,
 }
 
-/// How an object fared.
+/// The outcome of applying one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ApplyResult {
-    /// A person edited it; nobody was asked.
+    /// The object was edited in its manifest, and no webhook was called.
     Edited,
-    /// It is stored, and no webhook was called: for this reason.
+    /// The object was stored without a call to any webhook. The string is the reason.
     KeptAway(String),
-    /// It is stored.
+    /// The webhook admitted the object, and it was stored.
     Stored(StoredAs, WebhookEffect),
-    /// It is not stored.
+    /// The webhook refused the object, so it was not stored.
     Refused,
 }
 
-/// What a cluster held before.
+/// The effect of an apply on the stored object, in kubectl's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoredAs {
-    /// Nothing.
+    /// The object did not exist before.
     Created,
-    /// The object in another state.
+    /// The object existed, and the apply changed it.
     Configured,
-    /// The same.
+    /// The object existed, and the apply did not change it.
     Unchanged,
 }
 
-/// What the webhook did about an object that is stored.
+/// The webhook's effect on an object that it admitted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WebhookEffect {
-    /// Nothing that matters.
+    /// The webhook had no noticeable effect.
     None,
-    /// It had something to say.
+    /// The webhook reported on the object, but did not change it.
     Reported,
-    /// It changed the object.
+    /// The webhook changed the object.
     Changed,
 }
 
 /// A note about what is omitted from an object's output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Remark {
-    /// What a warning calls fixed is not stored, since the object is refused.
+    /// A fix that a warning mentions was not stored, since the object was refused.
     FixNotStored,
-    /// The webhook's changes are stored already.
+    /// The stored object already has the webhook's changes.
     ChangesStored,
-    /// This many warnings and changes were shown earlier.
+    /// Some warnings and changes are omitted, since they were shown earlier.
     Repeated {
-        /// Warnings.
+        /// The number of omitted warnings.
         warnings: usize,
-        /// Changes.
+        /// The number of omitted changes.
         changes: usize,
     },
 }
 
-/// A refusal.
+/// A webhook's refusal of an object.
 #[derive(Debug, Clone)]
 pub struct Denial {
-    /// The file that kubectl would name.
+    /// The file that kubectl would name in its error message.
     pub file: String,
-    /// The webhook that refuses, as the API server calls it.
+    /// The name of the refusing webhook, as the API server reports it.
     pub webhook: String,
-    /// Why.
+    /// The webhook's reason for the refusal.
     pub message: String,
 }
 
-/// How objects fared, in numbers.
+/// The number of objects with each outcome in a `plimsoll try` run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct TrialCounts {
-    /// Those that the webhook was asked about.
+    /// The number of objects that were sent to the webhook.
     pub reviewed: usize,
-    /// Those that it changed.
+    /// The number of objects that the webhook changed.
     pub changed: usize,
-    /// Those that it warned of.
+    /// The number of objects that got a warning.
     pub warned: usize,
-    /// Those that are not stored.
+    /// The number of objects that were refused.
     pub refused: usize,
 }
 
-/// Two different states of an object, without passwords: these may be alike then.
+/// An object before and after a change. Passwords are redacted, so the two versions may look equal.
 #[derive(Debug)]
 pub struct ObjectChange {
-    /// The earlier one.
+    /// The object before the change.
     pub before: Redacted,
-    /// The later one.
+    /// The object after the change.
     pub after: Redacted,
 }
 
 impl Trial {
-    /// Adds what happened.
+    /// Appends an event to the record.
     pub fn add(&mut self, event: TrialEvent) {
         self.events.push(event);
     }
 
-    /// Adds an object and what became of it.
+    /// Appends the result of applying one object to the record.
     pub fn object(&mut self, object: TriedObject) {
         self.add(TrialEvent::Object(Box::new(object)));
     }
 }
 
 impl ObjectChange {
-    /// The change; nothing where both states are alike.
+    /// Returns the change with passwords redacted; `None` if `before` and `after` are equal.
     #[must_use]
     pub fn between(before: &Value, after: &Value) -> Option<Self> {
         if before == after {

@@ -4,7 +4,7 @@ use super::run::RunReport;
 use crate::manifests::UnjudgedInput;
 use crate::rules::Ruleset;
 
-/// The setting of `--strict`.
+/// The value of the flag `--strict`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Strictness {
     Usual,
@@ -22,7 +22,7 @@ impl RunReport {
         if self.unread_redis > 0 || self.unjudged.iter().any(|input| self.fails_for(input, strictness)) {
             return true;
         }
-        let has_unknown = self.counted().any(|found| found.is_unknown() && !found.is_advisory());
+        let has_unknown = self.counted().any(|finding| finding.is_unknown() && !finding.is_advisory());
         strictness == Strictness::Strict && (has_unknown || !self.unreadable.is_empty())
     }
 
@@ -34,7 +34,8 @@ impl RunReport {
         }
     }
 
-    /// Returns true if the findings probably leave out a server. An audit sees the workloads that such an input makes.
+    /// Returns true if an unjudged input probably contains a Redis server that the findings miss. This is false in an
+    /// audit, which sees the workloads that such an input creates.
     pub(super) fn misses_server(&self, input: &UnjudgedInput) -> bool {
         input.is_server() && !input.is_unchanged() && self.triage.is_none()
     }
@@ -46,7 +47,7 @@ mod tests {
     use crate::yaml::Diagnostic;
 
     #[test]
-    fn an_input_fails_no_run_before_its_ruleset() {
+    fn fails_for_an_unjudged_input_only_from_its_ruleset_on() {
         for (since, named, usual, strict) in [
             ("0.1", "", false, true),
             ("0.1", "0.3", true, true),

@@ -1,5 +1,5 @@
-//! Tells whether a finding got worse between two reports: it is more severe, or further from the allowed value. Admission
-//! judges an update by the same gap.
+//! Decides whether a finding got worse between two reports: its severity rose, or its gap (the distance from the
+//! allowed value) grew. Admission judges an update by the same gap.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -7,20 +7,20 @@ use super::pairing::{Home, home};
 use super::saved::{Headroom, SavedFinding, SavedReport, SavedServer, SavedWorkload};
 use crate::rules;
 
-/// Gaps that differ by less are the same.
+/// The relative difference below which two distances from the allowed value count as equal.
 const TOLERANCE: f64 = 1e-7;
 
-/// A finding and how bad it is.
+/// A finding with its gap: the distance between its value and the allowed value.
 #[derive(Clone, Copy)]
 pub(super) struct Measured<'a> {
     pub(super) finding: &'a SavedFinding,
-    /// `None` if its report was saved without gaps.
+    /// The distance from the allowed value; `None` if the report was saved without these distances.
     gap: Option<f64>,
-    /// For a maxmemory that does not fit its limit, the bytes that are missing. Earlier releases saved these, but no gaps.
+    /// The bytes by which the memory limit is too small for the maxmemory. Earlier releases saved these, but no `gap`.
     missing_bytes: Option<u64>,
 }
 
-/// Lists the findings that count, without the unknown facts.
+/// Lists the unsuppressed findings with their distances from the allowed values. Unknown facts are omitted.
 pub(super) fn measure_findings(report: &SavedReport) -> Vec<Measured<'_>> {
     let mut gaps: HashMap<(&str, Option<&str>), VecDeque<f64>> = HashMap::new();
     for saved in report.sections.gaps.iter().flatten() {
@@ -43,21 +43,21 @@ pub(super) fn measure_findings(report: &SavedReport) -> Vec<Measured<'_>> {
     measured
 }
 
-/// Returns true if a finding points at a maxmemory that the server's limit can't hold.
+/// Returns true if a finding points at a maxmemory that is too large for the server's memory limit.
 fn is_about_excess(finding: &SavedFinding, server: &SavedServer) -> bool {
     let Some(origin) = &server.maxmemory_origin else { return false };
     let place = (&finding.object, &finding.at, finding.inner.map(|inner| inner.line));
     server.headroom() == Headroom::Overfull && place == (&origin.object, &origin.at, origin.line)
 }
 
-/// Returns true if a finding is about what a running server said.
+/// Returns true if a finding comes from the replies of a running server.
 pub(super) fn is_live(finding: &SavedFinding) -> bool {
     rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "live")
 }
 
 impl Measured<'_> {
     pub(super) fn is_worse_than(&self, before: &Self) -> bool {
-        // The figures of a running server change by themselves.
+        // For a running server only the severity is compared, since its figures change on their own.
         if self.finding.severity != before.finding.severity || is_live(self.finding) {
             return self.finding.severity > before.finding.severity;
         }
