@@ -1,5 +1,5 @@
-//! What is kept of the objects that a cluster lists: workloads that may be Redis, and what is around them, without the
-//! fields that nobody reads.
+//! Filters the objects that an audit lists in a cluster. It keeps possible Redis workloads and their related objects,
+//! and strips the fields that no rule reads.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,10 +14,10 @@ use crate::cluster::{item_of_list, resource_in_table, to_json};
 use crate::kubernetes::{Kind, KindRole, NamedClient, ObjectRef, Snapshot, json, list, referenced_deployment, text};
 use crate::workload::Reading;
 
-/// Holds the whole manifest once more.
+/// The annotation in which kubectl stores a second copy of the whole manifest.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// What is read of any status: how many nodes a DaemonSet has, what a claim got, what a quota enforces and has given out, whether
-/// a Pod ended, and how many Pods a workload has of its template.
+/// The status fields that are kept for every kind: a DaemonSet's node count, a claim's capacity, a quota's limits and
+/// usage, a Pod's phase, and the number of a workload's up-to-date Pods.
 const STATUS: [&str; 8] = [
     "capacity",
     "desiredNumberScheduled",
@@ -29,34 +29,37 @@ const STATUS: [&str; 8] = [
     "used",
 ];
 
-/// The further fields of a workload's status that tell whether it lacks ready Pods.
+/// The additional status fields that are kept for workloads, to detect a lack of ready Pods.
 const READINESS: [&str; 5] = ["conditions", "currentNumberScheduled", "numberReady", "readyReplicas", "replicas"];
 
 /// The annotations that a `VerticalPodAutoscaler` leaves on a Pod whose resources it has changed.
 const AUTOSCALED: [&str; 2] = ["vpaUpdates", "vpaInPlaceUpdated"];
 
-/// Returns true if nothing is to be learnt from an object of this controller: its Pods run to an end, or it is listed too and the
-/// Pod is as its template says.
-fn is_left_to_controller(api_version: &str, kind: &str, is_resized: bool) -> bool {
-    let known = Kind::of(&ObjectRef::new(api_version, kind, "", ""));
-    kind == "Job" || (!is_resized && kind != "Pod" && known.is_some_and(|kind| kind.template.is_some()))
+/// Returns true if the audit can skip an object whose controller has this kind: the controller is a Job, whose Pods run
+/// to completion, or it is audited itself and the Pod still matches its template.
+fn is_left_to_controller(controller_api_version: &str, controller_kind: &str, is_pod_resized: bool) -> bool {
+    let known = Kind::of(&ObjectRef::new(controller_api_version, controller_kind, "", ""));
+    controller_kind == "Job"
+        || (!is_pod_resized && controller_kind != "Pod" && known.is_some_and(|kind| kind.template.is_some()))
 }
 
-/// Returns true if the resources of a Pod may differ from its template's. A resize in place raises its generation.
+/// Returns true if the resources of a Pod may differ from its template's. An in-place resize raises the Pod's
+/// generation.
 fn may_be_resized(kind: &Kind, generation: Option<i64>, is_autoscaled: bool) -> bool {
     kind.name == "Pod" && (is_autoscaled || generation > Some(1))
 }
 
-/// What is kept of an object of a list; nothing where no rule can ask for it.
-pub(super) fn choose(kind: &Kind, item: &str) -> Option<Value> {
+/// Parses an item of a list response and strips its unread fields; `None` if no rule needs the object.
+pub(super) fn choose(kind: &Kind, item_json: &str) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
-    if is_workload && is_child(kind, item) {
+    if is_workload && is_child(kind, item_json) {
         return None;
     }
-    choose_read(kind, item_of_list(kind, item)?)
+    choose_read(kind, item_of_list(kind, item_json)?)
 }
 
-/// Likewise of an object that is not a child of a usual controller.
+/// Reduces a parsed object to the fields that rules read; `None` if no rule needs it. The caller has already skipped
+/// objects that their controller covers.
 fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     if is_workload
@@ -77,7 +80,7 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     Some(object)
 }
 
-/// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule can have a use for it.
+/// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule needs them.
 fn summarise_client(object: &Value) -> Option<Value> {
     let NamedClient { name, client } = NamedClient::read(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
@@ -85,8 +88,9 @@ fn summarise_client(object: &Value) -> Option<Value> {
         .then(|| client.summary(&name))
 }
 
-/// Whether a label, a container's name or image, or a port points to Redis, as the webhook's match conditions ask. A policy's
-/// `images` may make a server of such a workload, and policies change while objects are watched.
+/// Returns true if a label, a container's name or image, or a port suggests Redis, as in the webhook's match
+/// conditions. Such a workload is kept, since a policy's `images` may make it a server, and policies change during a
+/// watch.
 fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
     let names_redis = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
     let Some(template) = kind.template.and_then(|template| object.pointer(template)) else { return false };
@@ -101,7 +105,8 @@ fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
     labels.is_some_and(|labels| labels.values().filter_map(Value::as_str).any(names_redis))
 }
 
-/// What is kept of an object that is watched: the same, without what changes though nothing of it does.
+/// Reduces a watched object like a listed one, and also drops `resourceVersion`, which changes even if the kept fields
+/// do not.
 pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<Value>> {
     let is_workload = matches!(kind.role, KindRole::Workload | KindRole::Controller);
     let mut owners = object.owner_references().iter().filter(|owner| owner.controller == Some(true));
@@ -117,8 +122,9 @@ pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<
     Some(Arc::new(json::compact(object)))
 }
 
-/// Whether one of the usual controllers made it. Nothing else of it is read for that: Pods are many.
-fn is_child(kind: &Kind, item: &str) -> bool {
+/// Returns true if a listed object can be skipped because its controller covers it. Only the metadata is parsed, since
+/// a cluster has many Pods.
+fn is_child(kind: &Kind, item_json: &str) -> bool {
     #[derive(Deserialize)]
     struct Item {
         metadata: Metadata,
@@ -139,14 +145,15 @@ fn is_child(kind: &Kind, item: &str) -> bool {
         #[serde(default)]
         controller: bool,
     }
-    let Ok(Item { metadata }) = serde_json::from_str(item) else { return false };
+    let Ok(Item { metadata }) = serde_json::from_str(item_json) else { return false };
     let is_autoscaled = metadata.annotations.is_some_and(|keys| AUTOSCALED.iter().any(|key| keys.contains_key(*key)));
     let is_resized = may_be_resized(kind, metadata.generation, is_autoscaled);
     let mut controllers = metadata.owners.iter().filter(|owner| owner.controller);
     controllers.any(|owner| is_left_to_controller(&owner.api_version, &owner.kind, is_resized))
 }
 
-/// Takes out what no rule reads and what makes up much of an object.
+/// Removes the large fields that no rule reads: `managedFields`, kubectl's last-applied annotation and most of the
+/// status.
 pub(super) fn take_out_unread(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.shift_remove("managedFields");
@@ -160,7 +167,7 @@ pub(super) fn take_out_unread(object: &mut Value) {
     }
 }
 
-/// The names of the ConfigMaps that a workload mounts or takes variables from, whatever for.
+/// Lists the names of all ConfigMaps that a workload mounts or takes environment variables from.
 pub(super) fn config_maps_of(object: &Value) -> Vec<&str> {
     let mut names = Vec::new();
     if let Some(spec) = json::at(object, "/spec") {
@@ -169,14 +176,14 @@ pub(super) fn config_maps_of(object: &Value) -> Vec<&str> {
     names
 }
 
-/// The fields of a Pod that name a ConfigMap: a volume or a source of one, all variables, one variable.
+/// Adds the ConfigMap names under `value` to `names`: those in volumes, projected sources, `envFrom` and `valueFrom`.
 fn add_config_maps<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
     match value {
         Value::Object(fields) => {
             for (field, value) in fields {
-                let names_one = matches!(field.as_str(), "configMap" | "configMapRef" | "configMapKeyRef");
-                names.extend(value.get("name").and_then(Value::as_str).filter(|_| names_one));
-                // OpsTree's resources name theirs directly.
+                let is_reference = matches!(field.as_str(), "configMap" | "configMapRef" | "configMapKeyRef");
+                names.extend(value.get("name").and_then(Value::as_str).filter(|_| is_reference));
+                // The custom resources of the OpsTree operator give the ConfigMap's name directly, as a string.
                 names.extend(value.as_str().filter(|_| field == "additionalRedisConfig"));
                 add_config_maps(value, names);
             }
@@ -197,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_may_be_redis_is_kept_of_workloads() {
+    fn keeps_only_workloads_that_may_be_redis() {
         let item = |image: &str, owner: &str| {
             let owners = json!([{"apiVersion": "apps/v1", "kind": owner, "name": "a", "controller": true}]);
             json!({"metadata": {"name": "a", "managedFields": [{}], "ownerReferences": owners},
@@ -214,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn config_maps_are_named_in_four_ways() {
+    fn finds_config_maps_in_variables_and_volumes() {
         let object = json!({"spec": {"template": {"spec": {
             "containers": [{"envFrom": [{"configMapRef": {"name": "a"}}],
                 "env": [{"name": "X", "valueFrom": {"configMapKeyRef": {"name": "b", "key": "name"}}}]}],

@@ -1,4 +1,4 @@
-//! Finds in the states of Pods what has happened to each workload.
+//! Derives each workload's incidents, such as OOM kills and crash loops, from the status of its Pods.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
@@ -18,14 +18,15 @@ use crate::report::{Adoption, History, Incident, IncidentKind, Obstacle, counted
 use crate::rules::{ADOPT, Harm, Measurement, is_unbounded};
 use crate::workload::{Container, Role, Workload};
 
-/// A kill within so many seconds counts as happening now.
+/// The age in seconds up to which a container's termination counts as a current incident.
 const RECENT_SECONDS: i64 = 24 * 60 * 60;
 const SIGKILL: i64 = 137;
 const SIGTERM: i64 = 143;
 /// The exit codes for SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
 const CRASH_SIGNALS: [i64; 5] = [132, 134, 135, 136, 139];
 
-/// Returns the history of each workload. `now` is when the Pods were read, if that is known.
+/// Returns the incidents and the adoption state of each workload. `now` is the time at which the Pods were read, if
+/// known.
 pub(crate) fn read_histories(
     workloads: &[ManifestWorkload],
     pods: &Pods,
@@ -37,25 +38,29 @@ pub(crate) fn read_histories(
     let mut histories = Vec::with_capacity(workloads.len());
     for workload in workloads {
         let name = &workload.workload.object;
-        let mut own = pods.of(name);
+        let mut workload_pods = pods.of(name);
         if let Some(rollout) = referencing_rollout(workload.object(), workload.inventory()) {
-            own.extend(pods.of(&ObjectRef::of(rollout)));
+            workload_pods.extend(pods.of(&ObjectRef::of(rollout)));
         }
-        // A Pod with findings of its own has its own incidents.
-        let unreported = own.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
+        // A shrunk Pod is audited as a workload of its own, so its incidents are reported there.
+        let unreported = workload_pods.iter().copied().filter(|pod| pod.name == *name || !shrunk.contains(&pod.name));
         let mut incidents = find_exits(workload, unreported, evidence, now);
         add_outages(&mut incidents, workload, evidence);
-        own.retain(|pod| pod.is_active);
-        add_late_maxmemory(&mut incidents, workload, &own, now);
-        incidents.extend(find_missed_plans(workload, &own));
-        incidents.extend(find_older_revision(workload, pods, &own));
-        incidents.extend(find_sentinels_on_one_node(workload, &own));
-        histories.push(History { incidents, adoption: read_adoption(workload.resource(), &own), verdict: None });
+        workload_pods.retain(|pod| pod.is_active);
+        add_late_maxmemory(&mut incidents, workload, &workload_pods, now);
+        incidents.extend(find_missed_plans(workload, &workload_pods));
+        incidents.extend(find_older_revision(workload, pods, &workload_pods));
+        incidents.extend(find_sentinels_on_one_node(workload, &workload_pods));
+        histories.push(History {
+            incidents,
+            adoption: read_adoption(workload.resource(), &workload_pods),
+            verdict: None,
+        });
     }
     histories
 }
 
-/// Adds the lack of ready Pods, unless the incident of a container says the same.
+/// Adds an incident if too few Pods are ready, unless the incidents of containers already cover those Pods.
 fn add_outages(incidents: &mut Vec<Incident>, workload: &ManifestWorkload, evidence: &Evidence) {
     let Some(subject) = Subject::of(workload) else { return };
     for outage in find_outages(&subject, evidence) {
@@ -99,14 +104,14 @@ fn new_incident(workload: &ManifestWorkload, kind: IncidentKind, message: String
     Incident::new(workload.name().clone(), component, kind, message)
 }
 
-/// The trouble of one container in one Pod.
+/// A failure of one container in one Pod.
 struct Case<'a> {
     pod: &'a PodState,
     state: &'a TroubledContainer,
     is_down: bool,
 }
 
-/// Makes one incident of all Pods in which a container ended in the same way.
+/// Returns one incident for each container and kind of failure, which covers all Pods with that failure.
 fn find_exits<'a>(
     workload: &ManifestWorkload,
     pods: impl Iterator<Item = &'a PodState>,
@@ -117,44 +122,45 @@ fn find_exits<'a>(
     for pod in pods {
         for state in &pod.troubled {
             let container = workload.workload.containers.iter().find(|container| container.name == state.name);
-            let is_redis = container.is_some_and(|it| it.shown_role().is_redis() || it.role == Role::Unknown);
+            let is_redis =
+                container.is_some_and(|container| container.shown_role().is_redis() || container.role == Role::Unknown);
             let restart = if state.lacks_last_state() {
                 infer_restart(pod, state, evidence)
             } else {
                 Some(Restart { kind: classify(state, container), is_down: is_down(pod, state, now) })
             };
             let Some(Restart { kind, is_down }) = restart else { continue };
-            // Any container that is down takes its Pod out of the Service.
+            // A container that is down counts even if it is not Redis, since it takes its Pod out of the Service.
             if is_down || (is_redis && (kind != IncidentKind::Crashed || state.last_exit.is_some_and(is_own_crash))) {
                 alike.entry((kind, &state.name)).or_default().push(Case { pod, state, is_down });
             }
         }
     }
     let mut incidents = Vec::with_capacity(alike.len());
-    for ((kind, container), mut cases) in alike {
-        cases.sort_by_key(|case| Reverse((case.is_down, case.state.last_exit.and_then(|exit| exit.time))));
-        let Some(worst) = cases.first() else { continue };
-        let last_time = cases.iter().filter_map(|case| case.state.last_exit?.time).max();
-        let restarts = cases.iter().fold(0, |sum: u64, case| sum.saturating_add(case.state.restarts));
+    for ((kind, container), mut failures) in alike {
+        failures.sort_by_key(|failure| Reverse((failure.is_down, failure.state.last_exit.and_then(|exit| exit.time))));
+        let Some(worst) = failures.first() else { continue };
+        let last_time = failures.iter().filter_map(|failure| failure.state.last_exit?.time).max();
+        let restarts = failures.iter().fold(0, |sum: u64, failure| sum.saturating_add(failure.state.restarts));
         let mut message = format!("container {container} {}", describe_exit(kind, worst.state));
         if let Some(time) = last_time.filter(|_| kind != IncidentKind::CannotStart) {
             message = format!("{message} at {}", time.strftime("%Y-%m-%d %H:%M UTC"));
         }
         let mut incident =
-            new_incident(workload, kind, format!("{message}; {}", describe_cases(kind, &cases, restarts)));
+            new_incident(workload, kind, format!("{message}; {}", describe_cases(kind, &failures, restarts)));
         if !worst.state.start_error.is_empty() {
             incident.message = format!("{}: {}", incident.message, worst.state.start_error);
             incident.obstacle = Some(Obstacle::Container);
         }
         incident.container = Some(container.to_owned());
-        incident.pods = cases.iter().map(|case| case.pod.name.name.clone()).collect();
+        incident.pods = failures.iter().map(|failure| failure.pod.name.name.clone()).collect();
         incident.restarts = restarts;
         incident.last_time = last_time;
         incident.is_down = worst.is_down;
         incident.is_current = worst.is_down || is_within(last_time, now, RECENT_SECONDS);
         incident.harm = find_harm(kind, worst.state).filter(|harm| worst.is_down || *harm != Harm::FailedStart);
         if kind == IncidentKind::OomKilled {
-            incident.cure = oom_loop::find_cure(workload, container, &list_looping(&cases));
+            incident.cure = oom_loop::find_cure(workload, container, &list_looping(&failures));
         }
         incidents.push(incident);
     }
@@ -162,28 +168,34 @@ fn find_exits<'a>(
     incidents
 }
 
-fn list_looping<'a>(cases: &[Case<'a>]) -> Vec<LoopingPod<'a>> {
-    cases.iter().filter(|case| case.is_down).map(|case| LoopingPod { pod: case.pod, limit: case.state.limit }).collect()
+fn list_looping<'a>(failures: &[Case<'a>]) -> Vec<LoopingPod<'a>> {
+    failures
+        .iter()
+        .filter(|failure| failure.is_down)
+        .map(|failure| LoopingPod { pod: failure.pod, limit: failure.state.limit })
+        .collect()
 }
 
-/// Returns true if a container can't start, has ended for good, or is in a crash loop.
+/// Returns true if a container can't start, has failed and will not restart, or is in a crash loop.
 fn is_down(pod: &PodState, state: &TroubledContainer, now: Option<Timestamp>) -> bool {
     let Some(exit) = state.last_exit.filter(|_| !state.is_backing_off && state.stuck.is_none()) else { return true };
     if !pod.is_active {
         return exit.code != 0;
     }
     let was_short = exit.seconds.is_some_and(|seconds| seconds < LOOP_SECONDS);
-    // A container that crashed while it waited for a peer, and has run since, is well.
+    // A running container counts as recovered once it has outlived its last run by a minute. It may only have crashed
+    // while it waited for a peer.
     let may_end_again = exit.seconds.is_some_and(|seconds| is_within(exit.time, now, seconds.saturating_add(60)));
     was_short && if state.is_running { state.restarts >= LOOP_RESTARTS && may_end_again } else { state.restarts > 0 }
 }
 
-/// Returns true unless `time` is known to be more than so many seconds before `now`.
+/// Returns true unless `time` is known to be more than `seconds` before `now`.
 fn is_within(time: Option<Timestamp>, now: Option<Timestamp>, seconds: i64) -> bool {
     time.zip(now).is_none_or(|(time, now)| now.as_second() - time.as_second() <= seconds)
 }
 
-/// Returns false for the exits that a restart of the node causes, and for those of a server that waits for a peer at its start.
+/// Returns true if the server crashed on its own. An exit caused by a node restart, or by waiting for a peer at
+/// startup, does not count.
 fn is_own_crash(exit: Exit) -> bool {
     CRASH_SIGNALS.contains(&exit.code) || (exit.code == 1 && exit.seconds >= Some(LOOP_SECONDS))
 }
@@ -199,14 +211,14 @@ fn classify(state: &TroubledContainer, container: Option<&Container>) -> Inciden
     }
 }
 
-/// A Pod's status does not name the probe. The kubelet sends SIGTERM, on which Redis exits with 0, and later SIGKILL; and it
-/// does so no sooner than the probe can have failed often enough.
+/// Returns true if a liveness or startup probe may have caused `exit`, which a Pod's status does not state. The kubelet
+/// sends SIGTERM, on which Redis exits with 0, and later SIGKILL, but only after the probe has failed often enough.
 fn may_be_probe_kill(exit: Exit, container: &Container) -> bool {
     let mut probes = [&container.probes.liveness, &container.probes.startup].into_iter().flatten();
     matches!(exit.code, 0 | SIGKILL | SIGTERM)
         && probes.any(|probe| {
             let tries = probe.failure_threshold.saturating_sub(1).saturating_mul(probe.period_seconds);
-            // The times are in whole seconds.
+            // One second is subtracted, since the container's start and exit times are in whole seconds.
             let soonest = probe.initial_delay_seconds.saturating_add(tries).saturating_sub(1).max(1);
             exit.seconds.is_none_or(|seconds| seconds >= soonest)
         })
@@ -216,7 +228,7 @@ fn find_harm(kind: IncidentKind, state: &TroubledContainer) -> Option<Harm> {
     match kind {
         IncidentKind::OomKilled => Some(Harm::OomKill),
         IncidentKind::ProbeKilled => Some(Harm::ProbeKill),
-        // The runtime does not notice every OOM kill.
+        // An exit by SIGKILL counts as an OOM kill, since the container runtime does not detect every OOM kill.
         IncidentKind::Crashed if state.last_exit.is_some_and(|exit| exit.code == SIGKILL) => Some(Harm::OomKill),
         IncidentKind::Crashed => Some(Harm::FailedStart),
         _ => state.stuck.filter(|reason| reason.contains("Image")).map(|_| Harm::FailedPull),
@@ -233,10 +245,10 @@ fn describe_exit(kind: IncidentKind, state: &TroubledContainer) -> String {
     }
 }
 
-/// Returns words such as `Pod cart-0 has 214 restarts and is in a crash loop`.
-fn describe_cases(kind: IncidentKind, cases: &[Case], restarts: u64) -> String {
-    let first = cases.first().map_or("", |case| case.pod.name.name.as_str());
-    let (pods, has, is) = match cases.len() {
+/// Returns a phrase such as `Pod cart-0 has 214 restarts and is in a crash loop`.
+fn describe_cases(kind: IncidentKind, failures: &[Case], restarts: u64) -> String {
+    let first = failures.first().map_or("", |failure| failure.pod.name.name.as_str());
+    let (pods, has, is) = match failures.len() {
         0 | 1 => (format!("Pod {first}"), "has", "is"),
         count => (format!("Pod {first} and {} more", count - 1), "have", "are"),
     };
@@ -244,17 +256,17 @@ fn describe_cases(kind: IncidentKind, cases: &[Case], restarts: u64) -> String {
         return format!("{pods} {is} not running");
     }
     let restarts = counted(usize::try_from(restarts).unwrap_or(usize::MAX), "restart");
-    match cases.iter().filter(|case| case.is_down).count() {
+    match failures.iter().filter(|failure| failure.is_down).count() {
         0 => format!("{pods} {has} {restarts}"),
-        down if down == cases.len() => format!("{pods} {has} {restarts} and {is} in a crash loop"),
+        down if down == failures.len() => format!("{pods} {has} {restarts} and {is} in a crash loop"),
         _ => format!("{pods} {has} {restarts}, and {first} is in a crash loop"),
     }
 }
 
-/// Makes one incident of all Pods that started without their plan for the same reason.
-fn find_missed_plans(workload: &ManifestWorkload, active: &[&PodState]) -> Vec<Incident> {
+/// Returns one incident for each reason why Pods started without their plan.
+fn find_missed_plans(workload: &ManifestWorkload, active_pods: &[&PodState]) -> Vec<Incident> {
     let mut alike: BTreeMap<MissedPlan, Vec<String>> = BTreeMap::new();
-    for pod in active {
+    for pod in active_pods {
         if let Some(missed) = pod.missed_plan {
             alike.entry(missed).or_default().push(pod.name.name.clone());
         }
@@ -277,18 +289,19 @@ fn find_missed_plans(workload: &ManifestWorkload, active: &[&PodState]) -> Vec<I
     incidents
 }
 
-/// Finds Pods that a rollout has not replaced. The findings are of the template, so they say nothing of these.
-fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active: &[&PodState]) -> Option<Incident> {
-    // For an operator's resource, the stored workload has the status.
+/// Returns an incident if a rollout has not replaced all Pods. Findings describe only the current template, so they do
+/// not cover the old Pods.
+fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active_pods: &[&PodState]) -> Option<Incident> {
+    // The status is read from the stored workload, which for an operator's resource is the component.
     let stored = workload.manifests().object(&workload.workload.object).found()?;
     let outdated = pods.count_outdated(stored);
     if outdated == 0 {
         return None;
     }
     let mut unbounded = Vec::new();
-    // An operator may set maxmemory at run time.
+    // The Pods of an operator's resource are not checked for a maxmemory, since the operator may set it at run time.
     if workload.component().is_none() && !workload.workload.servers().any(is_unbounded) {
-        for pod in active.iter().filter(|pod| pod.missed_plan.is_none()) {
+        for pod in active_pods.iter().filter(|pod| pod.missed_plan.is_none()) {
             let model = pod.object.as_ref().and_then(|object| Workload::read(object, workload.manifests()));
             if model.is_some_and(|model| model.servers().any(is_unbounded)) {
                 unbounded.push(pod.name.name.clone());
@@ -296,7 +309,7 @@ fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active: &[&PodS
         }
     }
     let runs = if outdated == 1 { "runs" } else { "run" };
-    let mut message = format!("{outdated} of {} {runs} an older revision", counted(active.len(), "Pod"));
+    let mut message = format!("{outdated} of {} {runs} an older revision", counted(active_pods.len(), "Pod"));
     match unbounded.len() {
         0 => {}
         count if u64::try_from(count) == Ok(outdated) => message.push_str(", without maxmemory"),
@@ -310,9 +323,9 @@ fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active: &[&PodS
     Some(incident)
 }
 
-fn find_sentinels_on_one_node(workload: &ManifestWorkload, active: &[&PodState]) -> Option<Incident> {
+fn find_sentinels_on_one_node(workload: &ManifestWorkload, active_pods: &[&PodState]) -> Option<Incident> {
     let sentinels = workload.workload.sentinels.as_ref()?;
-    let scheduled: Vec<&&PodState> = active.iter().filter(|pod| !pod.node.is_empty()).collect();
+    let scheduled: Vec<&&PodState> = active_pods.iter().filter(|pod| !pod.node.is_empty()).collect();
     let node = &scheduled.first()?.node;
     let has_others = sentinels.known() > sentinels.count;
     if scheduled.len() < 2 || has_others || scheduled.iter().any(|pod| pod.node != *node) {
