@@ -182,9 +182,13 @@ fn add_config_maps<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
         Value::Object(fields) => {
             for (field, value) in fields {
                 let is_reference = matches!(field.as_str(), "configMap" | "configMapRef" | "configMapKeyRef");
-                names.extend(value.get("name").and_then(Value::as_str).filter(|_| is_reference));
+                if is_reference {
+                    names.extend(value.get("name").and_then(Value::as_str));
+                }
                 // The custom resources of the OpsTree operator give the ConfigMap's name directly, as a string.
-                names.extend(value.as_str().filter(|_| field == "additionalRedisConfig"));
+                if field == "additionalRedisConfig" {
+                    names.extend(value.as_str());
+                }
                 add_config_maps(value, names);
             }
         }

@@ -143,7 +143,9 @@ fn find_exits<'a>(
         let last_time = failures.iter().filter_map(|failure| failure.state.last_exit?.time).max();
         let restarts = failures.iter().fold(0, |sum: u64, failure| sum.saturating_add(failure.state.restarts));
         let mut message = format!("container {container} {}", describe_exit(kind, worst.state));
-        if let Some(time) = last_time.filter(|_| kind != IncidentKind::CannotStart) {
+        if let Some(time) = last_time
+            && kind != IncidentKind::CannotStart
+        {
             message = format!("{message} at {}", time.strftime("%Y-%m-%d %H:%M UTC"));
         }
         let mut incident =

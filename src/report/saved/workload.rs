@@ -43,12 +43,10 @@ pub struct SavedWorkload {
 impl CheckedWorkload {
     /// Returns the worst memory headroom among the workload's servers; `None` if no server runs.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
-        let is_running = self.workload.replicas.value() != Some(&0);
-        self.workload
-            .servers()
-            .filter(|_| is_running)
-            .map(|server| SavedServer::new(&self.workload, server, Writes::ASSUMED).headroom())
-            .min()
+        if self.workload.replicas.value() == Some(&0) {
+            return None;
+        }
+        self.workload.servers().map(|server| SavedServer::new(&self.workload, server, Writes::ASSUMED).headroom()).min()
     }
 }
 
@@ -75,10 +73,13 @@ impl SavedWorkload {
         if self.object.kind == LONE_SERVER {
             return Some(Headroom::Unknown); // A server without a workload has no manifest, so its limit is unknown.
         }
-        if self.labels.contains_key(OTHER_SERVER) && self.replicas != Some(0) {
+        if self.replicas == Some(0) {
+            return None;
+        }
+        if self.labels.contains_key(OTHER_SERVER) {
             return Some(Headroom::Unknown); // Plimsoll models the peak memory only of Redis.
         }
-        self.servers.iter().map(SavedServer::headroom).min().filter(|_| self.replicas != Some(0))
+        self.servers.iter().map(SavedServer::headroom).min()
     }
 
     pub(super) fn new(checked: &CheckedWorkload) -> Self {

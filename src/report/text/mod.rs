@@ -159,7 +159,9 @@ impl Page<'_> {
         if let Some(from) = &container.memory.defaults_from {
             self.line(2, "given", &format!("{}, from {}", describe_defaults(&container.memory), model.origin(from)))?;
         }
-        if let Some(config) = container.config.as_ref().filter(|_| container.role == Role::Server) {
+        if let Some(config) = &container.config
+            && container.role == Role::Server
+        {
             self.config(model, config, container.storage.as_ref())?;
             if let Some(snapshot) = SnapshotView::of(&model.workload, container) {
                 self.line(2, "snapshot", &snapshot.to_string())?;

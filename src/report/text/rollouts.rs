@@ -30,17 +30,25 @@ impl Page<'_> {
     /// Writes the forecast of each workload's next rollout, and the memory requests that the rollouts add to namespaces
     /// and nodes. Empty sections are omitted.
     pub(super) fn rollouts(&mut self, report: &RunReport, listing: Naming) -> io::Result<()> {
-        let rollouts = &report.rollouts;
         if !report.chosen_rules().is_empty() {
             return Ok(());
         }
-        if let Some(refusals) = report.refusals.as_deref().filter(|_| !report.workloads.is_empty()) {
+        if let Some(refusals) = report.refusals.as_deref()
+            && !report.workloads.is_empty()
+        {
             self.refusals(refusals, report.workloads.len())?;
         }
-        if rollouts.is_empty() {
+        if report.rollouts.is_empty() {
             return Ok(());
         }
         writeln!(self.out, "{BOLD}If the policies are enforced, at the next rollout of{BOLD:#}")?;
+        self.write_rollout_outcomes(report, listing)?;
+        self.after_rollouts(report, listing)
+    }
+
+    /// Writes the outcome of each rollout that `listing` selects, and counts the other rollouts by outcome.
+    fn write_rollout_outcomes(&mut self, report: &RunReport, listing: Naming) -> io::Result<()> {
+        let rollouts = &report.rollouts;
         let mut unchanged = 0;
         let mut alike: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for rollout in rollouts.iter().filter(|rollout| !report.excluded.contains_key(&rollout.workload.namespace)) {
@@ -82,7 +90,7 @@ impl Page<'_> {
         if unchanged > 0 {
             writeln!(self.out, "  {}: nothing changes", counted(unchanged, "workload"))?;
         }
-        self.after_rollouts(report, listing)
+        Ok(())
     }
 
     /// Writes the workloads that the webhook would refuse if they were created again, grouped by rule.

@@ -64,7 +64,9 @@ impl Assessed {
         };
         let risk = risk.with_findings(list_known(checked).map(|finding| (finding.rule.as_str(), finding.severity)));
         let mut memory = growth.describe(workload);
-        if let Some(fill) = fill.filter(|_| growth.is_deadly()) {
+        if let Some(fill) = fill
+            && growth.is_deadly()
+        {
             memory = format!("{memory}; {fill}% of the limit is used");
         }
         memory.push_str(describe_future(growth, adoption, rollout_adds_maxmemory));

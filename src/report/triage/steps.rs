@@ -42,7 +42,9 @@ pub(super) fn choose_steps(workloads: &[Subject], commands: &Commands) -> Vec<Ne
         waiting -= 1;
         let capacity = MAX_STEPS.saturating_sub(steps.len() + later_tiers).min(tier.len());
         let omitted: usize = tier.split_off(capacity).iter().map(|step| step.workloads.len()).sum();
-        if let Some(last) = tier.last_mut().filter(|_| omitted > 0) {
+        if let Some(last) = tier.last_mut()
+            && omitted > 0
+        {
             last.message = format!("{} ({omitted} more with this risk above)", last.message);
         }
         steps.extend(tier);
@@ -159,7 +161,10 @@ impl Subject<'_> {
     }
 
     fn close(&self, commands: &Commands) -> Option<NextStep> {
-        let finding = find_high(self.reported, Harm::Intrusion).filter(|_| self.assessed.risk != Risk::Idle)?;
+        if self.assessed.risk == Risk::Idle {
+            return None;
+        }
+        let finding = find_high(self.reported, Harm::Intrusion)?;
         Some(self.step(Risk::Open, &with_fix(finding), commands.kubectl("edit", &finding.at.object)))
     }
 
