@@ -1,4 +1,4 @@
-//! An Event of either API, `v1` or `events.k8s.io/v1`.
+//! Parses a Kubernetes Event of either API, `v1` or `events.k8s.io/v1`.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -19,7 +19,7 @@ pub(super) struct Event {
     pub(super) regarding: ObjectRef,
     uid: String,
     pub(super) reason: String,
-    /// The raw text, which may hold a password.
+    /// The Event's raw message, which may contain a password.
     pub(super) note: String,
     pub(super) first: Timestamp,
     pub(super) last: Timestamp,
@@ -46,7 +46,8 @@ impl Event {
         })
     }
 
-    /// Returns true if it is about this object of its namespace, and not about an earlier one of the same name.
+    /// Returns true if the Event is about `object`, and not about a deleted object of the same name. The namespaces
+    /// must already match.
     pub(super) fn is_about(&self, object: &Value) -> bool {
         let uid = text(object, "/metadata/uid");
         self.regarding.name == text(object, "/metadata/name")

@@ -1,4 +1,4 @@
-//! The Pods, claims, nodes and Events that tell why workloads lack ready Pods, from a cluster or from a dump.
+//! Collects the Pods, claims, nodes and Events that explain why workloads lack ready Pods, from a cluster or a dump.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -14,38 +14,39 @@ use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::kubernetes::{Kind, ObjectRef, controller, is_subdomain, list, owning_workloads, text};
 use crate::manifests::ManifestSet;
 
-/// The requests that run side by side.
+/// The maximum number of concurrent API requests.
 const AT_ONCE: usize = 8;
-/// The most lists of Events that are read. Other objects are explained by their statuses.
+/// The maximum number of list requests for Events. The remaining objects are explained by their statuses alone.
 const MAX_EVENT_LISTS: usize = 300;
 
-/// For more objects of a namespace, one list serves all: the API server reads all its Events for each list anyway.
+/// The most objects in one namespace whose Events are listed separately. Above this, a single list serves all, because
+/// the API server scans all Events of the namespace for each request anyway.
 const MAX_LISTS_IN_NAMESPACE: usize = 10;
 const CLAIM: &str = "PersistentVolumeClaim";
 
-/// The state of a cluster at one time.
+/// The Pods, claims, nodes and Events from which outages are explained, at one point in time.
 #[derive(Default)]
 pub(crate) struct Evidence {
-    /// For a dump, the latest time that it holds.
+    /// The current time; for a cluster dump, the latest timestamp in the dump.
     pub(in crate::audit) now: Timestamp,
-    /// The Pods of each workload, by name. A Pod is also a workload by itself.
+    /// The Pods of each workload, keyed by Pod name. A bare Pod counts as its own workload.
     pods: HashMap<ObjectRef, BTreeMap<String, Value>>,
     /// The names of all Pods, for each namespace whose Pods were read.
-    pod_names: HashMap<String, Vec<String>>,
+    pod_names_by_namespace: HashMap<String, Vec<String>>,
     unbound_claims: HashMap<ObjectRef, Value>,
     /// The conditions of each node; empty if nodes were not read.
     pub(super) nodes: HashMap<String, Value>,
-    /// By namespace.
+    /// The Events that were read, keyed by namespace.
     events: HashMap<String, Vec<Event>>,
-    /// The objects whose Events were asked for.
+    /// The objects whose Events were already requested.
     listed: BTreeSet<ObjectRef>,
-    /// The reason why Events are missing.
+    /// The error that a list request for Events returned, if any.
     pub(crate) events_error: Option<ReadError>,
     /// The namespaces whose Pods could not be listed.
     pub(in crate::audit) unread: BTreeSet<String>,
 }
 
-/// The lists of one namespace.
+/// The Pods and unbound claims that were listed in one namespace.
 struct Listed<'a> {
     namespace: &'a str,
     pods: Result<Vec<Value>, ReadError>,
@@ -53,15 +54,15 @@ struct Listed<'a> {
 }
 
 impl Evidence {
-    pub(crate) fn of_dump(dump: &ManifestSet, subjects: &[Subject]) -> Self {
+    pub(crate) fn of_dump(dump: &ManifestSet, workloads: &[Subject]) -> Self {
         let mut evidence = Self::default();
-        // A list without objects leaves no trace, but whoever saved Events has saved the Pods too.
+        // An empty list leaves no trace in a dump, so a dump with Events is assumed to include all Pods too.
         let has_pods = dump.of_kind("Pod").chain(dump.of_kind("Event")).next().is_some();
-        for subject in subjects {
-            evidence.advance_clock(subject.stored.as_ref().unwrap_or(&subject.resource));
-            evidence.pods.entry(subject.name.clone()).or_default();
+        for workload in workloads {
+            evidence.advance_clock(workload.stored.as_ref().unwrap_or(&workload.resource));
+            evidence.pods.entry(workload.name.clone()).or_default();
             if has_pods {
-                evidence.pod_names.entry(subject.name.namespace.clone()).or_default();
+                evidence.pod_names_by_namespace.entry(workload.name.namespace.clone()).or_default();
             }
         }
         for pod in dump.of_kind("Pod") {
@@ -82,7 +83,8 @@ impl Evidence {
         evidence
     }
 
-    /// Reads the Pods and claims in the namespaces of these workloads, and the Events of those objects that are overdue.
+    /// Reads the Pods and claims in the namespaces of `suspects`, and the Events of the Pods that stay unready and of
+    /// the workloads that lack Pods.
     pub(crate) async fn read(reader: &ClusterReader, suspects: &[Subject]) -> Self {
         let mut evidence = Self { now: Timestamp::now(), ..Self::default() };
         evidence.pods = suspects.iter().map(|suspect| (suspect.name.clone(), BTreeMap::new())).collect();
@@ -94,7 +96,7 @@ impl Evidence {
                 evidence.unread.insert(namespace.to_owned());
                 continue;
             };
-            evidence.pod_names.entry(namespace.to_owned()).or_default();
+            evidence.pod_names_by_namespace.entry(namespace.to_owned()).or_default();
             for pod in &pods {
                 evidence.add_pod(pod);
             }
@@ -104,7 +106,8 @@ impl Evidence {
         evidence
     }
 
-    /// Reads the nodes, if a Pod on one is overdue. Without that right, the Pod's own status has to tell.
+    /// Reads the nodes if a scheduled Pod has been unready past the grace period. If listing is forbidden, only the
+    /// Pod's own status is used.
     pub(crate) async fn read_nodes(&mut self, reader: &ClusterReader) {
         let mut pods = self.pods.values().flat_map(BTreeMap::values);
         if pods.any(|pod| self.is_overdue(pod) && !text(pod, "/spec/nodeName").is_empty()) {
@@ -129,7 +132,7 @@ impl Evidence {
         self.read_events_of(reader, objects).await;
     }
 
-    /// Reads the Events of those objects that have not been asked about.
+    /// Reads the Events of `objects`, and skips each object whose Events were already requested.
     pub(in crate::audit) async fn read_events_of(&mut self, reader: &ClusterReader, mut objects: Vec<ObjectRef>) {
         objects.retain(|object| is_subdomain(&object.name) && self.listed.insert(object.clone()));
         let groups = group_for_lists(&objects);
@@ -142,7 +145,7 @@ impl Evidence {
                         self.events.entry(event.regarding.namespace.clone()).or_default().push(event);
                     }
                 }
-                // The right may be missing in one namespace only.
+                // The RBAC permission may be missing in only one namespace, so the other lists continue.
                 Err(ReadError::Forbidden) => self.events_error = Some(ReadError::Forbidden),
                 Err(error) => {
                     self.events_error = Some(error);
@@ -164,10 +167,10 @@ impl Evidence {
                 pods.insert(name.name.clone(), reduce_pod(pod));
             }
         }
-        self.pod_names.entry(name.namespace).or_default().push(name.name);
+        self.pod_names_by_namespace.entry(name.namespace).or_default().push(name.name);
     }
 
-    /// Moves the time of a dump up to the latest one in an object.
+    /// Advances `now` to the latest timestamp in `object`. This estimates when a cluster dump was saved.
     fn advance_clock(&mut self, object: &Value) {
         let mut latest = creation_time(object);
         for condition in list(object, "/status/conditions") {
@@ -183,13 +186,13 @@ impl Evidence {
         self.now = self.now.max(latest.unwrap_or_default());
     }
 
-    pub(super) fn pods_of(&self, subject: &Subject) -> impl Iterator<Item = &Value> + use<'_> {
-        self.pods.get(&subject.name).into_iter().flat_map(BTreeMap::values)
+    pub(super) fn pods_of(&self, workload: &Subject) -> impl Iterator<Item = &Value> + use<'_> {
+        self.pods.get(&workload.name).into_iter().flat_map(BTreeMap::values)
     }
 
     /// Returns the names of all Pods of a namespace; `None` if they were not read.
     pub(super) fn pod_names(&self, namespace: &str) -> Option<&[String]> {
-        self.pod_names.get(namespace).map(Vec::as_slice)
+        self.pod_names_by_namespace.get(namespace).map(Vec::as_slice)
     }
 
     pub(super) fn node_of(&self, pod: &Value) -> Option<&Value> {
@@ -207,12 +210,12 @@ impl Evidence {
         self.events.get(namespace).map_or(&[], Vec::as_slice)
     }
 
-    /// Lists the raw texts of a Pod's Events since a second, the latest first.
-    pub(in crate::audit) fn list_notes(&self, pod: &PodState, since: i64) -> Vec<&str> {
+    /// Lists the raw messages of a Pod's Events since a Unix time, the latest first.
+    pub(in crate::audit) fn list_notes(&self, pod: &PodState, since_unix_seconds: i64) -> Vec<&str> {
         let object = json!({"kind": "Pod", "metadata": {"name": pod.name.name, "uid": pod.uid}});
         let all = self.events_in(&pod.name.namespace).iter();
         let mut events: Vec<&Event> =
-            all.filter(|event| event.is_about(&object) && event.last.as_second() >= since).collect();
+            all.filter(|event| event.is_about(&object) && event.last.as_second() >= since_unix_seconds).collect();
         events.sort_by_key(|event| std::cmp::Reverse(event.last));
         events.into_iter().map(|event| event.note.as_str()).collect()
     }
@@ -235,14 +238,14 @@ async fn list_namespace<'a>(reader: &ClusterReader, namespace: &'a str) -> Liste
     if let Some(kind) = Kind::find("", CLAIM)
         && pods.iter().flatten().any(|pod| text(pod, "/status/phase") == "Pending")
     {
-        // The audit has reported a missing right already.
+        // An error is ignored here, because the audit has already reported the missing permission.
         claims =
             reader.list(kind, &scope, |item| item_of_list(kind, item).filter(is_unbound)).await.unwrap_or_default();
     }
     Listed { namespace, pods, claims }
 }
 
-/// Groups the objects whose Events are read in one list, and keeps their order of urgency.
+/// Groups objects so that each group needs one list request for Events. The most urgent objects stay first.
 fn group_for_lists(objects: &[ObjectRef]) -> Vec<Vec<&ObjectRef>> {
     let mut by_namespace: HashMap<&str, Vec<&ObjectRef>> = HashMap::new();
     for object in objects {
@@ -259,7 +262,7 @@ fn group_for_lists(objects: &[ObjectRef]) -> Vec<Vec<&ObjectRef>> {
     groups
 }
 
-/// Lists the Events of some objects of one namespace.
+/// Lists the Events of `objects`, which must all be in one namespace.
 async fn list_events(reader: &ClusterReader, objects: &[&ObjectRef]) -> Result<Vec<Event>, ReadError> {
     let [first, others @ ..] = objects else { return Ok(Vec::new()) };
     let scope = ListScope { namespace: first.namespace.clone(), selector: String::new() };
@@ -277,7 +280,7 @@ fn is_unbound(claim: &Value) -> bool {
     matches!(text(claim, "/status/phase"), "Pending" | "Lost")
 }
 
-/// Copies the fields of a Pod that tell its owner and its state.
+/// Returns a copy of a Pod with only the fields that show its owner and its state.
 fn reduce_pod(pod: &Value) -> Value {
     let metadata = [
         "name",

@@ -1,4 +1,4 @@
-//! Decides whether a workload has lacked ready Pods for long enough, and words the outage.
+//! Decides whether a workload has lacked ready Pods for long enough to be an outage, and formats the message.
 
 use std::collections::BTreeMap;
 
@@ -22,12 +22,12 @@ pub(in crate::audit) struct Outage {
     /// True if the workload has no ready Pod.
     pub(in crate::audit) is_down: bool,
     pub(in crate::audit) since: Option<Timestamp>,
-    /// Empty if the Pods do not exist.
+    /// The names of the unready Pods; empty if the Pods do not exist.
     pub(in crate::audit) pods: Vec<String>,
     pub(in crate::audit) message: String,
 }
 
-/// A workload with its Pods.
+/// A workload with its current Pods and the number of them that are ready.
 struct Census<'a> {
     subject: &'a Subject,
     evidence: &'a Evidence,
@@ -36,11 +36,11 @@ struct Census<'a> {
 }
 
 pub(in crate::audit) fn find_outages(subject: &Subject, evidence: &Evidence) -> Vec<Outage> {
-    let census = Census::take(subject, evidence);
-    let mut outages = census.find_unready();
-    outages.extend(census.find_refused());
+    let health = Census::take(subject, evidence);
+    let mut outages = health.find_unready();
+    outages.extend(health.find_refused());
     if outages.is_empty() {
-        outages.extend(census.find_unmade().or_else(|| census.find_missing()));
+        outages.extend(health.find_unmade().or_else(|| health.find_missing()));
     }
     outages
 }
@@ -48,7 +48,7 @@ pub(in crate::audit) fn find_outages(subject: &Subject, evidence: &Evidence) -> 
 impl<'a> Census<'a> {
     fn take(subject: &'a Subject, evidence: &'a Evidence) -> Self {
         let mut pods: Vec<&Value> = evidence.pods_of(subject).collect();
-        // A controller replaces the Pods that have ended, and may leave them behind.
+        // Finished Pods are skipped: their controller replaces them, but may not delete them.
         pods.retain(|pod| {
             controller(pod).is_none()
                 || !matches!(text(pod, "/status/phase"), "Failed" | "Succeeded")
@@ -69,7 +69,7 @@ impl<'a> Census<'a> {
         time.is_some_and(|time| is_recent(time, self.evidence.now))
     }
 
-    /// Finds the Pods that have not been ready for some minutes.
+    /// Returns one outage for each kind of cause that has kept Pods unready past the grace period.
     fn find_unready(&self) -> Vec<Outage> {
         let mut overdue = Vec::new();
         for pod in &self.pods {
@@ -79,30 +79,35 @@ impl<'a> Census<'a> {
             }
         }
         overdue.sort_by_key(|unready| unready.since);
-        let mut by_obstacle: BTreeMap<Obstacle, Vec<&UnreadyPod>> = BTreeMap::new();
+        let mut by_cause: BTreeMap<Obstacle, Vec<&UnreadyPod>> = BTreeMap::new();
         for unready in &overdue {
-            by_obstacle.entry(unready.explain().obstacle).or_default().push(unready);
+            by_cause.entry(unready.explain().obstacle).or_default().push(unready);
         }
-        by_obstacle.values().filter_map(|alike| self.describe_unready(alike)).collect()
+        by_cause.values().filter_map(|same_cause| self.describe_unready(same_cause)).collect()
     }
 
-    /// Returns true if a rollout has just made a Pod of another revision than this one's.
+    /// Returns true if a rollout has just created a Pod of a different revision than `pod`.
     fn is_being_replaced(&self, pod: &Value) -> bool {
         self.pods.iter().any(|other| self.is_recent(creation_time(other)) && revision(other) != revision(pod))
     }
 
-    fn describe_unready(&self, alike: &[&UnreadyPod]) -> Option<Outage> {
-        let first = alike.first()?;
+    fn describe_unready(&self, pods_with_same_cause: &[&UnreadyPod]) -> Option<Outage> {
+        let first = pods_with_same_cause.first()?;
         let is_newer =
             |other: &&Value| revision(other) != revision(first.pod) && creation_time(other) <= creation_time(first.pod);
         let rollout = if self.ready > 0 && self.pods.iter().any(is_newer) { "the rollout is stuck: " } else { "" };
-        let others = if alike.len() > 1 { format!(", like {} more,", alike.len() - 1) } else { String::new() };
-        let what = format!("{rollout}Pod {}{others} has not been ready", text(first.pod, "/metadata/name"));
-        let pods = alike.iter().map(|unready| text(unready.pod, "/metadata/name").to_owned()).collect();
-        Some(Outage { pods, ..self.new_outage(&what, Some(first.since), &first.explain()) })
+        let others = if pods_with_same_cause.len() > 1 {
+            format!(", like {} more,", pods_with_same_cause.len() - 1)
+        } else {
+            String::new()
+        };
+        let symptom = format!("{rollout}Pod {}{others} has not been ready", text(first.pod, "/metadata/name"));
+        let pods = pods_with_same_cause.iter().map(|unready| text(unready.pod, "/metadata/name").to_owned()).collect();
+        Some(Outage { pods, ..self.new_outage(&symptom, Some(first.since), &first.explain()) })
     }
 
-    /// Finds Pods that the API server refuses, as for a quota, Pod Security or a webhook.
+    /// Returns an outage if the API server rejects the workload's Pods, for example for a quota, Pod Security or a
+    /// webhook.
     fn find_refused(&self) -> Option<Outage> {
         let stored = self.subject.stored.as_deref()?;
         let (since, message) = if let Some(failure) = met_condition(stored, "ReplicaFailure") {
@@ -122,7 +127,7 @@ impl<'a> Census<'a> {
         ))
     }
 
-    /// Lists the refusals that no new Pod has followed, if a Pod is missing.
+    /// Lists the `FailedCreate` Events since the last Pod was created; empty if no Pod is missing.
     fn list_refusals(&self) -> Vec<&'a Event> {
         if count(self.pods.iter()) >= self.subject.desired || self.ready >= self.subject.desired {
             return Vec::new();
@@ -143,7 +148,7 @@ impl<'a> Census<'a> {
         })
     }
 
-    /// Finds an operator's resource without a workload or a Pod.
+    /// Returns an outage if an operator has created neither a workload nor a Pod for its custom resource.
     fn find_unmade(&self) -> Option<Outage> {
         let Subject { resource, name, stored, .. } = self.subject;
         let created = creation_time(resource)?;
@@ -157,7 +162,7 @@ impl<'a> Census<'a> {
         Some(self.new_outage("the resource has no Pod", None, &reason))
     }
 
-    /// Finds a workload whose status lacks Pods, where no Pod and no Event says why.
+    /// Returns an outage if the workload's status lacks ready Pods, although no Pod and no Event shows a cause.
     fn find_missing(&self) -> Option<Outage> {
         let subject = self.subject;
         let stored = subject.stored.as_deref()?;
@@ -181,7 +186,8 @@ impl<'a> Census<'a> {
         Some(self.new_outage("the workload has been unavailable", Some(since?), &reason))
     }
 
-    /// Returns true if its controller waits for a young Pod, or has only just begun to act.
+    /// Returns true if the workload's controller is waiting for a new Pod, has just acted, or is retrying to create a
+    /// Pod.
     fn is_advancing(&self) -> bool {
         let is_step = |event: &Event| {
             ["SuccessfulCreate", "SuccessfulDelete", "ScalingReplicaSet"].contains(&event.reason.as_str())
@@ -193,11 +199,11 @@ impl<'a> Census<'a> {
             || self.subject.stored.as_ref().is_some_and(|stored| met_condition(stored, "ReplicaFailure").is_some())
     }
 
-    fn new_outage(&self, what: &str, since: Option<Timestamp>, reason: &Reason) -> Outage {
+    fn new_outage(&self, symptom: &str, since: Option<Timestamp>, reason: &Reason) -> Outage {
         let desired = counted(usize::try_from(self.subject.desired).unwrap_or(usize::MAX), "Pod");
         let duration =
             since.map(|since| describe_duration(self.evidence.now.as_second() - since.as_second())).unwrap_or_default();
-        let message = format!("{} of {desired} ready; {what}{duration}: {}", self.ready, reason.text);
+        let message = format!("{} of {desired} ready; {symptom}{duration}: {}", self.ready, reason.text);
         Outage { obstacle: reason.obstacle, is_down: self.ready == 0, since, pods: Vec::new(), message }
     }
 }
@@ -206,13 +212,13 @@ fn count<T>(items: impl Iterator<Item = T>) -> u64 {
     u64::try_from(items.count()).unwrap_or(u64::MAX)
 }
 
-/// Returns a name that the Pods of one template share.
+/// Returns an identifier that all Pods of one Pod template share: the revision hash, or else the owner's name.
 fn revision(pod: &Value) -> Option<String> {
     let label = field(pod, "/metadata/labels", "controller-revision-hash");
     label.map(str::to_owned).or_else(|| Some(controller(pod)?.name))
 }
 
-/// Returns words such as ` for 2 hours`.
+/// Formats a duration as a message suffix such as ` for 2 hours`; empty below about two minutes.
 fn describe_duration(seconds: i64) -> String {
     match (seconds + 30) / 60 {
         ..2 => String::new(),

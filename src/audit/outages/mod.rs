@@ -1,7 +1,7 @@
 //! Workloads that have lacked ready Pods for some minutes, with the reason that Kubernetes gives.
 //!
-//! A workload's status makes it a suspect (`subject`). Its Pods and Events are then read (`evidence`), and tell how long it has
-//! lasted (`find`) and why (`reason`). Nothing here models the scheduler.
+//! `subject` picks the workloads whose status lacks ready Pods, and `evidence` reads their Pods and Events. From these,
+//! `find` works out how long the outage has lasted and `reason` its cause. The scheduler is not simulated.
 
 mod event;
 mod evidence;

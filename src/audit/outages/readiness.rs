@@ -1,4 +1,4 @@
-//! The readiness of a Pod, and the time since which it has lacked it.
+//! Reads whether a Pod is ready, and since when it has been unready.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -6,9 +6,9 @@ use serde_json::Value;
 use crate::audit::pods::read_time;
 use crate::kubernetes::{is_being_deleted, json, list, text};
 
-/// The time that a Pod gets to become ready.
+/// The grace period: the time that a Pod may be unready before it counts as an outage.
 const GRACE_SECONDS: i64 = 5 * 60;
-/// The kubelet's back-off has taken longer than that after so many restarts.
+/// The number of restarts after which the kubelet's back-off delays add up to more than `GRACE_SECONDS`.
 const GRACE_RESTARTS: u64 = 5;
 
 pub(in crate::audit) fn is_recent(time: Timestamp, now: Timestamp) -> bool {
@@ -23,14 +23,14 @@ pub(super) fn transition_time(condition: &Value) -> Option<Timestamp> {
     read_time(condition, "/lastTransitionTime")
 }
 
-/// Finds a condition that is `True`.
-pub(super) fn met_condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
-    list(object, "/status/conditions").iter().find(|entry| entry["type"] == name && entry["status"] == "True")
+/// Returns the status condition of this type if its status is `True`.
+pub(super) fn met_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
+    list(object, "/status/conditions").iter().find(|entry| entry["type"] == condition_type && entry["status"] == "True")
 }
 
-/// Finds a condition that is `False` or `Unknown`.
-pub(super) fn unmet_condition<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
-    list(object, "/status/conditions").iter().find(|entry| entry["type"] == name && entry["status"] != "True")
+/// Returns the status condition of this type if its status is `False` or `Unknown`.
+pub(super) fn unmet_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
+    list(object, "/status/conditions").iter().find(|entry| entry["type"] == condition_type && entry["status"] != "True")
 }
 
 /// Lists the statuses of a Pod's containers, init containers first.
@@ -38,7 +38,7 @@ pub(super) fn container_statuses(pod: &Value) -> impl Iterator<Item = &Value> {
     list(pod, "/status/initContainerStatuses").iter().chain(list(pod, "/status/containerStatuses"))
 }
 
-/// Returns the time since which a Pod has not been ready; `None` if it is ready, or if its status does not tell.
+/// Returns the time since which a Pod has not been ready; `None` if it is ready or its status has no such time.
 pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timestamp> {
     let unready = unmet_condition(pod, "Ready").and_then(transition_time);
     if let Some(deadline) = read_time(pod, "/metadata/deletionTimestamp") {
@@ -53,11 +53,12 @@ pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timesta
     if matches!(text(pod, "/status/phase"), "Pending" | "Failed" | "Unknown") {
         return unmet_condition(pod, "PodScheduled").and_then(transition_time).or_else(|| creation_time(pod));
     }
-    // Nobody may have updated the Pods of a node that stopped answering.
+    // If a node stops responding, its Pods may still have a stale `Ready` status, so the node's condition decides.
     unmet_condition(node?, "Ready").filter(|ready| ready["status"] == "Unknown").and_then(transition_time)
 }
 
-/// Returns true for a crash loop that has outlasted the grace time. Each short run may make its Pod ready for a moment.
+/// Returns true if a container has been crash-looping for longer than the grace period. Restarts are counted because
+/// each short run may make the Pod ready for a moment.
 pub(super) fn has_long_crash_loop(pod: &Value) -> bool {
     !is_being_deleted(pod)
         && container_statuses(pod).any(|status| {

@@ -1,7 +1,7 @@
-//! The reason why one Pod is not ready, in the words of Kubernetes.
+//! Explains why one Pod is not ready, from its status and its Events.
 //!
-//! Only messages on scheduling, volumes and the creation of containers are quoted. Those of probes, hooks and exits are a
-//! program's output, which may hold a password.
+//! Only messages about scheduling, volumes and the creation of containers are quoted. The messages of probes, hooks and
+//! exits are a program's output, which may contain a password.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -14,10 +14,10 @@ use crate::audit::quote::{find_error_code, quote};
 use crate::kubernetes::{is_being_deleted, list, text};
 use crate::report::Obstacle;
 
-/// The end of the scheduler's message, which only says that evicting other Pods would not help.
+/// The phrases at which the scheduler's message is cut off: the rest only states that preemption would not help.
 const SCHEDULER_TAILS: [&str; 2] = [" no new claims to deallocate", " preemption: "];
 const SANDBOX_EVENTS: [&str; 3] = ["FailedCreatePodSandBox", "FailedCreatePodContainer", "NetworkNotReady"];
-/// Kubernetes repeats the Event of a failure that goes on at least this often, in seconds.
+/// The longest interval, in seconds, at which Kubernetes repeats the Event of an ongoing failure.
 const REPEAT_SECONDS: i64 = 10 * 60;
 
 pub(super) struct Reason {
@@ -26,9 +26,13 @@ pub(super) struct Reason {
 }
 
 impl Reason {
-    /// Joins our own words and a message of Kubernetes, which may be empty.
-    pub(super) fn new(obstacle: Obstacle, words: &str, message: &str) -> Self {
-        let text = if message.is_empty() { quote(words) } else { format!("{}: {}", quote(words), quote(message)) };
+    /// Builds the text from Plimsoll's summary and a message of Kubernetes, which may be empty.
+    pub(super) fn new(obstacle: Obstacle, summary: &str, kubernetes_message: &str) -> Self {
+        let text = if kubernetes_message.is_empty() {
+            quote(summary)
+        } else {
+            format!("{}: {}", quote(summary), quote(kubernetes_message))
+        };
         Self { obstacle, text }
     }
 }
@@ -41,7 +45,7 @@ pub(super) struct UnreadyPod<'a> {
 }
 
 impl UnreadyPod<'_> {
-    /// Finds the first step of a Pod's life that fails.
+    /// Returns the reason why the Pod is unready, from the first step of its lifecycle that fails.
     pub(super) fn explain(&self) -> Reason {
         self.explain_node()
             .or_else(|| self.explain_end())
@@ -51,7 +55,8 @@ impl UnreadyPod<'_> {
             .unwrap_or_else(|| self.explain_conditions())
     }
 
-    /// Lists the Events since the Pod was last ready, the latest first. The Event of a cause is a little older than that.
+    /// Lists the Pod's Events with these reasons since it became unready, the latest first. The minute before is
+    /// included, because the Event of a cause precedes the change of status.
     fn events(&self, reasons: &[&str]) -> Vec<&Event> {
         let mut events = self.evidence.events_on(self.pod, reasons);
         events.retain(|event| event.last.as_second() + 60 >= self.since.as_second());
@@ -79,7 +84,8 @@ impl UnreadyPod<'_> {
     }
 
     fn has_signs_of_lost_node(&self) -> bool {
-        // The node controller changes only `Ready`. A kubelet that is back would update both conditions.
+        // The node controller sets only `Ready` to false, and leaves `ContainersReady` true. A working kubelet would
+        // update both.
         let is_stale = met_condition(self.pod, "ContainersReady").is_some();
         let is_evicted = met_condition(self.pod, "DisruptionTarget")
             .is_some_and(|target| matches!(text(target, "/reason"), "DeletionByTaintManager" | "DeletionByPodGC"));
@@ -107,43 +113,44 @@ impl UnreadyPod<'_> {
         if !text(self.pod, "/spec/nodeName").is_empty() || text(self.pod, "/status/phase") != "Pending" {
             return None;
         }
-        let mut note = unmet_condition(self.pod, "PodScheduled").map_or("", |condition| text(condition, "/message"));
-        if note.is_empty() {
-            note = self.events(&["FailedScheduling"]).first().copied().map_or("", |event| &event.note);
+        let mut message = unmet_condition(self.pod, "PodScheduled").map_or("", |condition| text(condition, "/message"));
+        if message.is_empty() {
+            message = self.events(&["FailedScheduling"]).first().copied().map_or("", |event| &event.note);
         }
         for tail in SCHEDULER_TAILS {
-            note = note.split_once(tail).map_or(note, |(start, _)| start);
+            message = message.split_once(tail).map_or(message, |(start, _)| start);
         }
-        let scheduling = Reason::new(Obstacle::Scheduling, "it is Pending without a node", note.trim_end_matches('.'));
-        match self.explain_claim(note) {
+        let scheduling =
+            Reason::new(Obstacle::Scheduling, "it is Pending without a node", message.trim_end_matches('.'));
+        match self.explain_claim(message) {
             Some(claim) => Some(Reason { text: format!("{}; {}", scheduling.text, claim.text), ..claim }),
             None => Some(scheduling),
         }
     }
 
-    fn explain_claim(&self, scheduler_note: &str) -> Option<Reason> {
+    fn explain_claim(&self, scheduler_message: &str) -> Option<Reason> {
         let claim = self.evidence.unbound_claim(self.pod)?;
         let mut events =
             self.evidence.events_on(claim, &["ProvisioningFailed", "FailedBinding", "VolumeMismatch", "ClaimLost"]);
         events.extend(self.evidence.events_on(claim, &["ExternalProvisioning"]));
         // Under WaitForFirstConsumer, an unbound claim is only the effect of a Pod without a node.
-        if events.is_empty() && !scheduler_note.contains("unbound") {
+        if events.is_empty() && !scheduler_message.contains("unbound") {
             return None;
         }
         let name = text(claim, "/metadata/name");
-        let words = match text(claim, "/spec/storageClassName") {
+        let summary = match text(claim, "/spec/storageClassName") {
             "" => format!("its claim {name} has no StorageClass and is not bound"),
             class => format!("its claim {name} of StorageClass {class} is not bound"),
         };
-        Some(Reason::new(Obstacle::Volume, &words, events.first().map_or("", |event| &event.note)))
+        Some(Reason::new(Obstacle::Volume, &summary, events.first().map_or("", |event| &event.note)))
     }
 
-    /// Explains a Pod on a node that has not tried to start any container.
+    /// Returns the volume or sandbox failure that keeps a scheduled Pod from starting any container.
     fn explain_setup(&self) -> Option<Reason> {
         if !container_statuses(self.pod).all(is_waiting_its_turn) {
             return None;
         }
-        // A volume that is not attached fails to mount too, with a message that says less.
+        // Attach failures come first: an unattached volume also fails to mount, but that message is less specific.
         let mut events = self.events(&["FailedAttachVolume"]);
         events.extend(self.events(&["FailedMount", "FailedMapVolume"]));
         events.sort_by_key(|event| is_mount_timeout(event));
@@ -162,13 +169,13 @@ impl UnreadyPod<'_> {
         let name = text(status, "/name");
         let is_init = list(self.pod, "/status/initContainerStatuses").contains(status);
         let container = if is_init { format!("init container {name}") } else { format!("container {name}") };
-        let waits_for = text(status, "/state/waiting/reason");
+        let waiting_reason = text(status, "/state/waiting/reason");
         let start_error = read_start_error(status);
         if is_waiting_its_turn(status) {
-            return Some(Reason::new(Obstacle::Unknown, &format!("{container} is still in {waits_for}"), ""));
+            return Some(Reason::new(Obstacle::Unknown, &format!("{container} is still in {waiting_reason}"), ""));
         }
-        if !start_error.is_empty() || !matches!(waits_for, "" | "CrashLoopBackOff") {
-            let state = if waits_for.is_empty() { "StartError" } else { waits_for };
+        if !start_error.is_empty() || !matches!(waiting_reason, "" | "CrashLoopBackOff") {
+            let state = if waiting_reason.is_empty() { "StartError" } else { waiting_reason };
             return Some(Reason::new(Obstacle::Container, &format!("{container} can't start ({state})"), start_error));
         }
         let failures = self.events(&["Unhealthy"]);
@@ -206,11 +213,11 @@ impl UnreadyPod<'_> {
     }
 }
 
-fn is_waiting_its_turn(status: &Value) -> bool {
-    matches!(text(status, "/state/waiting/reason"), "ContainerCreating" | "PodInitializing")
+fn is_waiting_its_turn(container_status: &Value) -> bool {
+    matches!(text(container_status, "/state/waiting/reason"), "ContainerCreating" | "PodInitializing")
 }
 
-/// Returns true for the kubelet's summary of volumes that it has waited for, which names no cause.
+/// Returns true for the kubelet's generic Event about a timeout on volumes, which names no cause.
 fn is_mount_timeout(event: &Event) -> bool {
     event.note.contains("Unable to attach or mount volumes")
 }

@@ -14,9 +14,9 @@ use crate::manifests::ManifestWorkload;
 pub(crate) struct Subject {
     /// The object that its user wrote: the workload, or an operator's resource.
     pub(in crate::audit) resource: Arc<Value>,
-    /// The workload that owns the Pods, or a Pod by itself.
+    /// The name of the workload that owns the Pods, or of a bare Pod.
     pub(in crate::audit) name: ObjectRef,
-    /// That workload as it is stored; `None` if an operator has not made it, or if it was not read.
+    /// The workload as the API server stores it; `None` if its operator has not created it, or if it was not read.
     pub(super) stored: Option<Arc<Value>>,
     pub(super) desired: u64,
 }
@@ -24,7 +24,7 @@ pub(crate) struct Subject {
 impl Subject {
     pub(crate) fn of(workload: &ManifestWorkload) -> Option<Self> {
         if workload.standing == OwnerRelation::ShrunkPod {
-            return None; // Its owner is audited too.
+            return None; // The Pod's owner is audited too.
         }
         Self::new(workload.resource(), workload.object(), workload.manifests())
     }
@@ -45,7 +45,7 @@ impl Subject {
         Some(Self { resource: Arc::clone(resource), name, stored, desired })
     }
 
-    /// Returns true unless its status says that all Pods are there and ready.
+    /// Returns true unless the workload's status reports that all Pods exist and are ready.
     pub(crate) fn is_suspect(&self) -> bool {
         let Some(stored) = &self.stored else { return true };
         if self.name.kind == "Pod" {
@@ -67,7 +67,7 @@ impl Subject {
             .map_or(0, |stored| count(stored, "/status/replicas").max(count(stored, "/status/currentNumberScheduled")))
     }
 
-    /// Returns true if its controller has seen the current spec.
+    /// Returns true if `status.observedGeneration` shows that the workload's controller has seen the current spec.
     pub(super) fn is_observed(&self) -> bool {
         let Some(stored) = &self.stored else { return false };
         count(stored, "/status/observedGeneration") >= count(stored, "/metadata/generation").max(1)
