@@ -20,23 +20,23 @@ use crate::policy::{Installed, Policies, Reach, ShownAdvice};
 use crate::report::{History, MAX_IN_FULL, RunReport};
 use crate::workload::Workload;
 
-/// The inputs of one audit, beside its objects.
+/// The inputs of one audit, other than the cluster's objects.
 pub(crate) struct AuditRun<'a> {
     pub(crate) policies: &'a Policies,
-    /// The policies of the forecast.
+    /// The policies under which the next rollouts and creates are predicted.
     pub(crate) enforced: &'a Policies,
     pub(crate) installed: Option<&'a Installed>,
-    /// True if the report lists each namespace's mode, and its denials under `enforced`.
+    /// True if the report lists each namespace's mode, and the workloads in it that the `enforced` policies would deny.
     pub(crate) lists_modes: bool,
-    /// True if all workloads are judged at once, since names or addresses are sought among them.
+    /// True if all workloads are judged in one batch, because names or addresses must be searched among all of them.
     pub(crate) is_one_batch: bool,
     pub(crate) reads_logs: bool,
-    /// The advice that is shown of many workloads without incidents, since the text has only a table of those.
+    /// The advice to show for a large batch without incidents, for which the text report prints only a table.
     pub(crate) fleet_advice: ShownAdvice,
     pub(crate) reach: &'a Reach,
     pub(crate) nodes: Option<NodeMemory>,
     pub(crate) pods: Pods,
-    /// `None` for a dump.
+    /// The connection to the cluster; `None` if a cluster dump is audited.
     pub(crate) session: Option<Session>,
     pub(crate) now: Option<Timestamp>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct AuditRun<'a> {
 /// The outcome of querying running servers.
 #[derive(Default)]
 pub(crate) struct Queried {
-    /// The servers that have no workload.
+    /// The servers that were queried at an address and belong to no Kubernetes workload.
     pub(crate) alone: Vec<Workload>,
     pub(crate) verdicts: BTreeMap<ObjectRef, Verdict>,
 }
@@ -53,7 +53,7 @@ pub(crate) struct Queried {
 #[derive(Default)]
 pub(super) struct Audited {
     pub(super) report: RunReport,
-    /// One for each workload of the report.
+    /// The incident history of each workload in `report`, in the same order.
     pub(super) histories: Vec<History>,
     /// The servers that were queried at an address, and have no workload.
     pub(super) alone: Vec<(Workload, History)>,
@@ -103,7 +103,7 @@ impl Audited {
         }
     }
 
-    /// Adds the findings of workloads, and their next rollouts.
+    /// Judges the workloads, and adds their findings and their predicted rollouts to the report.
     pub(super) fn add_findings(&mut self, inputs: &AuditRun, set: &ManifestSet, workloads: Vec<ManifestWorkload>) {
         let AuditRun { policies, enforced, reach, nodes, .. } = *inputs;
         Forecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes).add_to(&mut self.report);
@@ -124,10 +124,10 @@ impl Audited {
         if let Some(refusals) = &mut self.report.refusals {
             refusals.sort_by_cached_key(|refusal| set.find_position(&refusal.workload));
         }
-        self.report.namespaces.sort_by(|one, other| one.namespace.cmp(&other.namespace));
+        self.report.namespaces.sort_by(|memory, other| memory.namespace.cmp(&other.namespace));
     }
 
-    /// Adds to the report how many objects were read, and which were not judged.
+    /// Records in the report the number of objects read, the objects that were not judged, and the ruleset.
     pub(super) fn count_objects(&mut self, set: &ManifestSet, policies: &Policies) {
         self.report.objects = set.objects + self.alone.len();
         self.report.add_unjudged(set.list_passed_over());

@@ -1,4 +1,4 @@
-//! Explains failing containers by what they left: logs, statuses, Events and the previous revision.
+//! Finds out why containers fail, from their logs, statuses and Events and from the workload's previous revision.
 
 use std::slice;
 
@@ -18,13 +18,13 @@ use crate::report::{History, Incident, IncidentKind, Obstacle};
 use crate::rules::Fault;
 use crate::workload::{Container, Role};
 
-/// The incidents of one audit for which logs and revisions are read.
+/// The maximum number of incidents in one audit for which logs and revisions are fetched.
 const MAX_FETCHED: usize = 100;
 const AT_ONCE: usize = 8;
-/// An Event may precede the exit that it explains by so much.
+/// The number of seconds by which an Event may precede the container exit that it explains.
 const EVENT_SECONDS: i64 = 10 * 60;
 
-/// The search for causes in one audit.
+/// The state of one audit's search for the causes of incidents.
 #[derive(Default)]
 pub(super) struct Inquiry {
     pub(super) reads_logs: bool,
@@ -32,7 +32,7 @@ pub(super) struct Inquiry {
     pub(super) logs_error: Option<ReadError>,
 }
 
-/// An incident with its worst Pod.
+/// An incident whose cause is searched for, with its worst Pod and the failing container.
 pub(super) struct Case<'a> {
     workload: &'a ManifestWorkload<'a>,
     surroundings: Surroundings<'a>,
@@ -43,12 +43,12 @@ pub(super) struct Case<'a> {
     revisions: Vec<Value>,
 }
 
-/// The facts that decide whether a step for one Pod is safe for the others.
+/// The context that decides whether advice for one Pod is safe for the workload's other Pods.
 #[derive(Clone, Copy)]
 struct Surroundings<'a> {
     workloads: &'a [ManifestWorkload<'a>],
     pods: &'a Pods,
-    /// The verdict on the workload's set, if its servers were asked.
+    /// The diagnosis of the workload's servers as a group, if they were queried.
     verdict: Option<&'a Diagnosis>,
 }
 
@@ -57,31 +57,38 @@ pub(super) fn list_cases<'a>(
     histories: &'a mut [History],
     pods: &'a Pods,
 ) -> Vec<Case<'a>> {
-    let mut cases = Vec::new();
+    let mut investigations = Vec::new();
     for (workload, history) in workloads.iter().zip(histories) {
         let History { incidents, verdict, .. } = history;
-        let surroundings = Surroundings { workloads, pods, verdict: verdict.as_ref().map(|it| &it.diagnosis) };
-        cases.extend(incidents.iter_mut().filter_map(|incident| Case::open(workload, incident, surroundings)));
+        let surroundings =
+            Surroundings { workloads, pods, verdict: verdict.as_ref().map(|verdict| &verdict.diagnosis) };
+        investigations.extend(incidents.iter_mut().filter_map(|incident| Case::open(workload, incident, surroundings)));
     }
-    cases
+    investigations
 }
 
 impl Inquiry {
-    pub(super) fn explain(&mut self, mut cases: Vec<Case>, session: Option<&Session>, evidence: &mut Evidence) {
+    pub(super) fn explain(
+        &mut self,
+        mut investigations: Vec<Case>,
+        session: Option<&Session>,
+        evidence: &mut Evidence,
+    ) {
         if let Some(Session { runtime, reader }) = session {
-            let count = cases.len().min(MAX_FETCHED - self.fetched);
+            let count = investigations.len().min(MAX_FETCHED - self.fetched);
             self.fetched += count;
-            let pods = cases.iter().take(count).map(|case| case.pod.name.clone()).collect();
+            let pods = investigations.iter().take(count).map(|investigation| investigation.pod.name.clone()).collect();
             runtime.block_on(evidence.read_events_of(reader, pods));
             let reads_logs = self.reads_logs;
-            let reads = stream::iter(cases.iter_mut().take(count)).map(|case| case.fetch(reader, reads_logs));
+            let reads = stream::iter(investigations.iter_mut().take(count))
+                .map(|investigation| investigation.fetch(reader, reads_logs));
             let results: Vec<_> = runtime.block_on(reads.buffer_unordered(AT_ONCE).collect());
             if let Some(error) = results.into_iter().find_map(Result::err) {
                 self.logs_error = Some(error);
             }
         }
-        for case in cases {
-            case.conclude(evidence);
+        for investigation in investigations {
+            investigation.conclude(evidence);
         }
     }
 }
@@ -111,7 +118,7 @@ impl<'a> Case<'a> {
         self.pod.troubled.iter().find(|state| state.name == self.container.name)
     }
 
-    /// Returns true if the incident is about a run that has ended.
+    /// Returns true if the incident is about a container run that has exited, and not about a running container.
     fn has_ended(&self) -> bool {
         matches!(self.incident.kind, IncidentKind::Crashed | IncidentKind::ProbeKilled)
             || self.state().is_some_and(|state| !state.is_running)
@@ -144,42 +151,42 @@ impl<'a> Case<'a> {
         let exit = self.state().and_then(|state| state.last_exit).filter(|_| self.has_ended());
         let restarted = self.state().filter(|state| state.lacks_last_state()).and_then(|state| state.started);
         let since = exit.and_then(|exit| exit.time).or(restarted).into_iter().chain(self.pod.unready_since).min();
-        let notes =
+        let messages =
             since.map(|since| evidence.list_notes(self.pod, since.as_second() - EVENT_SECONDS)).unwrap_or_default();
         let crash = self.to_crash();
         let sources = [
             ("its log", self.logged),
             ("the Pod's status", exit.and_then(|exit| exit.last_words)),
-            ("an Event", notes.iter().find_map(|note| LastWords::find(note))),
+            ("an Event", messages.iter().find_map(|message| LastWords::find(message))),
         ];
         let is_crash = self.incident.kind == IncidentKind::Crashed;
-        let heard = sources
+        let known_error = sources
             .into_iter()
-            .find_map(|(source, words)| Some((source, words.filter(|it| !(is_crash && it.survives))?)));
+            .find_map(|(source, fatal)| Some((source, fatal.filter(|fatal| !(is_crash && fatal.survives))?)));
         let older_image = crash.describe_older_image().filter(|_| exit.is_some_and(|exit| exit.code == 1));
         let is_loading = self.surroundings.verdict.is_some_and(|verdict| verdict.fault == Some(Fault::Loading));
-        // A server that runs again needs no repair and no restart.
+        // A server that is running again needs no repair and no restart.
         let is_failing = self.incident.is_down || self.pod.unready_since.is_some() || is_loading;
         let (log, incident) = (self.show_log(), self.incident);
-        let probes: Vec<&str> = notes.iter().copied().filter(|note| names_fatal_probe(note)).collect();
+        let probes: Vec<&str> = messages.iter().copied().filter(|message| names_fatal_probe(message)).collect();
         let is_killed = incident.kind == IncidentKind::ProbeKilled;
-        let is_stuck_loading = probes.iter().any(|note| note.contains("LOADING"))
+        let is_stuck_loading = probes.iter().any(|message| message.contains("LOADING"))
             || (is_loading && (incident.is_down || !probes.is_empty()));
         let is_unreadable = |fault| {
             matches!(fault, Fault::NewerFormat | Fault::SnapshotDamaged | Fault::AofDamaged | Fault::AofIncomplete)
         };
 
-        if is_failing && older_image.is_some() && heard.is_none_or(|(_, it)| is_unreadable(it.fault)) {
+        if is_failing && older_image.is_some() && known_error.is_none_or(|(_, fatal)| is_unreadable(fatal.fault)) {
             (incident.fault, incident.explanation) = (Some(Fault::NewerFormat), older_image);
             incident.cure = crash.find_cure(Fault::NewerFormat);
-        } else if let Some((source, words)) = heard {
-            incident.fault = Some(words.fault);
-            incident.explanation = Some(format!("{source} says that {}", words.meaning));
-            // A server that runs may log the same of a file that it only receives.
-            let has_ended = is_crash || (is_killed && words.fault == Fault::Loading);
+        } else if let Some((source, fatal)) = known_error {
+            incident.fault = Some(fatal.fault);
+            incident.explanation = Some(format!("{source} says that {}", fatal.meaning));
+            // A running server may log the same error about a file that it only receives, so a repair needs an exit.
+            let has_ended = is_crash || (is_killed && fatal.fault == Fault::Loading);
             let cure =
-                crash.find_cure(words.fault).filter(|_| (has_ended && is_failing) || words.fault == Fault::VolumeFull);
-            let advice = words.advice_with_fs_group.as_ref().filter(|_| crash.has_fs_group()).unwrap_or(&words.advice);
+                crash.find_cure(fatal.fault).filter(|_| (has_ended && is_failing) || fatal.fault == Fault::VolumeFull);
+            let advice = fatal.advice_with_fs_group.as_ref().filter(|_| crash.has_fs_group()).unwrap_or(&fatal.advice);
             incident.cure = cure.or(incident.cure.take()).or_else(|| Some(Cure::new(advice, vec![log])));
         } else if is_killed && is_failing && is_stuck_loading {
             incident.fault = Some(Fault::Loading);
@@ -198,7 +205,8 @@ impl<'a> Case<'a> {
         others.retain(|other| other.name != self.pod.name);
         let peer = others.first().filter(|_| others.iter().all(|other| other.unready_since.is_none()));
         let template = workload.workload.template.find(workload.object());
-        let has_master = verdict.is_some_and(|it| matches!(it.state, ServingState::Serving | ServingState::Degraded));
+        let has_master =
+            verdict.is_some_and(|diagnosis| matches!(diagnosis.state, ServingState::Serving | ServingState::Degraded));
         Crash {
             workload: &workload.workload,
             object: workload.object(),
@@ -208,7 +216,7 @@ impl<'a> Case<'a> {
             previous: self.find_previous(),
             inventory: workload.manifests(),
             peer: peer.zip(template).and_then(|(peer, template)| query.find_server_in(&peer.name, template)),
-            may_lead: !has_master && query.shape.may_have_replicas(workloads.iter().map(|it| &*it.workload)),
+            may_lead: !has_master && query.shape.may_have_replicas(workloads.iter().map(|other| &*other.workload)),
         }
     }
 
@@ -230,7 +238,7 @@ impl<'a> Case<'a> {
     }
 }
 
-fn names_fatal_probe(note: &str) -> bool {
-    let note = note.to_ascii_lowercase();
-    note.contains("liveness probe") || note.contains("startup probe")
+fn names_fatal_probe(event_message: &str) -> bool {
+    let event_message = event_message.to_ascii_lowercase();
+    event_message.contains("liveness probe") || event_message.contains("startup probe")
 }

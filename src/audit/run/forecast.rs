@@ -1,4 +1,5 @@
-//! The forecast of an audit: the next rollout of each workload, and the denials that each namespace would meet.
+//! Predicts what admission would do to each workload's next rollout, and which workloads it would deny in each
+//! namespace.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -13,24 +14,24 @@ use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
 use crate::policy::{Installed, Policies, Reach};
 use crate::report::{NextRollout, Refusal, RunReport};
 
-/// The next rollouts of all workloads.
+/// The predicted results of admission for the next rollouts of a batch of workloads.
 pub(super) struct Prediction {
     pub(super) rollouts: Vec<NextRollout>,
-    /// The workloads before and after.
+    /// Each workload as the API server stores it before and after the predicted rollout.
     pub(super) stored: Vec<StoredWorkload>,
-    /// The rules that the annotation `plimsoll.dev/adopt` would let a rollout fix.
+    /// For each workload, the rules that a rollout would fix if it had the annotation `plimsoll.dev/adopt`.
     pub(super) adoptable: BTreeMap<ObjectRef, Vec<String>>,
     pub(super) side_effects: BTreeMap<ObjectRef, SideEffects>,
 }
 
-/// Predicts the next rollout of each workload, and how all are stored then.
+/// Simulates admission for each workload's next rollout, including the object that would be stored.
 pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[ManifestWorkload]) -> Prediction {
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
     let mut all_side_effects = BTreeMap::new();
     let mut all_adoptable = BTreeMap::new();
     for (workload, rollout) in workloads.iter().zip(next_rollouts(policies, reach, workloads)) {
         if !workload.is_first() || workload.standing == OwnerRelation::ShrunkPod {
-            continue; // Its Pods are counted with another entry.
+            continue; // This workload's Pods are counted with another entry of `workloads`.
         }
         let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
         let Some(Rollout { outcome, adoptable, side_effects }) = rollout else {
@@ -45,7 +46,7 @@ pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[
         if denied.is_empty() && !side_effects.is_empty() {
             all_side_effects.insert(object.clone(), side_effects);
         }
-        // What is denied stays as it is.
+        // A denied update leaves the stored object unchanged.
         let new = if denied.is_empty() { stored } else { Arc::clone(&old) };
         all_stored.push(StoredWorkload { object: object.clone(), stored: Change { old, new } });
         rollouts.push(NextRollout {
@@ -59,9 +60,15 @@ pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[
     Prediction { rollouts, stored: all_stored, adoptable: all_adoptable, side_effects: all_side_effects }
 }
 
-/// Says of each rollout whether no node could take its Pods: the largest has so many bytes.
-pub(super) fn find_too_large(rollouts: &mut [NextRollout], stored: &[StoredWorkload], largest: u64, set: &ManifestSet) {
-    let outgrown = stored.iter().filter_map(|workload| Some((&workload.object, workload.outgrown(largest, set)?)));
+/// Sets `exceeds_nodes` on each rollout whose Pods would no longer fit on the largest node.
+pub(super) fn find_too_large(
+    rollouts: &mut [NextRollout],
+    stored: &[StoredWorkload],
+    largest_node_bytes: u64,
+    set: &ManifestSet,
+) {
+    let outgrown =
+        stored.iter().filter_map(|workload| Some((&workload.object, workload.outgrown(largest_node_bytes, set)?)));
     let outgrown: HashMap<&ObjectRef, u64> = outgrown.collect();
     for rollout in rollouts {
         rollout.exceeds_nodes = outgrown.get(&rollout.workload).copied();
@@ -89,7 +96,7 @@ pub(super) fn predict_creations(
     }
 }
 
-/// Lists the namespaces of a report, each with its denials.
+/// Lists the namespaces of a report, each with its mode and the workloads that admission would deny.
 pub(super) fn list_namespace_modes(
     policies: &Policies,
     installed: Option<&Installed>,
@@ -111,7 +118,7 @@ pub(super) fn list_namespace_modes(
     NamespaceMode::list(policies, installed, by_namespace)
 }
 
-/// A prediction with the memory that it adds. It no longer holds the stored objects.
+/// The predicted rollouts with the memory that they add to each namespace. The stored objects are no longer kept.
 pub(super) struct Forecast {
     prediction: Prediction,
     namespaces: Vec<NamespaceMemory>,

@@ -19,21 +19,22 @@ use crate::manifests::{ManifestSet, ManifestWorkload, find_labels_to_give};
 use crate::report::{History, RunReport};
 use crate::yaml::Diagnostic;
 
-/// The steps that an audit leaves to its command.
+/// The steps of an audit that the CLI command implements.
 pub(crate) trait AuditCommand {
     type Error;
 
-    /// Keeps the workloads that were asked for. All are read first: Sentinels of one namespace may watch the servers of another.
+    /// Keeps only the workloads that the user selected. This runs after all are read, because Sentinels in one
+    /// namespace may monitor the servers of another.
     fn select(&self, workloads: &mut Vec<ManifestWorkload>) -> Result<(), Self::Error>;
 
-    /// Adds the answers of running servers, if those are wanted.
+    /// Queries the running Redis servers, if the user asked for that, and adds their replies to the workloads.
     fn query(&self, workloads: &mut [ManifestWorkload]) -> Result<Queried, Self::Error>;
 
     fn print(&self, notes: &[Diagnostic]);
 }
 
 impl AuditRun<'_> {
-    /// Returns the report, and the histories of its workloads for the triage.
+    /// Runs the audit. Returns the report, and the incident history of each of its workloads.
     pub(crate) fn report<C: AuditCommand>(
         self,
         set: ManifestSet,
@@ -61,10 +62,10 @@ impl AuditRun<'_> {
         report.nodes = self.nodes;
         report.exceptions = check_exceptions(self.policies, &report);
         report.find_excluded(self.policies, self.reach);
-        for checked in &mut report.workloads {
-            if report.excluded.contains_key(&checked.workload.object.namespace) {
-                for found in &mut checked.findings {
-                    found.weighed.lower_action_to_audit();
+        for workload in &mut report.workloads {
+            if report.excluded.contains_key(&workload.workload.object.namespace) {
+                for finding in &mut workload.findings {
+                    finding.weighed.lower_action_to_audit();
                 }
             }
         }
@@ -75,7 +76,7 @@ impl AuditRun<'_> {
         Ok((report, histories))
     }
 
-    /// Judges the workloads a batch at a time, and frees the set.
+    /// Judges the workloads one batch at a time. Takes `set` by value, so that its memory is freed afterwards.
     fn judge<C: AuditCommand>(&self, mut set: ManifestSet, command: &C) -> Result<Audited, C::Error> {
         let batches = if self.is_one_batch { vec![set.as_one_batch()] } else { set.split_into_batches(self.policies) };
         let mut audited = Audited::default();

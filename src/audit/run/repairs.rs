@@ -1,4 +1,4 @@
-//! The fixes of an audit, put to the API server as dry runs.
+//! Sends the fixes of an audit to the API server as dry-run patches.
 
 use crate::cluster::ClusterReader;
 use crate::engine::{Judged, ObjectPatch};
@@ -6,13 +6,13 @@ use crate::report::{CheckedWorkload, Repair, RunReport};
 use crate::rules::Applicability;
 use crate::workload::Workload;
 
-/// Asks what the API server says to each fix that is a patch, one after the other: a refusal goes on its finding, and all
-/// in order in the report.
+/// Sends each fix to the API server as a dry run, one at a time. A rejection is noted on its finding, and all results
+/// are added to `report.repairs`, sorted.
 pub(crate) async fn try_fixes(reader: &ClusterReader, report: &mut RunReport) {
     for CheckedWorkload { workload, findings, .. } in &mut report.workloads {
-        for found in findings.iter_mut().filter(|found| found.counts()) {
-            if let Some(repair) = try_fix(reader, workload, &found.weighed.judged).await {
-                found.refused.clone_from(&repair.refused);
+        for finding in findings.iter_mut().filter(|finding| finding.counts()) {
+            if let Some(repair) = try_fix(reader, workload, &finding.weighed.judged).await {
+                finding.refused.clone_from(&repair.refused);
                 report.repairs.push(repair);
             }
         }
@@ -21,7 +21,7 @@ pub(crate) async fn try_fixes(reader: &ClusterReader, report: &mut RunReport) {
     Repair::sort(&mut report.repairs);
 }
 
-/// Nothing where a human must choose, so that there is no patch.
+/// Sends one finding's patches as dry runs; `None` if there is no patch, because the user must choose a fix.
 async fn try_fix(reader: &ClusterReader, workload: &Workload, judged: &Judged) -> Option<Repair> {
     let Judged { finding, patches, .. } = judged;
     let fix = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display && !patches.is_empty())?;
@@ -29,7 +29,7 @@ async fn try_fix(reader: &ClusterReader, workload: &Workload, judged: &Judged) -
     for ObjectPatch { object, patch } in patches {
         refused = refused.or(reader.try_patch(object, patch).await.err());
     }
-    // The workload would be stored, and not all of its Pods made.
+    // A lack of capacity counts as a rejection too: the workload would be stored, but not all of its Pods created.
     let refused = refused.map(|error| error.to_string()).or_else(|| fix.no_room.clone());
     Some(Repair {
         rule: finding.rule.to_string(),

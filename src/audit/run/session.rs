@@ -1,4 +1,4 @@
-//! Gathers the evidence on the workloads of an audit that lack ready Pods.
+//! Keeps an audit's connection to the cluster, and reads the evidence on workloads that lack ready Pods.
 
 use crate::audit::{Evidence, Subject};
 use crate::cluster::ClusterReader;
@@ -10,7 +10,8 @@ pub(crate) struct Session {
     pub(crate) runtime: tokio::runtime::Runtime,
 }
 
-/// Reads the evidence from the cluster, or else from the dump. Events that can't be read change no exit code.
+/// Reads the evidence on outages from the cluster, or from the dump in `set` if there is no session. Unreadable Events
+/// don't change the exit code.
 pub(super) fn gather_evidence(
     session: Option<&Session>,
     set: &ManifestSet,

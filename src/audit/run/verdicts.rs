@@ -1,4 +1,4 @@
-//! Adds the verdicts on running servers, and the state of their proxies, to the histories of workloads.
+//! Adds the diagnoses of running servers and of their proxies to the incident histories of workloads.
 
 use std::cmp::Reverse;
 
@@ -32,7 +32,7 @@ pub(super) fn check_proxies(
     diagnose_proxies(&proxies, &pods, now)
 }
 
-/// Adds a diagnosis as an incident, if it is one.
+/// Adds an incident to `history` if the diagnosis is serious enough to be an incident.
 pub(super) fn add_incident(
     history: &mut History,
     workload: &ObjectRef,
