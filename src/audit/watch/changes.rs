@@ -1,4 +1,5 @@
-//! What has changed in a cluster since it was looked at last, in terms of what a judgement may rest on.
+//! Detects which objects have changed since the previous audit pass, so that only the affected workloads are judged
+//! again.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
@@ -9,11 +10,11 @@ use serde_json::Value;
 use crate::kubernetes::{ClientIndex, Kind, KindRole, Lookup, ObjectRef, json};
 use crate::manifests::Unseen;
 
-/// Stands for something that a judgement may rest on: a look-up, or a kind that can be read or not. Two of one number cost a
-/// judgement too many, never one too few.
+/// The hash of an input on which a workload's findings depend: a look-up, or whether a kind is readable. A hash
+/// collision causes a needless evaluation, never a missed one.
 pub(super) type Ground = u64;
 
-/// The objects of the last look.
+/// The cluster's objects as the previous audit pass saw them.
 #[derive(Default)]
 pub(super) struct LastLook {
     objects: HashMap<ObjectRef, Arc<Value>>,
@@ -21,34 +22,34 @@ pub(super) struct LastLook {
     clients: ClientIndex,
 }
 
-/// What differs between two looks.
+/// The differences in the cluster between two audit passes.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
-    /// Whether a policy or an exception does: then everything is judged anew.
+    /// True if a policy or an exception has changed, in which case every workload is judged again.
     has_policies: bool,
     grounds: HashSet<Ground>,
 }
 
-/// What an answer to this look-up rests on.
+/// Returns the two dependencies of a look-up's result: the look-up itself, and whether its kind is readable.
 pub(super) fn grounds_of(lookup: &Lookup) -> [Ground; 2] {
     [hash_ground(lookup), hash_ground(&lookup.kind())]
 }
 
-fn hash_ground(ground: &impl Hash) -> Ground {
+fn hash_ground(dependency: &impl Hash) -> Ground {
     let mut hasher = DefaultHasher::new();
-    ground.hash(&mut hasher);
+    dependency.hash(&mut hasher);
     hasher.finish()
 }
 
 impl LastLook {
-    /// Takes what there is now, and says what has changed since.
+    /// Stores the current objects, and returns the changes since the previous call.
     pub(super) fn update(&mut self, objects: &[Arc<Value>], unseen: &Unseen) -> Changes {
         let mut changes = Changes::default();
         let mut before = std::mem::take(&mut self.objects);
         for object in objects {
             let name = ObjectRef::of(object);
             match before.remove(&name) {
-                // A list that was read again brings the same objects anew.
+                // A watch that lists again delivers equal objects in new allocations, so the contents are compared too.
                 Some(before) if Arc::ptr_eq(&before, object) || json::equal(&before, object) => {}
                 _ => changes.add(&name),
             }
@@ -64,7 +65,7 @@ impl LastLook {
         changes
     }
 
-    /// Takes the clients that there are now, and adds the Services whose clients have changed.
+    /// Stores the current index of Redis clients, and adds to `changes` each Service whose clients have changed.
     pub(super) fn update_clients(&mut self, clients: &ClientIndex, changes: &mut Changes) {
         for key in clients.keys().chain(self.clients.keys()).filter(|key| clients.get(*key) != self.clients.get(*key)) {
             changes.grounds.insert(hash_ground(&Lookup::All(&Kind::CLIENTS, key.clone())));
@@ -80,8 +81,8 @@ impl Changes {
         self.has_policies |= Kind::of(name).is_some_and(|kind| kind.role == KindRole::Policy);
     }
 
-    /// Whether they concern what rests on this.
-    pub(super) fn concern(&self, grounds: &[Ground]) -> bool {
-        self.has_policies || grounds.iter().any(|ground| self.grounds.contains(ground))
+    /// Returns true if a policy or any of `dependencies` has changed.
+    pub(super) fn concern(&self, dependencies: &[Ground]) -> bool {
+        self.has_policies || dependencies.iter().any(|dependency| self.grounds.contains(dependency))
     }
 }

@@ -1,5 +1,5 @@
-//! The ConfigMaps that Redis workloads name, kept current. Of all others only names and versions are known: a cluster may hold
-//! very many, and large ones.
+//! Caches the ConfigMaps that Redis workloads refer to. All other ConfigMaps are watched only for their metadata,
+//! because a cluster may have very many large ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,17 +16,17 @@ use crate::audit::config_maps::read_config_maps;
 use crate::cluster::{ClusterReader, ListScope, Observed, ReadError, observed_channel, watch_kind};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// The ConfigMaps that workloads name, as they were read last.
+/// A cache of the ConfigMaps that workloads refer to, with a metadata watch that shows when they change.
 pub(super) struct WatchedConfigMaps {
     reader: ClusterReader,
     scope: ListScope,
     pub(super) kind: &'static Kind,
-    /// The version of each ConfigMap.
+    /// The current `resourceVersion` of each ConfigMap, from the metadata watch.
     pub(super) versions: Receiver<Observed<String>>,
-    read: BTreeMap<ObjectRef, ReadConfigMap>,
+    cache: BTreeMap<ObjectRef, ReadConfigMap>,
 }
 
-/// A ConfigMap, or that there is none, and which version was known when it was read.
+/// A fetched ConfigMap (`None` if it does not exist), with the `resourceVersion` that the watch had at that time.
 struct ReadConfigMap {
     version: Option<String>,
     object: Option<Arc<Value>>,
@@ -46,12 +46,12 @@ impl WatchedConfigMaps {
         };
         let (sender, versions) = observed_channel();
         tasks.spawn(watch_kind(api, watcher::Config::default(), sender, ResourceExt::resource_version));
-        Some(Self { reader, scope, kind, versions, read: BTreeMap::new() })
+        Some(Self { reader, scope, kind, versions, cache: BTreeMap::new() })
     }
 
-    /// Whether one of those that were read has changed since.
+    /// Returns true if a cached ConfigMap has changed since it was fetched.
     pub(super) fn is_stale(&self) -> bool {
-        self.read.iter().any(|(name, read)| read.version != self.version(name))
+        self.cache.iter().any(|(name, cached)| cached.version != self.version(name))
     }
 
     fn version(&self, name: &ObjectRef) -> Option<String> {
@@ -59,38 +59,39 @@ impl WatchedConfigMaps {
         self.versions.borrow().objects.as_ref()?.get(&key).cloned()
     }
 
-    /// Those of these names that there are, and why others may be missing. Only what has changed is read again.
+    /// Returns the ConfigMaps among `names` that exist, and `Forbidden` if they may not be read. Only changed
+    /// ConfigMaps are fetched again.
     ///
     /// # Errors
-    /// When the API server can't be asked now.
+    /// Fails if the API server is unavailable.
     pub(super) async fn read(
         &mut self,
         names: BTreeSet<ObjectRef>,
     ) -> Result<(Vec<Arc<Value>>, Option<ReadError>), ReadError> {
         if self.versions.borrow_and_update().is_forbidden() {
-            return Ok((Vec::new(), Some(ReadError::Forbidden))); // Nobody would tell of a change.
+            return Ok((Vec::new(), Some(ReadError::Forbidden))); // Without the watch, changes would be missed.
         }
-        self.read.retain(|name, _| names.contains(name));
-        let mut wanted = BTreeMap::new();
+        self.cache.retain(|name, _| names.contains(name));
+        let mut outdated = BTreeMap::new();
         for name in names {
             let version = self.version(&name);
-            if self.read.get(&name).is_none_or(|read| read.version != version) {
-                wanted.insert(name, version);
+            if self.cache.get(&name).is_none_or(|cached| cached.version != version) {
+                outdated.insert(name, version);
             }
         }
-        let asked = wanted.keys().cloned().collect();
-        let (found, failure) = read_config_maps(&self.reader, self.kind, &self.scope, &asked).await;
+        let outdated_names = outdated.keys().cloned().collect();
+        let (fetched, failure) = read_config_maps(&self.reader, self.kind, &self.scope, &outdated_names).await;
         match failure {
             None => {}
             Some(ReadError::Forbidden) => return Ok((Vec::new(), Some(ReadError::Forbidden))),
             Some(error) => return Err(error),
         }
-        let mut found: BTreeMap<ObjectRef, Arc<Value>> =
-            found.into_iter().map(|object| (ObjectRef::of(&object), object)).collect();
-        for (name, version) in wanted {
-            let object = found.remove(&name);
-            self.read.insert(name, ReadConfigMap { version, object });
+        let mut fetched: BTreeMap<ObjectRef, Arc<Value>> =
+            fetched.into_iter().map(|object| (ObjectRef::of(&object), object)).collect();
+        for (name, version) in outdated {
+            let object = fetched.remove(&name);
+            self.cache.insert(name, ReadConfigMap { version, object });
         }
-        Ok((self.read.values().filter_map(|read| read.object.clone()).collect(), None))
+        Ok((self.cache.values().filter_map(|cached| cached.object.clone()).collect(), None))
     }
 }

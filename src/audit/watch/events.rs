@@ -1,8 +1,8 @@
-//! An Event on a workload for each finding of high severity that is new: whoever describes the workload, or follows
-//! Events, hears of it. What a report held already is not new, so that a restart says nothing again.
+//! Writes a Kubernetes Event on a workload for each new finding of high severity, so that `kubectl describe` shows it.
+//! A finding that is already in a stored report is not new, so a restart of the audit repeats no Event.
 //!
-//! The Event is written before the report. After a restart between the two, the same Event is written under the same
-//! name, and the API server keeps one.
+//! The Event is written before the report. If the audit restarts between the two writes, the Event is written again
+//! under the same name, so the API server keeps only one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,30 +22,31 @@ pub(super) const AT_RISK: EventKind = EventKind {
     reason: "RedisAtRisk",
     event_type: "Warning",
 };
-/// So many Events may come at once, and then one in each interval: a first look at a cluster may find thousands.
+/// The burst size of the rate limit for Events; after that, one is allowed per `REFILL_INTERVAL`. The first audit pass
+/// may have thousands of findings.
 pub(super) const MAX_AT_ONCE: u32 = 20;
 const INTERVAL: Duration = Duration::from_secs(10);
-/// After so many refusals at once, the audit probably lacks the right to write Events.
+/// The number of rejected Events in one batch after which writing stops, since the permission is probably missing.
 const MAX_REFUSED: u32 = 50;
-/// The time after which an Event is written again, in case that it has expired.
+/// The time after which the Event of an ongoing problem is written again, because the first may have expired.
 pub(super) const RENEWAL: Duration = Duration::from_mins(10);
-/// For all Events that come at once: the reports wait for them.
+/// The timeout for writing one whole batch of Events. The reports are not written until then.
 pub(super) const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The reports of a kind that are stored.
+/// The stored reports of one report kind, by namespace and name.
 pub(super) type StoredReports = Arc<BTreeMap<Name, StoredReport>>;
 
-/// Writes Events.
+/// The writer of Kubernetes Events for new findings of high severity.
 pub(super) struct EventWriter {
     client: Client,
-    /// The findings of each report that got an Event.
+    /// For each report, the fingerprints of the findings that already got an Event.
     reported: BTreeMap<Name, BTreeSet<String>>,
-    /// The reports that are stored, of each kind: one that moves to another kind is not new.
+    /// The stored reports of every report kind. A finding is not new if its report only moves to another kind.
     stored: Vec<StoredReports>,
     allowance: Allowance,
 }
 
-/// How many Events may be written now.
+/// A token bucket that limits how many Events may be written.
 struct Allowance {
     left: u32,
     since: Instant,
@@ -57,13 +58,13 @@ impl EventWriter {
         Self { client, reported: BTreeMap::new(), stored: Vec::new(), allowance }
     }
 
-    /// Learns what is stored now, and forgets all reports but these.
-    pub(super) fn update(&mut self, stored: Vec<StoredReports>, is_there: impl Fn(&Name) -> bool) {
+    /// Replaces the known stored reports, and forgets the Events of each report for which `report_exists` is false.
+    pub(super) fn update(&mut self, stored: Vec<StoredReports>, report_exists: impl Fn(&Name) -> bool) {
         self.stored = stored;
-        self.reported.retain(|name, _| is_there(name));
+        self.reported.retain(|name, _| report_exists(name));
     }
 
-    /// Tells what is new in reports that are about to be written.
+    /// Writes an Event for each new finding of high severity in `reports`, which are about to be stored.
     pub(super) async fn report(&mut self, reports: &[(&Name, &ReportObject)]) {
         let mut new_findings = Vec::new();
         for (name, report) in reports {
@@ -75,7 +76,7 @@ impl EventWriter {
         }
     }
 
-    /// Writes as many Events as are allowed. An Event that is refused is not tried again, and does not stop the others.
+    /// Writes as many Events as the rate limit allows. A rejected Event is not retried, and does not stop the others.
     async fn write_all(&mut self, findings: Vec<(&Name, HighFinding)>) -> Result<(), kube::Error> {
         let mut closed_namespaces: BTreeSet<&String> = BTreeSet::new();
         let (mut left_out, mut refused) = (0, 0);
@@ -112,18 +113,20 @@ impl EventWriter {
         Ok(())
     }
 
-    /// The findings of a report that have no Event and are not stored.
-    fn keep_new_findings(&mut self, name: &Name, mut findings: Vec<HighFinding>) -> Vec<HighFinding> {
-        if let Some(reported) = self.reported.get_mut(name) {
+    /// Returns the `findings` that have no Event yet and are in no stored report. Also forgets the Events of findings
+    /// that are gone.
+    fn keep_new_findings(&mut self, report_name: &Name, mut findings: Vec<HighFinding>) -> Vec<HighFinding> {
+        if let Some(reported) = self.reported.get_mut(report_name) {
             reported.retain(|reported| findings.iter().any(|finding| finding.fingerprint == *reported));
         }
-        findings.retain(|finding| !self.is_known(name, finding));
+        findings.retain(|finding| !self.is_known(report_name, finding));
         findings
     }
 
-    fn is_known(&self, name: &Name, finding: &HighFinding) -> bool {
-        let mut stored = self.stored.iter().filter_map(|stored| stored.get(name));
-        let is_reported = self.reported.get(name).is_some_and(|reported| reported.contains(&finding.fingerprint));
+    fn is_known(&self, report_name: &Name, finding: &HighFinding) -> bool {
+        let mut stored = self.stored.iter().filter_map(|stored| stored.get(report_name));
+        let is_reported =
+            self.reported.get(report_name).is_some_and(|reported| reported.contains(&finding.fingerprint));
         is_reported || stored.any(|stored| stored.high.contains(&finding.fingerprint))
     }
 }
@@ -141,9 +144,9 @@ fn build_event(finding: HighFinding) -> NewEvent {
     AT_RISK.on(owner, &owner_uid, &fingerprint, &format!("{rule}: {message}"))
 }
 
-/// Returns true if the API server refuses this Event, but may take others.
-fn is_refusal(code: u16) -> bool {
-    (400..500).contains(&code) && ![401, 408, 429].contains(&code)
+/// Returns true if the HTTP status means that the API server rejects this Event, but may accept others.
+fn is_refusal(http_status: u16) -> bool {
+    (400..500).contains(&http_status) && ![401, 408, 429].contains(&http_status)
 }
 
 /// Returns true if an object was refused because its namespace is being deleted.
@@ -153,7 +156,7 @@ pub(super) fn is_terminating(error: &kube::Error) -> bool {
 }
 
 impl Allowance {
-    /// Returns what was taken for an Event that was not stored.
+    /// Puts back the token that was taken for an Event that the API server did not store.
     fn give_back(&mut self) {
         self.left += 1;
     }
@@ -162,9 +165,9 @@ impl Allowance {
         let earned = u32::try_from(self.since.elapsed().as_secs() / INTERVAL.as_secs()).unwrap_or(u32::MAX);
         self.since += INTERVAL * earned;
         self.left = self.left.saturating_add(earned).min(MAX_AT_ONCE);
-        let is_left = self.left > 0;
+        let has_token = self.left > 0;
         self.left = self.left.saturating_sub(1);
-        is_left
+        has_token
     }
 }
 
@@ -173,7 +176,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn many_events_at_once_are_followed_by_few() {
+    async fn allows_a_burst_and_then_one_event_per_interval() {
         let mut allowance = Allowance { left: MAX_AT_ONCE, since: Instant::now() };
         let mut take = |count: u32| (0..count).filter(|_| allowance.take()).count();
         assert_eq!(take(100), 20);

@@ -1,4 +1,4 @@
-//! What is wrong in a cluster at one moment: one report for each Redis workload on which anything is found.
+//! The findings of a whole cluster at one moment: one report for each Redis workload that has findings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,27 +6,28 @@ use std::sync::Arc;
 use super::report_object::ReportObject;
 use crate::rules::{RuleId, Severity};
 
-/// A live finding or a verdict is reported after so many rounds in a row with it.
+/// The number of consecutive query rounds in which a finding or diagnosis of a running server must appear before it is
+/// reported.
 pub(super) const ROUNDS_TO_CONFIRM: u32 = 2;
-/// It is removed after so many rounds in a row without it.
+/// The number of consecutive query rounds without a reported finding or diagnosis after which it is removed.
 pub(super) const ROUNDS_TO_CLEAR: u32 = 3;
 
-/// Namespace and name.
+/// The namespace and the name of a report object.
 pub(super) type Name = (String, String);
 
-/// All reports as they should be.
+/// The result of one audit pass: the reports that the cluster should have, and the counts for the metrics.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct ClusterFindings {
     pub(super) reports: BTreeMap<Name, Arc<ReportObject>>,
-    /// The kinds of workloads that could not be listed: what was reported of them stays.
+    /// The kinds of workloads that could not be listed. Their stored reports are not deleted.
     pub(super) unread_kinds: BTreeSet<&'static str>,
-    /// Reports on workloads of which it can't be determined now whether they are Redis: likewise.
+    /// The reports of workloads that may or may not be Redis, because some kind is unreadable. They are not deleted.
     pub(super) undecided: BTreeSet<Name>,
     pub(super) workloads: usize,
     pub(super) counts: BTreeMap<FindingKind, usize>,
 }
 
-/// What findings are counted by, in the order of how bad they are.
+/// The key by which findings are counted. Keys sort by severity first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FindingKind {
     pub(super) severity: Severity,

@@ -1,4 +1,4 @@
-//! What is known of the workloads of a cluster: of each as long as nothing changes that it rests on.
+//! Caches the findings of each workload of a cluster until an object that they depend on changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,26 +19,26 @@ use crate::manifests::{ManifestSet, map_in_parallel};
 use crate::policy::{Policies, Reach};
 use crate::workload::{Peer, Ties, find_ties};
 
-/// The workloads of a cluster as they were judged last.
+/// The cached results of judging each workload of a cluster.
 #[derive(Default)]
 pub(super) struct JudgedCluster {
     last: LastLook,
-    /// The namespaces that the webhook got at the last look.
+    /// The namespaces that the admission webhook covered at the previous audit pass.
     reach: Reach,
     workloads: BTreeMap<ObjectRef, Judgement>,
-    /// The workloads to which the Sentinels of others are something.
+    /// The links of workloads to Sentinels in other workloads, for each object that has any.
     ties: BTreeMap<ObjectRef, Vec<Ties>>,
-    /// The latest answers of running servers; `None` if they are not queried.
+    /// The latest replies of running Redis servers; `None` if the servers are not queried.
     round: Option<Arc<Round>>,
-    /// The history of live findings, which outlasts a workload's judgements.
+    /// The history of each workload's findings from running servers. It is kept when the workload is judged again.
     live: BTreeMap<ObjectRef, LiveFindings>,
-    /// The workloads whose status lacked ready Pods at the last look.
+    /// The workloads whose status lacked ready Pods at the last audit pass.
     pub(super) suspects: Vec<Subject>,
-    /// The namespaces that are being deleted. The end of their Pods is no outage.
+    /// The namespaces that are being deleted. Pods that stop there are not an outage.
     terminating: BTreeSet<String>,
 }
 
-/// What is judged at one look.
+/// The objects and policies of one audit pass.
 struct Scene<'a> {
     /// The objects that may be Redis workloads.
     candidates: BTreeMap<ObjectRef, Arc<Value>>,
@@ -47,7 +47,8 @@ struct Scene<'a> {
 }
 
 impl JudgedCluster {
-    /// Takes the latest answers. After a new round, the next look judges each Redis workload again.
+    /// Stores the latest replies of running servers. A new round makes the next audit pass judge each Redis workload
+    /// again.
     pub(super) fn set_round(&mut self, round: Option<Arc<Round>>) {
         if self.round.as_ref().map(|round| round.number) != round.as_ref().map(|round| round.number) {
             self.workloads.retain(|_, cached| cached.redis.is_none());
@@ -55,13 +56,13 @@ impl JudgedCluster {
         self.round = round;
     }
 
-    /// Lists the queries for the next live round.
+    /// Lists the queries to send to running Redis servers in the next round.
     pub(super) fn queries(&self) -> Vec<WorkloadQuery> {
         self.staying().flat_map(|(_, redis)| &redis.queries).cloned().collect()
     }
 
-    /// What is wrong in a cluster now. Only what the changes since the last look concern is judged; at first, and after a change
-    /// of policies, that takes all processors for a while.
+    /// Runs one audit pass and returns the cluster's findings. Only the workloads affected by changes since the
+    /// previous pass are judged. The first pass, and a pass after a policy change, use all CPUs for a while.
     pub(super) fn look(&mut self, cluster: ObservedCluster, policies: &Policies) -> ClusterFindings {
         let ObservedCluster { objects, unread, unseen, reach } = cluster;
         if reach != self.reach {
@@ -71,38 +72,40 @@ impl JudgedCluster {
         let mut changes = self.last.update(&objects, &unseen);
         let candidates = find_candidates(&objects);
         let count = objects.len();
-        let scene = Scene { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
-        self.last.update_clients(scene.cluster.clients(), &mut changes);
+        let input = Scene { candidates, cluster: ManifestSet::of_cluster(objects, count, unseen), policies };
+        self.last.update_clients(input.cluster.clients(), &mut changes);
         self.workloads
-            .retain(|name, cached| scene.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
-        self.live.retain(|name, _| scene.candidates.contains_key(name));
-        let unknown = scene.candidates.keys().filter(|name| !self.workloads.contains_key(*name));
-        self.judge(&scene, unknown.cloned().collect());
-        // Who watches whom is known once all were read; few are watched by others.
-        self.ties = self.find_ties(&scene);
-        self.judge(&scene, self.find_misjudged());
-        let terminating = scene.cluster.of_kind("Namespace").filter(|namespace| is_being_deleted(namespace));
+            .retain(|name, cached| input.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
+        self.live.retain(|name, _| input.candidates.contains_key(name));
+        let unjudged = input.candidates.keys().filter(|name| !self.workloads.contains_key(*name));
+        self.judge(&input, unjudged.cloned().collect());
+        // Which Sentinels monitor which servers is known only after all workloads are read, so the few monitored
+        // workloads are judged a second time.
+        self.ties = self.find_ties(&input);
+        self.judge(&input, self.find_misjudged());
+        let terminating = input.cluster.of_kind("Namespace").filter(|namespace| is_being_deleted(namespace));
         self.terminating = terminating.map(|namespace| ObjectRef::of(namespace).name).collect();
-        self.suspects = self.find_suspects(&scene);
-        let mut found = self.findings();
-        // Reports name their kind without its group: a missing right to Kruise's StatefulSets must not keep all others'.
+        self.suspects = self.find_suspects(&input);
+        let mut findings = self.findings();
+        // Reports name their workload's kind without its API group. So if only Kruise's StatefulSets are unreadable,
+        // the stale reports of all other StatefulSets must still be deleted.
         for (kind, _) in unread.iter().filter(|(kind, _)| kind.is_judged() && !kind.is_namesake()) {
-            found.unread_kinds.insert(kind.name);
+            findings.unread_kinds.insert(kind.name);
         }
         if !unread.is_empty() {
             let undecided = self.workloads.iter().filter(|(_, cached)| cached.redis.is_none());
-            found.undecided = undecided.map(|(name, _)| (name.namespace.clone(), report_name(name))).collect();
+            findings.undecided = undecided.map(|(name, _)| (name.namespace.clone(), report_name(name))).collect();
         }
-        found
+        findings
     }
 
-    fn judge(&mut self, scene: &Scene, names: Vec<ObjectRef>) {
+    fn judge(&mut self, input: &Scene, names: Vec<ObjectRef>) {
         let judged = map_in_parallel(&names, |name| {
-            let object = scene.candidates.get(name)?;
+            let object = input.candidates.get(name)?;
             let ties = self.ties.get(name).map_or(&[] as &[Ties], Vec::as_slice);
             let mut history = self.live.get(name).cloned().unwrap_or_default();
             let live = self.round.as_deref().map(|round| (round, &mut history));
-            let judgement = Judgement::new(object, ties, &scene.cluster, scene.policies, &self.reach, live);
+            let judgement = Judgement::new(object, ties, &input.cluster, input.policies, &self.reach, live);
             Some((judgement, history))
         });
         for (name, judged) in names.into_iter().zip(judged) {
@@ -122,23 +125,23 @@ impl JudgedCluster {
         self.redis().filter(|(name, _)| !self.terminating.contains(&name.namespace))
     }
 
-    fn find_suspects(&self, scene: &Scene) -> Vec<Subject> {
+    fn find_suspects(&self, input: &Scene) -> Vec<Subject> {
         let mut suspects = Vec::new();
         for (name, redis) in self.staying() {
-            let Some(resource) = scene.candidates.get(name) else { continue };
+            let Some(resource) = input.candidates.get(name) else { continue };
             for (_, workload) in &redis.peers {
-                suspects.extend(Subject::new(resource, workload, &scene.cluster).filter(Subject::is_suspect));
+                suspects.extend(Subject::new(resource, workload, &input.cluster).filter(Subject::is_suspect));
             }
         }
         suspects
     }
 
-    fn find_ties(&self, scene: &Scene) -> BTreeMap<ObjectRef, Vec<Ties>> {
-        let read: Vec<&(Peer, Arc<Value>)> = self.redis().flat_map(|(_, redis)| &redis.peers).collect();
-        let peers: Vec<Peer> = read.iter().map(|(peer, _)| peer.clone()).collect();
+    fn find_ties(&self, input: &Scene) -> BTreeMap<ObjectRef, Vec<Ties>> {
+        let peer_objects: Vec<&(Peer, Arc<Value>)> = self.redis().flat_map(|(_, redis)| &redis.peers).collect();
+        let peers: Vec<Peer> = peer_objects.iter().map(|(peer, _)| peer.clone()).collect();
         let ties = find_ties(
             &peers,
-            |server, sentinels, host| answers_to(scene, read.get(server).copied(), peers.get(sentinels), host),
+            |server, sentinels, host| answers_to(input, peer_objects.get(server).copied(), peers.get(sentinels), host),
             |_, _| true,
         );
         let (mut ties, mut tied) = (ties.into_iter(), BTreeMap::new());
@@ -151,33 +154,33 @@ impl JudgedCluster {
         tied
     }
 
-    /// The workloads to which the Sentinels of others were taken to be something else.
+    /// Lists the workloads whose links to Sentinels have changed since they were judged.
     fn find_misjudged(&self) -> Vec<ObjectRef> {
-        let alone = Vec::new();
-        let misjudged = self.redis().filter(|(name, redis)| redis.ties != *self.ties.get(*name).unwrap_or(&alone));
-        misjudged.map(|(name, _)| name.clone()).collect()
+        let no_ties = Vec::new();
+        let outdated = self.redis().filter(|(name, redis)| redis.ties != *self.ties.get(*name).unwrap_or(&no_ties));
+        outdated.map(|(name, _)| name.clone()).collect()
     }
 
     fn findings(&self) -> ClusterFindings {
-        let mut found = ClusterFindings::default();
+        let mut findings = ClusterFindings::default();
         for (name, redis) in self.redis() {
-            found.workloads += redis.peers.len();
+            findings.workloads += redis.peers.len();
             for ((severity, rule), count) in &redis.counts {
                 let kind = FindingKind { severity: *severity, rule: rule.clone(), namespace: name.namespace.clone() };
-                *found.counts.entry(kind).or_default() += count;
+                *findings.counts.entry(kind).or_default() += count;
             }
             if let Some(report) = &redis.report {
-                found.reports.insert((name.namespace.clone(), report_name(name)), Arc::clone(report));
+                findings.reports.insert((name.namespace.clone(), report_name(name)), Arc::clone(report));
             }
         }
-        found
+        findings
     }
 }
 
-/// Whether a host that Sentinels name is this server.
-fn answers_to(scene: &Scene, server: Option<&(Peer, Arc<Value>)>, sentinels: Option<&Peer>, host: &str) -> bool {
+/// Returns true if `host`, which the Sentinels monitor, resolves to `server`.
+fn answers_to(input: &Scene, server: Option<&(Peer, Arc<Value>)>, sentinels: Option<&Peer>, host: &str) -> bool {
     let (Some((server, object)), Some(sentinels)) = (server, sentinels) else { return false };
-    server.answers_to(object, host, &sentinels.object.namespace, &scene.cluster)
+    server.answers_to(object, host, &sentinels.object.namespace, &input.cluster)
 }
 
 fn find_candidates(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {

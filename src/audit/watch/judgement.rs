@@ -1,4 +1,4 @@
-//! What is found on one workload of a cluster, with all that this rests on.
+//! Judges one workload of a cluster, and records the look-ups on which its findings depend.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,28 +20,28 @@ use crate::report::ObjectReport;
 use crate::rules::{RuleId, Severity, Urgency};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
 
-/// How much is found that counts.
+/// The number of unsuppressed findings for each severity and rule.
 type Counts = BTreeMap<(Severity, RuleId), usize>;
 
-/// What an object was judged to be.
+/// The cached result of judging one object, with the dependencies that invalidate it.
 pub(super) struct Judgement {
     grounds: Box<[Ground]>,
-    /// When it has to be judged anew though nothing has changed: an exception ends.
+    /// The time at which an exception expires, so that the object must be judged again even if it has not changed.
     ends: Option<Timestamp>,
-    /// Nothing where it is not Redis, or where the workload that made it speaks for it.
+    /// The findings; `None` if the object is not Redis, or if its owner is judged in its place.
     pub(super) redis: Option<JudgedRedis>,
 }
 
-/// A Redis workload, or an operator's resource with all its components.
+/// The results for one Redis workload, or for an operator's resource with all its components.
 pub(super) struct JudgedRedis {
-    /// Each workload as Sentinels see it, with the object that it was read from.
+    /// For each workload, the data needed to match it with Sentinels, and the object that it was read from.
     pub(super) peers: Vec<(Peer, Arc<Value>)>,
-    /// The ties that these were judged with, in the same order; empty if none has any.
+    /// The links to Sentinels with which each of `peers` was judged, in the same order; empty if none has a link.
     pub(super) ties: Vec<Ties>,
-    /// Nothing where nothing is found that counts.
+    /// The report object; `None` if there is no unsuppressed finding.
     pub(super) report: Option<Arc<ReportObject>>,
     pub(super) counts: Counts,
-    /// The queries for its running servers; empty without `--live`.
+    /// The queries for the workload's running servers; empty without `--live`.
     pub(super) queries: Vec<WorkloadQuery>,
 }
 
@@ -55,11 +55,11 @@ struct Found {
 }
 
 impl Judgement {
-    /// Judges an object of a cluster, with these ties of its workloads to the Sentinels of others. `live` is the latest round of
-    /// answers, and the history of its live findings.
+    /// Judges one object of a cluster. `sentinel_links` links its workloads to Sentinels in other workloads. `live` has
+    /// the latest replies of running servers, and the history of the findings from them.
     pub(super) fn new(
         object: &Arc<Value>,
-        ties: &[Ties],
+        sentinel_links: &[Ties],
         cluster: &dyn Inventory,
         policies: &Policies,
         reach: &Reach,
@@ -67,37 +67,37 @@ impl Judgement {
     ) -> Self {
         let round = live.as_ref().map(|(round, _)| *round);
         let cluster = Recorder::new(cluster);
-        let mut found = match operators::expand_with_twins(object, &cluster) {
-            Some(expansion) => judge_resource(object, expansion, ties, &cluster, policies, round),
-            None => judge_workload(object, ties, &cluster, policies, round).unwrap_or_default(),
+        let mut results = match operators::expand_with_twins(object, &cluster) {
+            Some(expansion) => judge_resource(object, expansion, sentinel_links, &cluster, policies, round),
+            None => judge_workload(object, sentinel_links, &cluster, policies, round).unwrap_or_default(),
         };
-        for query in &mut found.queries {
+        for query in &mut results.queries {
             text(object, "/metadata/uid").clone_into(&mut query.uid);
         }
         if let Some((round, history)) = live {
-            history.stabilise(round, &mut found.judged);
+            history.stabilise(round, &mut results.judged);
         }
         let name = ObjectRef::of(object);
         if reach.why_excluded(policies, &name.namespace).is_some() {
-            for judged in &mut found.judged {
+            for judged in &mut results.judged {
                 judged.cap_action_at_audit();
             }
         }
         let policy_of = |workload| policies.of(&Target::workload(workload, object));
-        let ends = found.workloads.iter().filter_map(|workload| policies.next_end(policy_of(workload), &name)).min();
-        let policy = found.workloads.first().map(|workload| policy_of(workload).name.clone());
-        let redis = policy.map(|policy| report_on(found, ties, object, &cluster, &policy));
-        let mut asked = cluster.references();
-        // Its policy may hold by the labels of its namespace.
+        let ends = results.workloads.iter().filter_map(|workload| policies.next_end(policy_of(workload), &name)).min();
+        let policy = results.workloads.first().map(|workload| policy_of(workload).name.clone());
+        let redis = policy.map(|policy| report_on(results, sentinel_links, object, &cluster, &policy));
+        let mut lookups = cluster.references();
+        // A policy may select the workload by the labels of its namespace, so the Namespace is a dependency too.
         asked.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
-        asked.push(Lookup::Object(name));
-        let mut grounds: Vec<Ground> = asked.iter().flat_map(grounds_of).collect();
+        lookups.push(Lookup::Object(name));
+        let mut grounds: Vec<Ground> = lookups.iter().flat_map(grounds_of).collect();
         grounds.sort_unstable();
         grounds.dedup();
         Self { grounds: grounds.into(), ends, redis }
     }
 
-    /// Whether it holds no longer.
+    /// Returns true if a dependency has changed or an exception has expired, so that the object must be judged again.
     pub(super) fn is_stale(&self, changes: &Changes, now: Option<Timestamp>) -> bool {
         changes.concern(&self.grounds) || now.zip(self.ends).is_some_and(|(now, end)| now >= end)
     }
@@ -106,31 +106,31 @@ impl Judgement {
 /// Judges a workload; `None` if it is not Redis, or its owner is judged in its place.
 fn judge_workload(
     object: &Arc<Value>,
-    ties: &[Ties],
+    sentinel_links: &[Ties],
     cluster: &dyn Inventory,
     policies: &Policies,
     round: Option<&Round>,
 ) -> Option<Found> {
     let mut workload = policies.read_workload(object, cluster)?;
-    let standing = OwnerRelation::for_workload(&workload, object, cluster);
-    if standing == OwnerRelation::Child || has_resource(object, cluster) {
+    let relation = OwnerRelation::for_workload(&workload, object, cluster);
+    if relation == OwnerRelation::Child || has_resource(object, cluster) {
         return None;
     }
     let peers = vec![(workload.peer(), Arc::clone(object))];
-    workload.tie(ties.first().unwrap_or(&Ties::default()));
+    workload.tie(sentinel_links.first().unwrap_or(&Ties::default()));
     let mut queries = Vec::new();
     if let Some(round) = round {
         queries.push(WorkloadQuery::new(&workload, object, cluster));
         round.add_answers(&mut workload);
     }
-    let part = ResourceComponent {
+    let resource_component = ResourceComponent {
         resource: object,
         component: None,
         workload: &workload,
-        owner_relation: standing,
+        owner_relation: relation,
         provenance: Provenance::default(),
     };
-    let decisions = engine::judge_component(policies, part, cluster);
+    let decisions = engine::judge_component(policies, resource_component, cluster);
     let judged = decisions.into_iter().map(|decision| decision.judged).collect();
     Some(Found { peers, workloads: vec![workload], judged, queries })
 }
@@ -139,49 +139,55 @@ fn judge_workload(
 fn judge_resource(
     resource: &Value,
     expansion: Expansion,
-    ties: &[Ties],
+    sentinel_links: &[Ties],
     cluster: &dyn Inventory,
     policies: &Policies,
     round: Option<&Round>,
 ) -> Found {
     let surroundings = Surroundings::from(cluster).with_aliases(policies.image_aliases());
-    let (mut found, mut judged) = (Found::default(), Vec::new());
+    let (mut results, mut judged) = (Found::default(), Vec::new());
     for (component, mut workload) in expansion.read(surroundings) {
         let peer = workload.peer();
-        workload.tie(ties.get(found.peers.len()).unwrap_or(&Ties::default()));
-        found.peers.push((peer, Arc::clone(&component.object)));
+        workload.tie(sentinel_links.get(results.peers.len()).unwrap_or(&Ties::default()));
+        results.peers.push((peer, Arc::clone(&component.object)));
         if let Some(round) = round {
             let query = WorkloadQuery::new(&workload, &component.object, &component.inventory(cluster));
-            found.queries.push(query.in_resource(&component.resource, found.peers.len() == 1));
+            results.queries.push(query.in_resource(&component.resource, results.peers.len() == 1));
             round.add_answers(&mut workload);
         }
-        let standing = OwnerRelation::NoOwner;
-        let part = ResourceComponent {
+        let relation = OwnerRelation::NoOwner;
+        let resource_component = ResourceComponent {
             resource,
             component: Some(&component),
             workload: &workload,
-            owner_relation: standing,
+            owner_relation: relation,
             provenance: Provenance::default(),
         };
-        let own = engine::judge_component(policies, part, cluster);
+        let own = engine::judge_component(policies, resource_component, cluster);
         if component.is_twin {
-            // A twin has findings of its own only from its running servers.
+            // A twin differs from another component only in its name, so only its running servers add findings.
             found.judged.extend(own.into_iter().map(|decision| decision.judged));
         } else {
             judged.push(own);
-            found.workloads.push(workload);
+            results.workloads.push(workload);
         }
     }
     engine::deduplicate_unused_ignore_findings(&mut judged);
-    found.judged.extend(judged.into_iter().flatten().map(|decision| decision.judged));
-    found
+    results.judged.extend(judged.into_iter().flatten().map(|decision| decision.judged));
+    results
 }
 
-/// Counts the findings that are not suppressed, and writes the report if there are any.
-fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventory, policy: &str) -> JudgedRedis {
-    let Found { peers, workloads, mut judged, queries } = found;
+/// Counts the findings that are not suppressed, and builds the report object if there are any.
+fn report_on(
+    results: Found,
+    sentinel_links: &[Ties],
+    object: &Value,
+    cluster: &dyn Inventory,
+    policy_name: &str,
+) -> JudgedRedis {
+    let Found { peers, workloads, mut judged, queries } = results;
     judged.retain(|judged| judged.suppressed_by.is_none());
-    // A report that is too long loses its last findings.
+    // The most urgent findings come first, because a report that is too long is cut off at the end.
     judged.sort_by_key(|judged| Urgency::of(&judged.finding.rule, judged.finding.severity));
     let mut counts = Counts::new();
     for Judged { finding, .. } in &judged {
@@ -189,13 +195,14 @@ fn report_on(found: Found, ties: &[Ties], object: &Value, cluster: &dyn Inventor
     }
     let uid = object.pointer("/metadata/uid").and_then(Value::as_str).filter(|_| !judged.is_empty());
     let report = uid.map(|uid| {
-        // Who may read reports may not always read what a workload names.
-        let quotes = Redactor::for_object(object, &workloads, cluster);
+        // Quoted values are redacted: a user who may read reports may not be allowed to read the objects that a
+        // workload refers to.
+        let redactor = Redactor::for_object(object, &workloads, cluster);
         for judged in &mut judged {
-            quotes.redact_finding_and_subject(&mut judged.finding);
+            redactor.redact_finding_and_subject(&mut judged.finding);
         }
         let name = ObjectRef::of(object);
-        Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, uid, policy, &judged)))
+        Arc::new(ReportObject::new(&name, uid, &ObjectReport::new(&name, uid, policy_name, &judged)))
     });
-    JudgedRedis { peers, ties: ties.to_vec(), report, counts, queries }
+    JudgedRedis { peers, ties: sentinel_links.to_vec(), report, counts, queries }
 }

@@ -1,4 +1,4 @@
-//! Keeps the findings on running servers from flickering.
+//! Debounces the findings from running servers, so that they don't flap between query rounds.
 //!
 //! A measurement near a threshold, a restart or one lost connection must not rewrite a report or create an Event each round.
 
@@ -7,13 +7,13 @@ use super::live_rounds::Round;
 use crate::engine::{Judged, is_from_live_server_query};
 use crate::rules::{self, Finding, IGNORE_UNUSED};
 
-/// The text of a finding whose numbers change each round is updated this often.
+/// The number of query rounds after which a finding's message is updated even if its numbers keep changing.
 const ROUNDS_TO_REFRESH: u32 = 10;
 
-/// The history of one workload's live findings.
+/// The history of one workload's findings from running servers, which is used to debounce them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LiveFindings {
-    /// The last round that was counted.
+    /// The number of the last query round that was recorded.
     round: u64,
     tracked: Vec<Tracked>,
 }
@@ -21,37 +21,39 @@ pub(super) struct LiveFindings {
 #[derive(Debug, Clone)]
 struct Tracked {
     latest: Judged,
-    /// `None` until it is confirmed.
+    /// The version of the finding that is in the report; `None` until enough rounds have confirmed it.
     reported: Option<Judged>,
-    /// Rounds in a row with it.
+    /// The number of consecutive query rounds that had the finding.
     found: u32,
-    /// Rounds in a row without it.
+    /// The number of consecutive query rounds that lacked the finding.
     missed: u32,
-    /// Rounds since `reported` was updated.
+    /// The number of query rounds with the finding since `reported` was last updated.
     age: u32,
 }
 
 impl LiveFindings {
-    /// Replaces the live findings in `judged` by the confirmed ones. A round counts once, however often it is judged.
+    /// Replaces the findings from running servers in `judged` by the confirmed ones. Each query round is counted once,
+    /// however often this is called.
     pub(super) fn stabilise(&mut self, round: &Round, judged: &mut Vec<Judged>) {
         let mut current: Vec<Judged> = judged.extract_if(.., |judged| is_live(&judged.finding)).collect();
-        // An exception takes effect at once.
+        // A finding that an exception suppresses is dropped at once, without debouncing.
         for suppressed in current.extract_if(.., |judged| judged.suppressed_by.is_some()) {
             self.tracked.retain(|tracked| !tracked.latest.finding.is_same(&suppressed.finding));
         }
         if self.round != round.number {
-            // After a restart the stored reports hold confirmed findings, which must not vanish for a round. A slow look may
-            // have missed round 1. A workload that is created later has no answers in its first round.
+            // The first round seen is trusted at once: after a restart, the confirmed findings in the stored reports
+            // must not vanish for a round. That need not be round 1, which a slow audit pass may miss. A workload that
+            // is created later has no replies in its first round.
             self.count(current, self.round == 0);
             self.round = round.number;
         }
         judged.extend(self.tracked.iter().filter_map(|tracked| tracked.reported.clone()));
-        // A report that is too long loses its last findings.
+        // The most severe findings come first, because a report that is too long is cut off at the end.
         judged.sort_by_key(|judged| std::cmp::Reverse(judged.finding.severity));
     }
 
-    fn count(&mut self, mut current: Vec<Judged>, is_trusted: bool) {
-        // The components of a resource may have the same finding: the most severe stands for all.
+    fn count(&mut self, mut current: Vec<Judged>, confirms_at_once: bool) {
+        // Several components of a resource may have the same finding, and only the most severe is tracked.
         current.sort_by_key(|judged| std::cmp::Reverse(judged.finding.severity));
         self.tracked.retain_mut(|tracked| {
             let same = current.iter().find(|judged| judged.finding.is_same(&tracked.latest.finding));
@@ -59,19 +61,20 @@ impl LiveFindings {
         });
         for latest in current {
             if !self.tracked.iter().any(|tracked| tracked.latest.finding.is_same(&latest.finding)) {
-                let reported = is_trusted.then(|| latest.clone());
+                let reported = confirms_at_once.then(|| latest.clone());
                 self.tracked.push(Tracked { latest, reported, found: 1, missed: 0, age: 0 });
             }
         }
-        // The same order as after a restart, so that the report is the same.
+        // Sorting by fingerprint gives the same order after a restart of the audit, so the report does not change.
         self.tracked.sort_by_cached_key(|tracked| tracked.latest.finding.fingerprint());
     }
 }
 
 impl Tracked {
-    /// Counts a round with or without the finding. Returns false if it is to be forgotten.
-    fn count(&mut self, now: Option<&Judged>) -> bool {
-        let Some(now) = now else {
+    /// Records one query round; `current` is `None` if the round lacked the finding. Returns false if tracking should
+    /// stop.
+    fn count(&mut self, current: Option<&Judged>) -> bool {
+        let Some(current) = current else {
             self.found = 0;
             self.missed += 1;
             return self.reported.is_some() && self.missed < ROUNDS_TO_CLEAR;
@@ -79,23 +82,24 @@ impl Tracked {
         self.found = self.found.saturating_add(1);
         self.missed = 0;
         self.age = self.age.saturating_add(1);
-        let (finding, before) = (&now.finding, &self.latest.finding);
-        let is_due = match &self.reported {
+        let (finding, before) = (&current.finding, &self.latest.finding);
+        let should_update_report = match &self.reported {
             None => self.found >= ROUNDS_TO_CONFIRM,
             Some(_) if self.age >= ROUNDS_TO_REFRESH => true,
             Some(_) if finding.severity != before.severity => false,
             Some(reported) => finding.message == before.message || finding.severity != reported.finding.severity,
         };
-        if is_due {
-            self.reported = Some(now.clone());
+        if should_update_report {
+            self.reported = Some(current.clone());
             self.age = 0;
         }
-        self.latest = now.clone();
+        self.latest = current.clone();
         true
     }
 }
 
-/// Includes the notice that an ignored live rule has nothing to suppress, which comes and goes with that rule's finding.
+/// Returns true for a finding from a running server. That includes `ignore-unused` for a live rule, which comes and
+/// goes with that rule's finding.
 fn is_live(finding: &Finding) -> bool {
     let names_live_rule = rules::entry(&finding.subject).is_some_and(|entry| entry.info.group == "live");
     is_from_live_server_query(finding) || (finding.rule == IGNORE_UNUSED && names_live_rule)
@@ -108,8 +112,9 @@ mod tests {
     use crate::policy::Action;
     use crate::rules::{Identity, Severity};
 
-    /// Runs rounds from number `first`. Each letter is the message of one finding, and `-` is none.
-    fn reported(first: u64, rounds: &str) -> String {
+    /// Runs query rounds from number `first`, and returns the message reported in each. In `rounds` and in the result,
+    /// a letter is a finding's message and `-` is no finding.
+    fn simulate_rounds(first: u64, rounds: &str) -> String {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let identity = Identity { rule: "live-evicting".into(), workload: workload.clone(), subject: "redis".into() };
         let (mut findings, mut shown) = (LiveFindings::default(), String::new());
@@ -126,19 +131,19 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_comes_after_two_rounds_and_goes_after_three() {
-        assert_eq!(reported(5, "-a-a-aa--a---a"), "------aaaaaa--");
+    fn reports_a_finding_after_two_rounds_and_clears_it_after_three() {
+        assert_eq!(simulate_rounds(5, "-a-a-aa--a---a"), "------aaaaaa--");
     }
 
     #[test]
-    fn the_first_round_counts_at_once() {
-        assert_eq!(reported(1, "a---"), "aaa-");
-        assert_eq!(reported(3, "a---"), "aaa-", "a slow look has missed two rounds");
+    fn reports_findings_of_the_first_round_at_once() {
+        assert_eq!(simulate_rounds(1, "a---"), "aaa-");
+        assert_eq!(simulate_rounds(3, "a---"), "aaa-", "a slow look has missed two rounds");
     }
 
     #[test]
-    fn a_changing_text_is_updated_when_it_settles_or_is_old() {
-        assert_eq!(reported(1, "abcdde"), "aaaadd");
-        assert_eq!(reported(1, "abcdefghijkl"), "aaaaaaaaaakk");
+    fn updates_a_changing_message_when_it_settles_or_is_old() {
+        assert_eq!(simulate_rounds(1, "abcdde"), "aaaadd");
+        assert_eq!(simulate_rounds(1, "abcdefghijkl"), "aaaaaaaaaakk");
     }
 }

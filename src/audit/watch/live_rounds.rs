@@ -18,31 +18,31 @@ use crate::kubernetes::ObjectRef;
 use crate::live::{Access, Asker, Credentials, Observation, ServerAddress, Survey, Surveyed, WorkloadQuery};
 use crate::workload::Workload;
 
-/// Reads the files of passwords and certificates again; `None` if they can be read only once.
+/// A callback that rereads the password and certificate files. It returns `None` if they can be read only once.
 type Reload = Box<dyn Fn() -> Option<Result<(Access, Credentials), String>>>;
 
 /// The settings of `audit --watch --live`.
 pub(crate) struct LiveQueries {
-    /// Whether Pods are queried through port-forwards.
+    /// True if Pods are queried through port-forwards.
     pub(crate) forwards: bool,
     pub(crate) addresses: Vec<ServerAddress>,
-    /// The pause between two rounds.
+    /// The pause between two rounds of queries to the running servers.
     pub(crate) interval: Duration,
     pub(crate) access: Access,
     pub(crate) credentials: Credentials,
     pub(crate) reload: Reload,
 }
 
-/// The answers of one round.
+/// The replies from one round of queries to all running Redis servers.
 #[derive(Debug, Default)]
 pub(super) struct Round {
-    /// Counts from 1; 0 until the first round has ended.
+    /// The round's sequence number, from 1; 0 until the first round has ended.
     pub(super) number: u64,
     pub(super) observations: BTreeMap<ObjectRef, Observation>,
 }
 
 impl Round {
-    /// Puts the answers of a workload's servers into its model.
+    /// Adds the replies of a workload's servers to its model.
     pub(super) fn add_answers(&self, workload: &mut Workload) {
         if let Some(observation) = self.observations.get(&workload.object) {
             observation.clone().add_to(workload);
@@ -51,7 +51,8 @@ impl Round {
 }
 
 impl LiveQueries {
-    /// Queries the workloads of the latest look and publishes each round, until either channel is closed.
+    /// Queries the servers of the latest audit pass in a loop, and sends each round's replies to `rounds`. Returns when
+    /// a channel is closed.
     pub(super) async fn run(
         &self,
         client: &Client,
@@ -88,7 +89,7 @@ impl LiveQueries {
         }
     }
 
-    /// Picks up a rotated Secret.
+    /// Rereads the credentials into `survey`, so that a rotated Secret takes effect.
     fn reload_into(&self, survey: &mut Survey) {
         match (self.reload)() {
             Some(Ok((access, credentials))) => {

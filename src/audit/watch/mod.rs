@@ -1,9 +1,9 @@
-//! The continuous audit: findings kept current from watches, and a report object for each workload that has any.
+//! The continuous audit: it watches the cluster, and keeps a report object up to date for each workload with findings.
 //!
-//! Three tasks follow one another, so that none waits for a slower one: watches keep what a rule may ask for (`objects`), a
-//! look judges what their changes concern (`judged_cluster`), and a writer makes the reports say so (`report_writer`).
-//! With `--live` a fourth queries the running servers (`live_rounds`), and each of its rounds causes a look.
-//! Another examines the workloads that lack ready Pods (`outage_rounds`).
+//! Three tasks form a pipeline, so that none waits for a slower one. Watches cache the objects that rules may need
+//! (`objects`), an audit pass judges the workloads that their changes affect (`judged_cluster`), and a writer updates
+//! the reports (`report_writer`). With `--live`, a fourth task queries the running servers (`live_rounds`), and each of
+//! its rounds triggers a pass. Another task examines the workloads that lack ready Pods (`outage_rounds`).
 
 mod changes;
 mod config_maps;
@@ -47,34 +47,36 @@ use crate::live::WorkloadQuery;
 use crate::manifests::namespace_labels;
 use crate::policy::Policies;
 
-/// Between a change and the look that follows it: what is applied together is judged together.
+/// The delay between a change and the next audit pass, so that objects that are applied together are judged together.
 const GATHERING: Duration = Duration::from_millis(500);
-/// Looks take one part in so many of the time: the next begins nine seconds after one of a second, and a minute at most after any.
+/// Audit passes use at most 1/N of the time: a pass of one second is followed by a pause of nine. The pause is capped
+/// at a minute.
 const SHARE: u32 = 10;
-/// The longest time without a look: exceptions end without any change in the cluster.
+/// The longest time between two audit passes. Exceptions expire without any change in the cluster.
 const INTERVAL: Duration = Duration::from_mins(1);
-/// After an API server that could not be asked.
+/// The delay before a retry if the API server is unavailable.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The longest wait for the first live round. A report without it would lose its live findings at each restart.
+/// The longest wait for the first replies of running servers. Reports written earlier would lose the findings from
+/// those servers at each restart.
 const FIRST_ROUND_TIMEOUT: Duration = Duration::from_mins(2);
 
-/// What is audited, and by which policies.
+/// The configuration of `audit --watch`: the cluster, the namespace and the policies.
 pub(crate) struct ContinuousAudit {
     pub(crate) client: Client,
     pub(crate) reader: ClusterReader,
-    /// Nothing for all namespaces.
+    /// The namespace to audit; `None` for all namespaces.
     pub(crate) namespace: Option<String>,
     pub(crate) policies: Policies,
-    /// Whether the policies and exceptions of the cluster hold over these.
+    /// True if the cluster's `RedisPolicy` and `RedisPolicyException` objects take precedence over `policies`.
     pub(crate) follows_cluster: bool,
-    /// `None` if running servers are not queried.
+    /// The settings for querying running Redis servers; `None` if they are not queried.
     pub(crate) live: Option<LiveQueries>,
-    /// Notified after each look.
+    /// The source of the readiness probe and the metrics, which is updated after each audit pass.
     pub(crate) status: Arc<AuditStatus>,
 }
 
 impl ContinuousAudit {
-    /// Keeps the reports of the cluster current, for ever.
+    /// Keeps the cluster's report objects up to date. Never returns.
     pub(crate) async fn run(&self) {
         let _working = self.status.begin_work();
         let (queries, workloads) = watch::channel(Vec::new());
@@ -89,7 +91,7 @@ impl ContinuousAudit {
         tokio::join!(self.follow(queries, suspects, latest_round), query_servers, outages);
     }
 
-    /// Looks at the cluster after each change and each live round.
+    /// Runs an audit pass after each change in the cluster and after each round of queries to running servers.
     async fn follow(
         &self,
         queries: watch::Sender<Vec<WorkloadQuery>>,
@@ -121,18 +123,23 @@ impl ContinuousAudit {
             let round = self.live.as_ref().map(|_| Arc::clone(&rounds.borrow_and_update()));
             let lacks_first_round = round.as_ref().is_some_and(|round| round.number == 0);
             cache.set_round(round);
-            let look = spawn_blocking(move || (cache.look(cluster, &policies), cache));
-            // A panic was logged, and the next look may go well: it judges all anew.
-            if let Ok((found, cache)) = look.await {
+            let pass = spawn_blocking(move || (cache.look(cluster, &policies), cache));
+            // If the pass panicked, the panic is already logged and the cache is lost, so the next pass judges
+            // everything again.
+            if let Ok((cluster_findings, cache)) = pass.await {
                 judged = cache;
-                tracing::debug!(workloads = found.workloads, reports = found.reports.len(), "looked");
+                tracing::debug!(
+                    workloads = cluster_findings.workloads,
+                    reports = cluster_findings.reports.len(),
+                    "looked"
+                );
                 queries.send_replace(judged.queries());
                 if *suspects.borrow() != judged.suspects {
                     suspects.send_replace(judged.suspects.clone());
                 }
                 if !lacks_first_round || started.elapsed() >= FIRST_ROUND_TIMEOUT {
-                    self.status.record_look(&found);
-                    findings.send_replace(Some(Arc::new(found)));
+                    self.status.record_look(&cluster_findings);
+                    findings.send_replace(Some(Arc::new(cluster_findings)));
                 }
             }
             let earliest = Instant::now() + (began.elapsed() * (SHARE - 1)).min(INTERVAL);
@@ -145,7 +152,7 @@ impl ContinuousAudit {
         }
     }
 
-    /// What there is of policies, and what keeps the findings from being whole.
+    /// Collects the cluster's policies, exceptions and namespace labels, and a message for each unreadable kind.
     fn cluster_state(&self, cluster: &ObservedCluster) -> ClusterState {
         let own =
             self.follows_cluster.then(|| [of_kind(cluster, "RedisPolicy"), of_kind(cluster, "RedisPolicyException")]);

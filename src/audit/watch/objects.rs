@@ -1,4 +1,4 @@
-//! All kinds that an audit reads, watched, and of each only what a rule may ask for.
+//! Watches all kinds that an audit reads, and caches only the objects that a rule may need.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,28 +23,28 @@ use crate::kubernetes::{Kind, KindRole};
 use crate::manifests::Unseen;
 use crate::policy::Reach;
 
-/// How long a kind that can't be watched is waited for; then what hangs on it is unknown. An API server that restarts is back
-/// by then.
+/// The longest wait for a failing watch; after that, the facts that depend on its kind are unknown. This is long enough
+/// for an API server to restart.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Objects of one page, which are in memory at once: of most of them nothing is kept.
+/// The page size of the watches' lists. A whole page is in memory at once, although most objects are then dropped.
 const PAGE: u32 = 100;
 
 type Objects = Receiver<Observed<Arc<Value>>>;
 
-/// What is kept of a cluster.
+/// The running watches on a cluster, with the objects that they have cached.
 pub(super) struct WatchedObjects {
     reader: ClusterReader,
     scope: AuditScope,
     kinds: Vec<(&'static Kind, Objects)>,
     config_maps: Option<WatchedConfigMaps>,
-    /// Plimsoll's webhook configurations. Without the right to watch them, the shipped ones are assumed.
+    /// The watch on Plimsoll's webhook configurations. If it is forbidden, the shipped configurations are assumed.
     webhooks: Objects,
     uninstalled: Vec<&'static Kind>,
-    /// Ended when dropped.
+    /// The watch tasks, which are aborted when this set is dropped.
     _tasks: JoinSet<()>,
 }
 
-/// All of it at one moment.
+/// The contents of all watch caches at one moment.
 pub(super) struct ObservedCluster {
     pub(super) objects: Vec<Arc<Value>>,
     /// The kinds that can't be read, and why.
@@ -56,14 +56,14 @@ pub(super) struct ObservedCluster {
 impl WatchedObjects {
     pub(super) fn start(client: &Client, reader: ClusterReader, namespace: Option<&str>) -> Self {
         let scope = AuditScope { namespaces: Vec::from_iter(namespace.map(str::to_owned)), selector: String::new() };
-        let listed = ListScope { namespace: namespace.unwrap_or_default().to_owned(), selector: String::new() };
+        let list_scope = ListScope { namespace: namespace.unwrap_or_default().to_owned(), selector: String::new() };
         let mut tasks = JoinSet::new();
-        let config_maps = WatchedConfigMaps::start(client, reader.clone(), listed, &mut tasks);
+        let config_maps = WatchedConfigMaps::start(client, reader.clone(), list_scope, &mut tasks);
         let mut kinds = Vec::new();
         for kind in kinds_read().filter(|kind| Some(**kind) != Kind::find("", "ConfigMap").copied()) {
             let resource = resource_in_table(kind);
             let api: Api<WatchedObject> = match namespace {
-                // Policies and exceptions hold from wherever they are.
+                // Policies and exceptions are watched cluster-wide, because they may apply from another namespace.
                 Some(namespace) if kind.namespaced && kind.role != KindRole::Policy => {
                     Api::namespaced_with(client.clone(), namespace, &resource)
                 }
@@ -81,7 +81,7 @@ impl WatchedObjects {
         Self { reader, scope, kinds, config_maps, webhooks, uninstalled: Vec::new(), _tasks: tasks }
     }
 
-    /// Waits until something has changed that a rule may ask for.
+    /// Waits until an object that a rule may need has changed.
     pub(super) async fn changed(&mut self) {
         let Self { kinds, config_maps, webhooks, .. } = self;
         let kinds = select_all(kinds.iter_mut().map(|(_, objects)| Box::pin(objects.changed())));
@@ -92,12 +92,12 @@ impl WatchedObjects {
         }
     }
 
-    /// What there is now.
+    /// Returns the current contents of all watch caches.
     ///
     /// # Errors
-    /// When the API server can't be asked now.
+    /// Fails if the API server is unavailable.
     pub(super) async fn read(&mut self) -> Result<ObservedCluster, ReadError> {
-        // All at once: while one of them is stale, so may be what is reported about the others.
+        // All watches must have synced first: one stale cache could make the findings on objects of other kinds wrong.
         let _ = timeout(SETTLE_TIMEOUT, async {
             for (_, objects) in &mut self.kinds {
                 let _ = objects.wait_for(Observed::is_settled).await;
@@ -115,20 +115,23 @@ impl WatchedObjects {
             match &observed.trouble {
                 None => objects.extend(cached.cloned()),
                 Some(_) if observed.is_forbidden() => unread.push((*kind, ReadError::Forbidden)),
-                // Policies that can't be followed now stay in force, as at admission.
+                // If the watch on policies fails, the last known policies stay in force, as they do in the webhook.
                 Some(_) if kind.role == KindRole::Policy => objects.extend(cached.cloned()),
                 Some(trouble) => unread.push((*kind, ReadError::Unreachable(trouble.clone()))),
             }
         }
         self.forget_uninstalled(&mut unread).await;
-        let away: Vec<_> = unread.iter().filter(|(_, why)| *why != ReadError::Forbidden).collect();
-        if Kind::with_template().filter(|kind| !kind.is_optional()).all(|kind| away.iter().any(|(of, _)| *of == kind)) {
+        let unreachable: Vec<_> = unread.iter().filter(|(_, error)| *error != ReadError::Forbidden).collect();
+        if Kind::with_template()
+            .filter(|kind| !kind.is_optional())
+            .all(|kind| unreachable.iter().any(|(failed, _)| *failed == kind))
+        {
             return Err(self.why_away().await);
         }
         if let Some(config_maps) = &mut self.config_maps {
-            let (found, failure) =
+            let (referenced, failure) =
                 config_maps.read(named_config_maps(config_maps.kind, objects.iter().cloned())).await?;
-            objects.extend(found);
+            objects.extend(referenced);
             unread.extend(failure.map(|error| (config_maps.kind, error)));
         }
         let unseen = self.scope.unseen(&unread);
@@ -137,7 +140,8 @@ impl WatchedObjects {
         Ok(ObservedCluster { objects, unread, unseen, reach })
     }
 
-    /// Takes the forbidden kinds that are not installed out of `unread`. Discovery is not asked about those again.
+    /// Removes from `unread` the forbidden kinds that the cluster does not have. API discovery is not queried for these
+    /// kinds again.
     async fn forget_uninstalled(&mut self, unread: &mut Vec<(&'static Kind, ReadError)>) {
         for (kind, error) in &*unread {
             if *error == ReadError::Forbidden && !self.uninstalled.contains(kind) && self.reader.lacks(kind).await {
@@ -147,7 +151,8 @@ impl WatchedObjects {
         unread.retain(|(kind, error)| *error != ReadError::Forbidden || !self.uninstalled.contains(kind));
     }
 
-    /// Why nothing can be watched: a watch does not tell.
+    /// Sends one GET request to find out why the API server is unreachable, because a failed watch does not report the
+    /// cause.
     async fn why_away(&self) -> ReadError {
         let Some(namespace) = Kind::find("", "Namespace") else { return ReadError::NotFound };
         match self.reader.get(namespace, "", "default").await {

@@ -1,4 +1,4 @@
-//! Follows the workloads that lack ready Pods, and reports each outage as a metric and as an Event.
+//! Monitors the workloads that lack ready Pods, and reports each outage as a metric and as an Event.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,15 +14,16 @@ use crate::cluster::{ClusterReader, EventKind};
 use crate::kubernetes::{ObjectRef, text};
 
 const NOT_READY: EventKind = EventKind { reason: "RedisNotReady", ..AT_RISK };
-/// The shortest pause between two rounds, each of which lists Pods.
+/// The shortest pause between two checks for outages, because each check lists Pods.
 const MIN_PAUSE: Duration = Duration::from_secs(15);
-/// The further wait for a change. A Pod becomes overdue without any.
+/// The longest wait for a change before outages are checked anyway. A Pod's grace period can end without any change.
 const MAX_WAIT: Duration = Duration::from_secs(45);
 
-/// The outages of the last round, each with the time at which its Event was written.
+/// The outages of the last check, each with the time at which its Event was written.
 type Known = BTreeMap<OutageLabels, Option<Instant>>;
 
-/// Examines the suspects of the latest look, until their channel is closed. Without suspects it makes no request.
+/// Checks the workloads that may lack ready Pods in a loop, until the `suspects` channel is closed. It makes no API
+/// request while there are none.
 pub(super) async fn follow_outages(
     client: &Client,
     reader: &ClusterReader,
@@ -48,17 +49,17 @@ pub(super) async fn follow_outages(
     }
 }
 
-async fn report_outages(client: &Client, suspects: &[Subject], evidence: &Evidence, before: &Known) -> Known {
-    // An API server that does not answer ends no outage.
-    let mut known = before.clone();
+async fn report_outages(client: &Client, suspects: &[Subject], evidence: &Evidence, previous_outages: &Known) -> Known {
+    // An outage is kept if its namespace's Pods could not be listed, because it may still be going on.
+    let mut known = previous_outages.clone();
     known.retain(|labels, _| evidence.unread.contains(&labels.namespace));
-    let mut allowance = MAX_AT_ONCE;
+    let mut remaining_events = MAX_AT_ONCE;
     for suspect in suspects.iter().filter(|suspect| !evidence.unread.contains(&suspect.name.namespace)) {
         for outage in find_outages(suspect, evidence) {
             let labels = OutageLabels::new(&suspect.name, &outage);
-            let mut written = before.get(&labels).copied().flatten();
-            if allowance > 0 && written.is_none_or(|time| time.elapsed() >= RENEWAL) {
-                allowance -= 1;
+            let mut written = previous_outages.get(&labels).copied().flatten();
+            if remaining_events > 0 && written.is_none_or(|time| time.elapsed() >= RENEWAL) {
+                remaining_events -= 1;
                 write_event(client, suspect, &outage).await;
                 written = Some(Instant::now());
             }

@@ -1,4 +1,5 @@
-//! The report object of a workload: how it is called, whose it is, and whether the one that is stored says the same.
+//! Builds a workload's report object, with its name and owner, and the digest that shows whether the stored report is
+//! equal.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -13,14 +14,15 @@ use crate::kubernetes::{Kind, ObjectRef, list, text};
 use crate::report::ObjectReport;
 use crate::rules::Severity;
 
-/// The label by which our reports are found.
+/// The label that marks the report objects that Plimsoll manages.
 pub(super) const MANAGED_BY: (&str, &str) = ("app.kubernetes.io/managed-by", "plimsoll");
-/// Says how many findings had no room.
+/// The annotation with the number of findings that did not fit into the report.
 const LEFT_OUT: &str = "plimsoll.dev/findings-left-out";
-/// Longer names end in a digest instead. No name without one is as long, so that none is another's.
+/// The longest report name that is used unchanged. A longer name is cut and gets a digest, which makes it longer than
+/// this, so the two forms never collide.
 const MAX_PLAIN_NAME: usize = 200;
 
-/// What a report says, with its owner.
+/// The SHA-256 of a report's content and owner.
 pub(super) type Digest = [u8; 32];
 
 /// The report on a workload as it should be stored.
@@ -29,25 +31,25 @@ pub(super) struct ReportObject {
     owner: ObjectRef,
     owner_uid: String,
     left_out: usize,
-    /// As JSON, which takes a fraction of the memory.
+    /// The report as JSON text, which takes a fraction of the memory of the parsed form.
     content: String,
     pub(super) digest: Digest,
 }
 
-/// What is known of a report that is stored.
+/// A summary of a report object that the API server stores.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct StoredReport {
     pub(super) version: Option<String>,
-    /// The kind of its workload.
+    /// The kind of the workload that the report is about.
     pub(super) kind: String,
-    /// The fingerprints of its findings of high severity.
+    /// The fingerprints of the report's findings of high severity.
     pub(super) high: BTreeSet<String>,
-    /// For each result, a hash of its fingerprint and the second at which it was first found.
+    /// For each result in the report, a hash of its fingerprint and the Unix time at which it was first found.
     first_found: Box<[(u64, i64)]>,
     pub(super) digest: Digest,
 }
 
-/// A finding of high severity, as a report has it.
+/// A finding of high severity from a report, with the workload that it is about.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct HighFinding {
     pub(super) owner: ObjectRef,
@@ -57,7 +59,7 @@ pub(super) struct HighFinding {
     pub(super) message: String,
 }
 
-/// The name of the report on a workload: the same for the same one, and of no other.
+/// Returns the name of a workload's report object. The name is stable, and unique to the workload.
 pub(super) fn report_name(workload: &ObjectRef) -> String {
     let mut kind = workload.kind.to_ascii_lowercase();
     if Kind::of(workload).is_some_and(Kind::is_namesake) {
@@ -81,7 +83,7 @@ impl ReportObject {
         Self { owner: owner.clone(), owner_uid: owner_uid.to_owned(), left_out, content, digest }
     }
 
-    /// Its findings of high severity, as far as they had room.
+    /// Lists the report's findings of high severity, except those that did not fit into the report.
     pub(super) fn high(&self) -> Vec<HighFinding> {
         let report: ObjectReport = serde_json::from_str(&self.content).unwrap_or_default();
         let mut high = Vec::new();
@@ -97,13 +99,14 @@ impl ReportObject {
         high
     }
 
-    /// Builds the object to apply. A result keeps the time that it has in the `earlier` reports on the same workload.
-    pub(super) fn manifest(&self, resource: &ApiResource, earlier: &[&StoredReport], now: Timestamp) -> Value {
+    /// Builds the report object for a server-side apply. A result keeps its timestamp from the `earlier` reports on the
+    /// same workload.
+    pub(super) fn manifest(&self, resource: &ApiResource, earlier_reports: &[&StoredReport], now: Timestamp) -> Value {
         let owner = &self.owner;
         let mut object: Value = serde_json::from_str(&self.content).unwrap_or_default();
         for result in object.get_mut("results").and_then(Value::as_array_mut).into_iter().flatten() {
             let key = hash_result(&self.owner_uid, result);
-            let times = earlier.iter().flat_map(|stored| stored.first_found.iter());
+            let times = earlier_reports.iter().flat_map(|stored| stored.first_found.iter());
             let first = times.filter(|(hash, _)| *hash == key).map(|(_, second)| *second).min();
             result["timestamp"] = json!({"seconds": first.unwrap_or(now.as_second()), "nanos": 0});
         }
@@ -113,13 +116,13 @@ impl ReportObject {
             "name": report_name(owner),
             "namespace": owner.namespace,
             "labels": {MANAGED_BY.0: MANAGED_BY.1},
-            // With its workload it goes too.
+            // The owner reference makes Kubernetes delete the report together with its workload.
             "ownerReferences": [{
                 "apiVersion": owner.api_version, "kind": owner.kind, "name": owner.name, "uid": self.owner_uid,
             }],
         });
-        if let Some(mark) = format_left_out(self.left_out) {
-            object["metadata"]["annotations"] = json!({LEFT_OUT: mark});
+        if let Some(count) = format_left_out(self.left_out) {
+            object["metadata"]["annotations"] = json!({LEFT_OUT: count});
         }
         object
     }
@@ -127,7 +130,7 @@ impl ReportObject {
 
 impl StoredReport {
     pub(super) fn read(object: &DynamicObject) -> Self {
-        // This drops the timestamps, so they are not part of the digest.
+        // Deserializing into `ObjectReport` drops the timestamps, so they are not part of the digest.
         let report: ObjectReport = serde_json::from_value(object.data.clone()).unwrap_or_default();
         let owner = match object.owner_references() {
             [owner] => (owner.name.as_str(), owner.uid.as_str()),
@@ -135,19 +138,20 @@ impl StoredReport {
         };
         let text = |map: &std::collections::BTreeMap<String, String>, key| map.get(key).cloned().unwrap_or_default();
         let content = serde_json::to_string(&report).unwrap_or_default();
-        let (mark, manager) = (text(object.annotations(), LEFT_OUT), text(object.labels(), MANAGED_BY.0));
+        let (omitted_count, manager) = (text(object.annotations(), LEFT_OUT), text(object.labels(), MANAGED_BY.0));
         let high = report.results.iter().filter(|result| result.severity == Severity::High.name());
         Self {
             version: object.resource_version(),
             high: high.map(|result| result.fingerprint().to_owned()).collect(),
             first_found: read_times(object, owner.1),
             kind: report.scope.unwrap_or_default().kind,
-            digest: digest(&[owner.0, owner.1, &mark, &manager, &content]),
+            digest: digest(&[owner.0, owner.1, &omitted_count, &manager, &content]),
         }
     }
 }
 
-/// Reads when each result was first found. Earlier releases wrote no time: such a result is dated like its report.
+/// Reads when each result of a report was first found. Earlier Plimsoll releases wrote no timestamp, so such a result
+/// gets the report's creation time.
 fn read_times(object: &DynamicObject, owner_uid: &str) -> Box<[(u64, i64)]> {
     let created = object.metadata.creation_timestamp.as_ref().map(|time| time.0.as_second());
     let mut times = Vec::new();
@@ -158,15 +162,16 @@ fn read_times(object: &DynamicObject, owner_uid: &str) -> Box<[(u64, i64)]> {
     times.into()
 }
 
-/// Identifies a result in this process. A workload that is created again has new findings.
+/// Hashes a result's fingerprint with its workload's UID, so that a recreated workload has new findings. The hash is
+/// stable only within this process.
 fn hash_result(owner_uid: &str, result: &Value) -> u64 {
     let mut hasher = DefaultHasher::new();
     (owner_uid, text(result, "/properties/fingerprint")).hash(&mut hasher);
     hasher.finish()
 }
 
-fn format_left_out(left_out: usize) -> Option<String> {
-    (left_out > 0).then(|| left_out.to_string())
+fn format_left_out(omitted_findings: usize) -> Option<String> {
+    (omitted_findings > 0).then(|| omitted_findings.to_string())
 }
 
 fn digest(parts: &[&str]) -> Digest {
@@ -178,13 +183,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_two_workloads_have_a_report_of_one_name() {
+    fn gives_each_workload_a_unique_report_name() {
         let name = |kind: &str, name: &str| report_name(&ObjectRef::new("apps/v1", kind, "shop", name));
         assert_eq!(name("StatefulSet", "cart"), "plimsoll-statefulset-cart");
         assert_ne!(name("StatefulSet", "cart"), name("Deployment", "cart"));
         let long = name("Deployment", &"a".repeat(253));
         assert_ne!(long, name("Deployment", &"a".repeat(252)));
-        // Nobody can give a workload the name that makes this one.
+        // A workload that is named after the shortened name must still get a different report name.
         let named_so = long.strip_prefix("plimsoll-deployment-").unwrap();
         assert_ne!(name("Deployment", named_so), long);
         assert!(long.len() <= 253);

@@ -1,4 +1,5 @@
-//! Keeps the report objects of a cluster as they should be: nothing is written that is stored already, whoever wrote it.
+//! Reconciles a cluster's report objects with the findings. A report that is already stored with the right content is
+//! not written again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,53 +24,53 @@ use crate::kubernetes::Kind;
 
 /// The kinds of reports, the preferred one first.
 const KINDS: [Kind; 2] = [Kind::REPORT, Kind::POLICY_REPORT];
-/// For one write.
+/// The timeout for applying or deleting one report.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Writes at once.
+/// The maximum number of concurrent writes of reports.
 const AT_ONCE: usize = 4;
-/// Between two tries of writes that fail: the first pause and the longest.
+/// The initial and the maximum back-off between retries of failed writes.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_mins(1));
-/// For so long a watch may not know yet what was written.
+/// The longest time that the watch is expected to take to deliver a report that was just written.
 const MAX_LAG: Duration = Duration::from_secs(10);
-/// Changes of reports come in flocks.
+/// The delay after a stored report changes, so that a burst of changes is handled at once.
 const GATHERING: Duration = Duration::from_millis(200);
 
-/// Writes reports.
+/// The task that creates, updates and deletes report objects.
 pub(super) struct ReportWriter {
     kinds: Vec<ReportKind>,
     events: EventWriter,
     is_absence_logged: bool,
-    /// Ended when dropped.
+    /// The watch tasks, which are aborted when this set is dropped.
     _tasks: JoinSet<()>,
 }
 
-/// One kind of report, and our objects of it.
+/// One API kind of report, with the watch on Plimsoll's objects of that kind.
 struct ReportKind {
     client: Client,
     resource: ApiResource,
     stored: Receiver<Observed<StoredReport>>,
-    /// What was written last, and the version that came of it: an API server whose definition drops a field would be written
-    /// to for ever.
+    /// The last write of each report, with the resulting `resourceVersion`. Without this, a report would be rewritten
+    /// for ever if the cluster's CRD drops one of its fields.
     written: BTreeMap<Name, WrittenReport>,
 }
 
-/// A report as we wrote it last.
+/// A record of this process's last write of one report.
 struct WrittenReport {
     digest: Digest,
     version: Option<String>,
     time: Instant,
-    /// Whether the watch has delivered it: until then the watch's copy is older.
+    /// True once the watch has delivered this write. Until then, the watch's copy of the report is older.
     is_seen: bool,
 }
 
-/// One thing to do.
+/// A pending write to one report object.
 enum Change<'a> {
     Apply(&'a Name, &'a ReportObject),
     Delete(Name),
 }
 
 impl<'a> Change<'a> {
-    /// The report that is to be written.
+    /// Returns the name and content of the report to apply; `None` for a deletion.
     fn report(&self) -> Option<(&'a Name, &'a ReportObject)> {
         match self {
             Self::Apply(name, report) => Some((name, report)),
@@ -97,7 +98,8 @@ impl ReportWriter {
         Self { kinds, events, is_absence_logged: false, _tasks: tasks }
     }
 
-    /// Writes the latest findings whenever they or the reports change, until nobody can send any more.
+    /// Reconciles the reports whenever the findings or the stored reports change, until the `findings` channel is
+    /// closed.
     pub(super) async fn run(mut self, mut findings: Receiver<Option<Arc<ClusterFindings>>>) {
         let mut pause = PAUSES.0;
         loop {
@@ -124,7 +126,8 @@ impl ReportWriter {
         let _ = select_all(changes).await;
     }
 
-    /// Writes what is not yet as it should be. False where a write failed, or somebody else writes the same reports.
+    /// Applies and deletes reports until they match `findings`. Returns false if a write failed, or if another process
+    /// writes the same reports.
     async fn write_all(&mut self, findings: &ClusterFindings) -> bool {
         for kind in &mut self.kinds {
             let _ = kind.stored.wait_for(Observed::is_settled).await;
@@ -139,13 +142,13 @@ impl ReportWriter {
         let Some(preferred) = usable else { return true };
         self.is_absence_logged = false;
         let mut is_complete = true;
-        let none = ClusterFindings::default();
+        let no_findings = ClusterFindings::default();
         let stored: Vec<StoredReports> =
             self.kinds.iter().filter_map(|kind| kind.stored.borrow().objects.clone()).collect();
         self.events.update(stored.clone(), |name| findings.reports.contains_key(name));
         for (index, kind) in self.kinds.iter_mut().enumerate() {
-            // Reports that were written before a better kind was installed move there.
-            let reports = if index == preferred { &findings.reports } else { &none.reports };
+            // Only the preferred kind gets reports, so reports written before that kind was installed move to it.
+            let reports = if index == preferred { &findings.reports } else { &no_findings.reports };
             is_complete &= kind.write(reports, findings, &stored, &mut self.events).await;
         }
         is_complete
@@ -153,7 +156,8 @@ impl ReportWriter {
 }
 
 impl ReportKind {
-    /// False where a write failed, or somebody else writes the same reports.
+    /// Makes the stored reports of this kind equal to `reports`. Returns false if a write failed, or if another process
+    /// writes the same reports.
     async fn write(
         &mut self,
         reports: &BTreeMap<Name, Arc<ReportObject>>,
@@ -183,7 +187,7 @@ impl ReportKind {
         self.make_all(&changes, all_stored).await && !is_contested
     }
 
-    /// The changes that store these reports and delete our other ones.
+    /// Lists the writes that store `reports` and delete Plimsoll's other reports of this kind.
     fn changes<'a>(
         &self,
         stored: &BTreeMap<Name, StoredReport>,
@@ -201,7 +205,7 @@ impl ReportKind {
         changes
     }
 
-    /// Whether all of them could be made.
+    /// Sends the writes to the API server. Returns true if all of them succeeded.
     async fn make_all(&mut self, changes: &[Change<'_>], all_stored: &[StoredReports]) -> bool {
         let (mut applied, mut deleted, mut failed) = (0, 0, 0);
         for changes in changes.chunks(AT_ONCE) {
@@ -226,7 +230,7 @@ impl ReportKind {
         failed == 0
     }
 
-    /// Whether a report that we wrote just so was written otherwise since.
+    /// Returns true if this process has already written this content, and another writer has changed the report since.
     fn is_contested(&self, stored: Option<&StoredReport>, name: &Name, report: &ReportObject) -> bool {
         let Some((stored, written)) = stored.zip(self.written.get(name)) else { return false };
         written.digest == report.digest
@@ -246,7 +250,7 @@ fn parse_version(version: Option<&String>) -> Option<u64> {
     version?.parse().ok()
 }
 
-/// Why a report was not written or deleted.
+/// The error for a report that could not be applied or deleted.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{namespace}/{name}: {error}")]
 struct WriteError {
@@ -255,7 +259,7 @@ struct WriteError {
     error: ApiError,
 }
 
-/// Makes one change; gives the version that is stored now.
+/// Applies or deletes one report. Returns the new `resourceVersion`; `None` if the report does not exist afterwards.
 async fn apply_change(
     client: &Client,
     resource: &ApiResource,
@@ -270,7 +274,7 @@ async fn apply_change(
                 let earlier: Vec<&StoredReport> = all_stored.iter().filter_map(|stored| stored.get(*key)).collect();
                 let manifest = report.manifest(resource, &earlier, Timestamp::now());
                 match api.patch(name, &PatchParams::apply(MANAGED_BY.1).force(), &Patch::Apply(&manifest)).await {
-                    // Trying again would only hold up the reports of other namespaces.
+                    // The namespace is being deleted, so a retry would only delay the reports of other namespaces.
                     Err(error) if is_terminating(&error) => Ok(None),
                     stored => stored.map(|stored| stored.0.metadata.resource_version),
                 }
@@ -280,7 +284,7 @@ async fn apply_change(
     };
     match answer_within(WRITE_TIMEOUT, work).await {
         Ok(version) => Ok(version),
-        Err(ApiError::Answered(404)) => Ok(None), // It is gone, or its namespace is.
+        Err(ApiError::Answered(404)) => Ok(None), // The report or its namespace is already gone.
         Err(error) => Err(WriteError { namespace: namespace.clone(), name: name.clone(), error }),
     }
 }

@@ -1,4 +1,4 @@
-//! What the continuous audit reports about itself: whether it has looked, and how much it found, as OpenMetrics text.
+//! The readiness and the OpenMetrics metrics of the continuous audit.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::diagnosis::Diagnosis;
 use crate::kubernetes::ObjectRef;
 use crate::rules::Fault;
 
-/// The state of one replica.
+/// The state of one replica of the continuous audit, for its readiness probe and its metrics.
 #[derive(Default)]
 pub(crate) struct AuditStatus {
     is_working: AtomicBool,
@@ -28,14 +28,14 @@ pub(crate) struct AuditStatus {
     verdicts: ArcSwap<Vec<VerdictLabels>>,
 }
 
-/// What the latest look has found.
+/// The totals of the latest audit pass.
 struct Look {
     time: Timestamp,
     workloads: usize,
     findings: BTreeMap<FindingKind, usize>,
 }
 
-/// Held by the replica that works; nothing that it found is reported any more once it does not.
+/// A guard that marks this replica as the leader. Dropping it clears the replica's findings from the metrics.
 pub(super) struct Working<'a>(&'a AuditStatus);
 
 impl Drop for Working<'_> {
@@ -54,7 +54,7 @@ struct FindingLabels {
     namespace: String,
 }
 
-/// The identity of an outage.
+/// The metric labels of an outage, which also identify it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
 pub(super) struct OutageLabels {
     pub(super) namespace: String,
@@ -76,7 +76,7 @@ impl OutageLabels {
     }
 }
 
-/// The confirmed verdict on a set of servers.
+/// The metric labels for the confirmed diagnosis of a workload's running servers.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct VerdictLabels {
     namespace: String,
@@ -112,25 +112,25 @@ impl AuditStatus {
         Working(self)
     }
 
-    pub(super) fn record_look(&self, found: &ClusterFindings) {
-        let look = Look { time: Timestamp::now(), workloads: found.workloads, findings: found.counts.clone() };
-        self.latest.store(Some(Arc::new(look)));
+    pub(super) fn record_look(&self, findings: &ClusterFindings) {
+        let totals = Look { time: Timestamp::now(), workloads: findings.workloads, findings: findings.counts.clone() };
+        self.latest.store(Some(Arc::new(totals)));
     }
 
-    /// Why it is not ready; nothing where it is, or waits to take over.
+    /// Returns the reason why the readiness probe fails; `None` if the replica is ready or is a standby.
     pub(crate) fn obstacle(&self) -> Option<&'static str> {
         let has_looked = !self.is_working.load(Ordering::Acquire) || self.latest.load().is_some();
         if has_looked { None } else { Some("the cluster was not looked at yet\n") }
     }
 
-    /// Its counts. Where another replica works only that.
+    /// Returns the metrics as OpenMetrics text. A standby replica exports only the `leader` gauge.
     pub(crate) fn metrics(&self) -> String {
         let mut registry = Registry::with_prefix("plimsoll_audit");
         let leader: Gauge = Gauge::default();
         leader.set(self.is_working.load(Ordering::Acquire).into());
         registry.register("leader", "Whether this replica works; the others wait to take over", leader);
-        if let Some(look) = &*self.latest.load() {
-            look.register(&mut registry);
+        if let Some(totals) = &*self.latest.load() {
+            totals.register(&mut registry);
             let outages: Family<OutageLabels, Gauge> = Family::default();
             for labels in self.outages.load().iter().take(MAX_SERIES) {
                 outages.get_or_create(labels).set(1);
@@ -143,7 +143,7 @@ impl AuditStatus {
             registry.register("verdicts", "Sets of running servers, by whether they serve", verdicts);
         }
         let mut text = String::new();
-        // Writing to a string can't fail; if it did, the lost end marker would tell the scraper.
+        // Writing to a `String` can't fail. If it did, the scraper would notice the missing `# EOF` marker.
         let _ = encode(&mut text, &registry);
         text
     }
@@ -152,12 +152,12 @@ impl AuditStatus {
 impl Look {
     fn register(&self, registry: &mut Registry) {
         let findings: Family<FindingLabels, Gauge> = Family::default();
-        // The worst are counted apart.
+        // The most severe findings get their own series. Beyond `MAX_SERIES`, the rest share the namespace `_others`.
         for (index, (kind, count)) in self.findings.iter().rev().enumerate() {
             let FindingKind { severity, rule, namespace } = kind;
-            let is_apart = index < MAX_SERIES;
+            let has_own_series = index < MAX_SERIES;
             let (rule, namespace) =
-                if is_apart { (rule.to_string(), namespace.clone()) } else { others_of(rule.as_str()) };
+                if has_own_series { (rule.to_string(), namespace.clone()) } else { others_of(rule.as_str()) };
             let labels = FindingLabels { rule, severity: severity.name(), namespace };
             findings.get_or_create(&labels).inc_by(i64::try_from(*count).unwrap_or(i64::MAX));
         }
@@ -178,16 +178,16 @@ mod tests {
     use crate::rules::Severity;
 
     #[test]
-    fn however_many_namespaces_there_are_the_series_are_bounded() {
+    fn limits_the_number_of_metric_series() {
         let status = AuditStatus::default();
         let working = status.begin_work();
         assert!(status.obstacle().is_some());
-        let mut found = ClusterFindings::default();
+        let mut findings = ClusterFindings::default();
         for number in 0..MAX_SERIES + 10 {
             let namespace = format!("shop-{number:04}");
-            found.counts.insert(FindingKind { severity: Severity::Low, rule: "a".into(), namespace }, 2);
+            findings.counts.insert(FindingKind { severity: Severity::Low, rule: "a".into(), namespace }, 2);
         }
-        status.record_look(&found);
+        status.record_look(&findings);
         assert_eq!(status.obstacle(), None);
         let text = status.metrics();
         assert_eq!(text.lines().filter(|line| line.starts_with("plimsoll_audit_findings{")).count(), MAX_SERIES + 1);

@@ -1,4 +1,4 @@
-//! Whatever changes in a cluster: what is known of it is what a fresh look finds.
+//! Tests that the cached findings equal those of a fresh audit pass after any change in the cluster.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::kubernetes::{Kind, KindRole, ObjectRef};
 use crate::manifests::{ManifestSet, judge_workloads, namespace_labels};
 use crate::policy::{Policies, Reach};
 
-/// Releases, among them Sentinels that watch the servers of others.
+/// The manifests of the test cluster's workloads, including Sentinels that monitor the servers of other workloads.
 const RELEASES: [&str; 4] = [
     include_str!("../../../tests/fixtures/releases/official-replication.yaml"),
     include_str!("../../../tests/fixtures/releases/official-conf.yaml"),
@@ -25,7 +25,7 @@ const RELEASES: [&str; 4] = [
     include_str!("../../../tests/fixtures/cases/topology/sentinel-in-own-deployment.yaml"),
 ];
 
-/// What is around them, and what people decided.
+/// The test cluster's other objects: a Namespace, its limits, a PodDisruptionBudget, a policy and an exception.
 const AROUND: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {tier: gold}}}
 ---
@@ -46,7 +46,7 @@ metadata: {name: sessions, namespace: default, creationTimestamp: '2027-01-01T00
 spec: {workload: {apiVersion: apps/v1, kind: Deployment, namespace: shop, name: sessions}, rules: [memory-limit-missing], reason: a test, expires: '2027-01-05'}
 ";
 
-/// A cluster in memory: each object as it is at first, changed, or gone.
+/// An in-memory cluster. Each object has an original and a changed version, and may be deleted.
 struct World {
     objects: Vec<(Arc<Value>, Arc<Value>, Presence)>,
     /// A kind that can't be read.
@@ -81,7 +81,7 @@ impl World {
         let mut objects = Vec::new();
         for mut object in texts.flat_map(|text| serde_saphyr::from_multiple::<Value>(text).unwrap()) {
             object["metadata"]["uid"] = json!(ObjectRef::of(&object).to_string());
-            let changed = Arc::new(change(object.clone()));
+            let changed = Arc::new(change_object(object.clone()));
             objects.push((Arc::new(object), changed, Presence::First));
         }
         Self { objects, unread: None, day: 4 }
@@ -139,8 +139,8 @@ impl World {
     }
 }
 
-/// The same object, changed so that its report differs.
-fn change(mut object: Value) -> Value {
+/// Returns the object with a change that alters the findings.
+fn change_object(mut object: Value) -> Value {
     match object["kind"].as_str().unwrap() {
         "ConfigMap" => {
             for text in object["data"].as_object_mut().unwrap().values_mut() {
@@ -172,40 +172,40 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 16, max_shrink_iters: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn whatever_changes_the_findings_are_those_of_a_fresh_audit(edits in edits()) {
+    fn cached_findings_equal_a_fresh_audit_after_any_edits(edits in edits()) {
         let mut world = World::new();
         let mut judged = JudgedCluster::default();
-        let mut found = world.look(&mut judged);
+        let mut findings = world.look(&mut judged);
         for edit in &edits {
             world.apply(edit);
-            found = world.look(&mut judged);
+            findings = world.look(&mut judged);
         }
-        prop_assert_eq!(found, world.look(&mut JudgedCluster::default()));
+        prop_assert_eq!(findings, world.look(&mut JudgedCluster::default()));
     }
 }
 
 #[test]
-fn only_what_a_change_concerns_is_judged_again() {
+fn judges_only_the_affected_workloads_again() {
     let mut world = World::new();
     let mut judged = JudgedCluster::default();
     let mut before = world.look(&mut judged);
     let mut changed_reports = |kind: &str, name: &str, presence: Presence| {
         *world.find(kind, name) = presence;
-        let found = world.look(&mut judged);
+        let findings = world.look(&mut judged);
         let is_new =
             |(name, report): &(_, &Arc<_>)| before.reports.get(*name).is_none_or(|old| !Arc::ptr_eq(old, report));
-        let names = found.reports.iter().filter(is_new).map(|((_, name), _)| name.trim_start_matches("plimsoll-"));
+        let names = findings.reports.iter().filter(is_new).map(|((_, name), _)| name.trim_start_matches("plimsoll-"));
         let names: Vec<String> = names.map(str::to_owned).collect();
-        before = found;
+        before = findings;
         names
     };
     assert_eq!(changed_reports("Deployment", "sessions", Presence::First), [""; 0], "nothing has changed");
-    // A master reads its neighbours to find its replicas, and so does the trial of the advice for `cart`.
+    // A master looks up the other workloads to find its replicas, and so does the check of the advice for `cart`.
     assert_eq!(
         changed_reports("ConfigMap", "sessions", Presence::Changed),
         ["deployment-sessions", "statefulset-cart", "statefulset-prices-master"]
     );
-    // The Sentinels watch another one now. The advice for a replica's password names their clients.
+    // The Sentinels now monitor another server. The advice for a replica's password names the Sentinels' clients.
     assert_eq!(
         changed_reports("ConfigMap", "watchers", Presence::Changed),
         [
@@ -219,9 +219,9 @@ fn only_what_a_change_concerns_is_judged_again() {
     assert!(changed_reports("RedisPolicy", "gold", Presence::Gone).len() > 4);
 }
 
-/// Where there is no object, only that none could be seen is a change.
+/// A kind that becomes unreadable counts as a change, even if it had no objects.
 #[test]
-fn what_can_no_longer_be_read_makes_facts_unknown() {
+fn judges_again_when_a_kind_becomes_unreadable() {
     let mut world = World::new();
     let mut judged = JudgedCluster::default();
     *world.find("ConfigMap", "sessions") = Presence::Gone;
@@ -230,30 +230,31 @@ fn what_can_no_longer_be_read_makes_facts_unknown() {
     world.objects.retain(|(object, ..)| object["kind"] != kind.name);
     world.look(&mut judged);
     world.unread = Some(kind);
-    let found = world.look(&mut judged);
-    assert_ne!(found.reports, before.reports);
-    assert_eq!(found, world.look(&mut JudgedCluster::default()));
+    let findings = world.look(&mut judged);
+    assert_ne!(findings.reports, before.reports);
+    assert_eq!(findings, world.look(&mut JudgedCluster::default()));
 }
 
-/// Whatever asks: what an exception lets through it does until it ends, and no longer.
+/// The continuous audit, the one-off audit and admission all stop honouring an exception on the same day.
 #[test]
-fn an_exception_ends_at_all_doors_at_once() {
+fn an_exception_expires_at_all_doors_on_the_same_day() {
     const RULE: &str = "memory-limit-missing";
     let mut world = World::new();
     let mut judged = JudgedCluster::default();
-    // It would give the limit that is missing.
+    // The LimitRange is deleted, because it would supply the missing memory limit.
     *world.find("LimitRange", "sizes") = Presence::Gone;
     let name = ObjectRef::new("apps/v1", "Deployment", "shop", "sessions");
     for day in 3..=6 {
         world.day = day;
         let policies = world.policies();
-        let found = world.look(&mut judged);
-        let report = found.reports.get(&("shop".to_owned(), "plimsoll-deployment-sessions".to_owned()));
+        let findings = world.look(&mut judged);
+        let report = findings.reports.get(&("shop".to_owned(), "plimsoll-deployment-sessions".to_owned()));
         let is_reported = format!("{report:?}").contains(RULE);
         let ObservedCluster { objects, unseen, .. } = world.observe();
         let set = ManifestSet::of_cluster(objects, 0, unseen);
-        let counts =
-            |judged: &[Judged]| judged.iter().any(|one| one.finding.rule == *RULE && one.suppressed_by.is_none());
+        let counts = |judged: &[Judged]| {
+            judged.iter().any(|judged| judged.finding.rule == *RULE && judged.suppressed_by.is_none())
+        };
         let workloads = set.workloads();
         let workload = workloads.iter().find(|workload| workload.workload.object == name).unwrap();
         let is_audited = counts(&workload.judge(&policies));
@@ -270,17 +271,17 @@ fn an_exception_ends_at_all_doors_at_once() {
     }
 }
 
-/// A look at a cluster that is kept finds what a single audit finds.
+/// A pass of the continuous audit counts the same workloads and findings as a one-off audit.
 #[test]
-fn a_look_finds_what_an_audit_finds() {
+fn continuous_audit_matches_a_one_off_audit() {
     let world = World::new();
-    let found = world.look(&mut JudgedCluster::default());
+    let findings = world.look(&mut JudgedCluster::default());
     let ObservedCluster { objects, unseen, .. } = world.observe();
     let set = ManifestSet::of_cluster(objects, 0, unseen);
     let workloads = set.workloads();
     let judged = judge_workloads(&world.policies(), &workloads);
     let counted =
         judged.iter().flatten().map(|decision| &decision.judged).filter(|judged| judged.suppressed_by.is_none());
-    assert_eq!((found.workloads, found.counts.values().sum::<usize>()), (workloads.len(), counted.count()));
+    assert_eq!((findings.workloads, findings.counts.values().sum::<usize>()), (workloads.len(), counted.count()));
     assert!(workloads.iter().any(|workload| workload.workload.watched_by.is_some()));
 }

@@ -1,4 +1,4 @@
-//! Confirms the verdicts of live rounds, and reports them as a metric and as Events.
+//! Debounces the diagnoses of running servers over query rounds, and reports them as a metric and as Events.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ const NOT_SERVING: EventKind = EventKind { reason: "RedisNotServing", ..AT_RISK 
 const DEGRADED: EventKind = EventKind { reason: "RedisDegraded", ..AT_RISK };
 const SERVING: EventKind = EventKind { reason: "RedisServing", event_type: "Normal", ..AT_RISK };
 
-/// The history of each set's verdicts.
+/// The recent diagnoses of each workload's running servers.
 #[derive(Default)]
 pub(super) struct VerdictHistory(BTreeMap<ObjectRef, Tracked>);
 
@@ -25,13 +25,13 @@ pub(super) struct VerdictHistory(BTreeMap<ObjectRef, Tracked>);
 struct Tracked {
     confirmed: Option<Diagnosis>,
     latest: Option<ServingState>,
-    /// Rounds in a row with the latest state.
+    /// The number of consecutive query rounds that had the state `latest`.
     rounds: u32,
-    /// The time of the confirmed diagnosis' Event.
+    /// The time at which the Event for the confirmed diagnosis was written.
     written: Option<Instant>,
-    /// True from a warning until the Event of its end.
+    /// True from the Warning Event of an outage until the Event of its recovery.
     has_warned: bool,
-    /// Gives the Events of a second outage other names.
+    /// The number of recoveries so far. It is part of an Event's name, so that a second outage gets new Events.
     recoveries: u64,
 }
 
@@ -42,8 +42,8 @@ impl VerdictHistory {
             self.0.entry(workload).or_default().count(verdict.diagnosis);
         }
         let mut confirmed: Vec<_> =
-            self.0.iter().filter_map(|(name, it)| Some((name, it.confirmed.as_ref()?))).collect();
-        // The number of series is limited.
+            self.0.iter().filter_map(|(name, tracked)| Some((name, tracked.confirmed.as_ref()?))).collect();
+        // The worst states come first, because the metric exports only a limited number of series.
         confirmed.sort_by_key(|(_, diagnosis)| diagnosis.state);
         status.record_verdicts(
             confirmed.into_iter().map(|(name, diagnosis)| VerdictLabels::new(name, diagnosis)).collect(),
@@ -51,15 +51,15 @@ impl VerdictHistory {
     }
 
     pub(super) async fn write_events(&mut self, client: &Client, queries: &[WorkloadQuery]) {
-        let mut allowance = MAX_AT_ONCE;
+        let mut remaining_events = MAX_AT_ONCE;
         for query in queries {
-            let Some(tracked) = self.0.get_mut(&query.object).filter(|_| allowance > 0) else { continue };
+            let Some(tracked) = self.0.get_mut(&query.object).filter(|_| remaining_events > 0) else { continue };
             let (Some(kind), Some(diagnosis)) = (tracked.find_due_event(), &tracked.confirmed) else { continue };
             let fingerprint = format!("{} {} {:?} {}", query.object, kind.reason, diagnosis.fault, tracked.recoveries);
             let resource = &query.shape.resource;
             let event = kind.on(resource.clone(), &query.uid, &fingerprint, &diagnosis.message);
             write_outage(client, event, &resource.namespace).await;
-            allowance -= 1;
+            remaining_events -= 1;
             tracked.written = Some(Instant::now());
             tracked.has_warned = diagnosis.is_incident();
             tracked.recoveries += u64::from(!tracked.has_warned);
@@ -69,7 +69,7 @@ impl VerdictHistory {
 
 impl Tracked {
     fn count(&mut self, diagnosis: Diagnosis) {
-        // A server that falls silent has not recovered.
+        // A server that stops replying has not recovered, so the confirmed incident stays.
         if diagnosis.may_be_down && self.confirmed.as_ref().is_some_and(Diagnosis::is_incident) {
             self.latest = None;
             return;
@@ -104,7 +104,7 @@ mod tests {
     use crate::rules::Fault;
 
     #[test]
-    fn silence_ends_no_outage() {
+    fn keeps_an_outage_while_the_server_does_not_reply() {
         for (may_be_down, state) in [(true, ServingState::NotServing), (false, ServingState::Unknown)] {
             let mut tracked = Tracked { confirmed: Some(Diagnosis::outage(Fault::Full, "")), ..Tracked::default() };
             for _ in 0..ROUNDS_TO_CLEAR {
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn one_odd_round_neither_begins_nor_ends_an_outage() {
+    fn ignores_a_state_that_lasts_only_one_round() {
         let (mut tracked, mut reported) = (Tracked::default(), String::new());
         for round in "..x.xx.x...".chars() {
             let state = if round == 'x' { ServingState::NotServing } else { ServingState::Serving };
