@@ -1,4 +1,5 @@
-//! The webhook that a cluster has installed. It is optional, so a missing right is no error.
+//! Reads the settings of Plimsoll's webhook from a cluster. The webhook is optional, so a missing RBAC permission is no
+//! error.
 
 use std::sync::Arc;
 
@@ -12,14 +13,14 @@ use crate::policy::Installed;
 /// The label selector of Plimsoll's webhook configurations and Deployment.
 pub(super) const OWN_WEBHOOKS: &str = "app.kubernetes.io/name=plimsoll";
 
-/// Reads Plimsoll's webhook configurations. Without the right to list them, the shipped ones are assumed.
+/// Reads Plimsoll's webhook configurations; empty if listing fails, and the shipped ones are then assumed.
 pub(crate) async fn read_webhooks(reader: &ClusterReader) -> Vec<Arc<Value>> {
     const WEBHOOKS: &Kind = &Kind::MUTATING_WEBHOOKS;
     let scope = ListScope { selector: OWN_WEBHOOKS.to_owned(), ..ListScope::default() };
     let listed = reader.list(WEBHOOKS, &scope, |item| parse_object(item).ok().filter(Value::is_object)).await;
     let mut configurations = Vec::new();
     for mut configuration in listed.unwrap_or_default() {
-        // The items of a list name no kind.
+        // The API server omits `apiVersion` and `kind` from the items of a list.
         configuration["apiVersion"] = WEBHOOKS.api_version.into();
         configuration["kind"] = WEBHOOKS.name.into();
         configurations.push(Arc::new(configuration));
@@ -27,7 +28,7 @@ pub(crate) async fn read_webhooks(reader: &ClusterReader) -> Vec<Arc<Value>> {
     configurations
 }
 
-/// Reads the settings of the webhook that these configurations register.
+/// Reads the webhook's settings from the Deployment that `configurations` point to.
 pub(crate) async fn read_installed(reader: &ClusterReader, configurations: &[Arc<Value>]) -> Option<Installed> {
     let name = Installed::find_deployment(configurations.iter().map(Arc::as_ref))?;
     // The audit's role may list Deployments, but not get one.
@@ -36,9 +37,9 @@ pub(crate) async fn read_installed(reader: &ClusterReader, configurations: &[Arc
     Installed::read(deployments.iter().find(|deployment| text(deployment, "/metadata/name") == name.name)?)
 }
 
-/// Finds the same settings among saved objects.
-pub(crate) fn find_saved_installed(saved: &ManifestSet) -> Option<Installed> {
-    let name = Installed::find_deployment(saved.of_kind(Kind::MUTATING_WEBHOOKS.name))?;
-    let deployments = saved.answer(&Lookup::Object(name)).found()?;
+/// Reads the webhook's settings from its Deployment in a cluster dump.
+pub(crate) fn find_saved_installed(dump: &ManifestSet) -> Option<Installed> {
+    let name = Installed::find_deployment(dump.of_kind(Kind::MUTATING_WEBHOOKS.name))?;
+    let deployments = dump.answer(&Lookup::Object(name)).found()?;
     Installed::read(deployments.first()?)
 }

@@ -1,4 +1,4 @@
-//! Servers that started while their operator sends no maxmemory, because another Pod of their set is not ready.
+//! Detects servers that run without maxmemory because their operator sends none while another Pod is not ready.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -15,43 +15,48 @@ use crate::report::{Incident, IncidentKind};
 use crate::rules::Fault;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
-/// Adds an incident for those servers, restarted or replaced, and explains their OOM kills by it.
+/// Adds an incident for the servers that started while another Pod was down, and so got no maxmemory from their
+/// operator. Their OOM kills get that as the explanation.
 pub(super) fn add_late_maxmemory(
     incidents: &mut Vec<Incident>,
     workload: &ManifestWorkload,
     pods: &[&PodState],
     now: Option<Timestamp>,
 ) {
-    let Some(down) = pods.iter().filter(|pod| stays_unready(pod, now)).min_by_key(|pod| pod.unready_since) else {
+    let Some(down_pod) = pods.iter().filter(|pod| stays_unready(pod, now)).min_by_key(|pod| pod.unready_since) else {
         return;
     };
     let Some(gap) = find_gap(workload) else { return };
     for incident in incidents.iter_mut().filter(|incident| incident.kind == IncidentKind::OomKilled) {
-        if incident.last_time > down.unready_since && incident.pods.iter().any(|pod| *pod != down.name.name) {
+        if incident.last_time > down_pod.unready_since && incident.pods.iter().any(|pod| *pod != down_pod.name.name) {
             incident.explanation =
-                Some(format!("its operator has sent no maxmemory since {} went down", down.name.name));
+                Some(format!("its operator has sent no maxmemory since {} went down", down_pod.name.name));
         }
     }
-    let mut late = pods.to_vec();
-    late.retain(|pod| pod.unready_since.is_none() && pod.started > down.unready_since && !has_maxmemory(workload, pod));
-    let Some(first) = late.first() else { return };
-    let names: Vec<String> = late.iter().map(|pod| pod.name.name.clone()).collect();
-    let others = if late.len() > 1 { format!(" (the same for {} more)", late.len() - 1) } else { String::new() };
+    let mut late_pods = pods.to_vec();
+    late_pods.retain(|pod| {
+        pod.unready_since.is_none() && pod.started > down_pod.unready_since && !has_maxmemory(workload, pod)
+    });
+    let Some(first) = late_pods.first() else { return };
+    let names: Vec<String> = late_pods.iter().map(|pod| pod.name.name.clone()).collect();
+    let others =
+        if late_pods.len() > 1 { format!(" (the same for {} more)", late_pods.len() - 1) } else { String::new() };
     let message = format!(
         "{} started while {} was not ready, and runs without the operator's maxmemory{others}",
-        first.name.name, down.name.name
+        first.name.name, down_pod.name.name
     );
     incidents.push(Incident {
         pods: names,
         is_current: true,
         fault: Some(Fault::LateMaxmemory),
         explanation: Some(gap.to_owned()),
-        cure: find_cure(workload, &late),
+        cure: find_cure(workload, &late_pods),
         ..Incident::new(workload.name().clone(), workload.made_name(), IncidentKind::WithoutMaxmemory, message)
     });
 }
 
-/// A rollout leaves each Pod unready for a moment, but not without a node.
+/// Returns true if the Pod is unready for more than a rollout's moment: it has no node, a container of it has stopped,
+/// or the grace period is over.
 fn stays_unready(pod: &PodState, now: Option<Timestamp>) -> bool {
     let Some(since) = pod.unready_since else { return false };
     pod.node.is_empty()
@@ -64,6 +69,7 @@ fn has_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
     servers.any(|server| server.name == pod.name.name && server.answers.info.number(MAXMEMORY) > Some(0))
 }
 
+/// Returns the operator's explanation of why a server starts without maxmemory; `None` if a ConfigMap sets one.
 fn find_gap(workload: &ManifestWorkload) -> Option<&'static str> {
     let operator = operator_of(workload.name())?;
     let resource = workload.resource();
@@ -86,13 +92,13 @@ fn sets_maxmemory(config_map: &Value) -> bool {
         .any(|line| line.split_whitespace().next() == Some(MAXMEMORY))
 }
 
-fn find_cure(workload: &ManifestWorkload, late: &[&PodState]) -> Option<Cure> {
+fn find_cure(workload: &ManifestWorkload, late_pods: &[&PodState]) -> Option<Cure> {
     let model = &workload.workload;
     let amount = size::directive(model.servers().next()?.config.as_ref()?.maxmemory.value()?.value);
     let stored = workload.manifests().object(&model.object).found().unwrap_or(workload.object());
     let query = WorkloadQuery::new(model, workload.object(), workload.inventory());
     let mut actions = Vec::new();
-    for pod in late {
+    for pod in late_pods {
         let target = query.find_server_in(&pod.name, json::at(stored, "/spec/template")?)?;
         actions.push(Action::send(&target, &["CONFIG", "SET", MAXMEMORY, &amount]));
     }

@@ -1,7 +1,7 @@
 //! Audits the Redis workloads of a cluster: once (`run/`), or continuously with a report object for each (`watch/`).
 //!
-//! All kinds of the one table are listed page by page; of what comes only that stays in memory which a rule may ask for. What
-//! can't be read makes the facts unknown that hang on it, and the rest goes on. Secrets are never read.
+//! Each kind in `Kind::all` is listed page by page, and only the objects that a rule may need stay in memory. If a kind
+//! can't be read, the facts that depend on it are unknown and the audit continues. Secrets are never read.
 
 mod choice;
 mod config_maps;

@@ -1,4 +1,5 @@
-//! The step for a container that is OOM-killed at each start. A maxmemory does not help a server that dies while it loads.
+//! Advice for a container that is OOM-killed at each start. A maxmemory does not help a server that dies while it loads
+//! its data.
 
 use serde_json::{Value, json};
 
@@ -9,46 +10,49 @@ use crate::manifests::ManifestWorkload;
 use crate::rules::is_unbounded;
 use crate::rules::maxmemory::size;
 
-/// A Pod in which the container keeps being killed.
+/// A Pod whose container is OOM-killed repeatedly.
 pub(super) struct LoopingPod<'a> {
     pub(super) pod: &'a PodState,
     /// The memory limit with which the container was killed.
     pub(super) limit: Option<u64>,
 }
 
-/// Returns the step that gives the container more memory. `pods` come worst first.
-pub(super) fn find_cure(workload: &ManifestWorkload, name: &str, pods: &[LoopingPod]) -> Option<Cure> {
+/// Returns advice and kubectl commands that give the container more memory. `pods` is sorted worst first.
+pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods: &[LoopingPod]) -> Option<Cure> {
     let describe = vec![Action::kubectl("describe", &pods.first()?.pod.name, &[])];
-    let container = workload.workload.containers.iter().find(|container| container.name == name);
+    let container = workload.workload.containers.iter().find(|container| container.name == container_name);
     let limited = container.and_then(|container| Some((container, container.memory.limit_bytes()?)));
     let Some((container, limit)) = limited else {
         return Some(Cure::new("give it the memory that its data needs", describe));
     };
-    let tried = pods.iter().map(|looping| looping.limit.unwrap_or(limit)).max()?;
+    let killed_at_limit = pods.iter().map(|looping| looping.limit.unwrap_or(limit)).max()?;
     let then = if is_unbounded(container) { ", then give it a maxmemory" } else { "" };
     let (object, stored) = (workload.name(), workload.object());
     // A Deployment would create the Pod again from the old template, so its rollout has to go on.
     let is_deployment = object.kind == "Deployment";
-    let mut advice = if tried < limit {
+    let mut advice = if killed_at_limit < limit {
         let step = if is_deployment { "find out why its rollout has stopped" } else { "replace the Pod" };
-        let [tried, limit] = [tried, limit].map(size::rounded_up);
-        format!("it was killed with a memory limit of {tried}, and its template has {limit} already, so {step}{then}")
+        let [killed_at_limit, limit] = [killed_at_limit, limit].map(size::rounded_up);
+        format!(
+            "it was killed with a memory limit of {killed_at_limit}, and its template has {limit} already, so {step}{then}"
+        )
     } else {
-        format!("raise its memory limit of {} until it starts{then}", size::rounded_up(tried))
+        format!("raise its memory limit of {} until it starts{then}", size::rounded_up(killed_at_limit))
     };
     if has_data_in_pod(container) || workload.workload.servers().any(has_data_in_pod) {
         return Some(Cure::without_command(advice).losing("its files end with the Pod"));
     }
-    if object.api_version != "apps/v1" || (is_deployment && tried < limit) {
+    if object.api_version != "apps/v1" || (is_deployment && killed_at_limit < limit) {
         return Some(Cure::new(advice, describe));
     }
     let mut actions = Vec::new();
-    if tried >= limit {
-        let doubled = size::rounded_up(tried.saturating_mul(2));
+    if killed_at_limit >= limit {
+        let doubled = size::rounded_up(killed_at_limit.saturating_mul(2));
         let [limits, requests] = ["limits", "requests"].map(|field| format!("--{field}=memory={doubled}"));
-        actions.push(Action::kubectl("set resources", object, &["-c", name, &limits, &requests]));
+        actions.push(Action::kubectl("set resources", object, &["-c", container_name, &limits, &requests]));
     }
-    // The other controllers wait for a Pod that is not ready, or replace none.
+    // Controllers other than a Deployment wait for an unready Pod, or replace no Pod at all, so the Pods must be
+    // deleted.
     if !is_deployment {
         if let Some(patch) = lift_partition(object, stored, pods) {
             advice.push_str("; the partition lets the new Pod have the new template");
@@ -61,8 +65,9 @@ pub(super) fn find_cure(workload: &ManifestWorkload, name: &str, pods: &[Looping
     Some(Cure::new(advice, actions))
 }
 
-/// Makes a StatefulSet create these Pods from its newest template. It uses the old one below its partition. Without the field
-/// `rollingUpdate`, that is the number of its other old Pods.
+/// Returns the `kubectl patch` that lowers a StatefulSet's partition, so that `pods` are recreated from the newest
+/// template. Ordinals below the partition get the old template. Without the field `rollingUpdate`, the number of other
+/// old Pods acts as the partition.
 fn lift_partition(object: &ObjectRef, stored: &Value, pods: &[LoopingPod]) -> Option<Action> {
     if object.kind != "StatefulSet" || text(stored, "/spec/updateStrategy/type") != "RollingUpdate" {
         return None;

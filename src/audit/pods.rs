@@ -1,4 +1,4 @@
-//! The states of Redis Pods, reduced to their nodes and to the containers that ended or can't start.
+//! Summarises the status of Redis Pods: their nodes, and the containers that have exited or can't start.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,78 +16,80 @@ use crate::kubernetes::{
 };
 use crate::manifests::ManifestSet;
 
-/// The reasons for which a container waits until somebody acts.
+/// The waiting reasons of a container that can't start until a user fixes the cause.
 const STUCK: [&str; 4] = ["ImagePullBackOff", "ErrImagePull", "InvalidImageName", "CreateContainerConfigError"];
 
-/// The further reasons whose message is the kubelet's or the runtime's, and no output of the container.
+/// More waiting reasons whose message is safe to quote: it comes from the kubelet or the runtime, not from the
+/// container.
 const NOT_CREATED: [&str; 4] = ["CreateContainerError", "RunContainerError", "ErrImageNeverPull", "ImageInspectError"];
 
-/// The Pods that may run Redis.
+/// The states of the Pods that may run Redis, indexed by workload.
 #[derive(Debug, Default)]
 pub(crate) struct Pods {
     all: Vec<PodState>,
-    /// The indices of the Pods of each workload. A Pod is also a workload by itself.
+    /// The indices in `all` of each workload's Pods. A bare Pod counts as its own workload.
     by_workload: HashMap<ObjectRef, Vec<usize>>,
 }
 
-/// One Pod.
+/// The parts of one Pod's status that the audit needs.
 #[derive(Debug)]
 pub(super) struct PodState {
     pub(super) name: ObjectRef,
     pub(super) uid: String,
     owner: Option<ObjectRef>,
-    /// Empty until it is scheduled.
+    /// The name of the Pod's node; empty until the Pod is scheduled.
     pub(super) node: String,
-    /// False once it has failed for good.
+    /// False if the Pod is in the phase `Failed`.
     pub(super) is_active: bool,
     pub(super) created: Option<Timestamp>,
-    /// The last start of any of its containers.
+    /// The latest start time among the Pod's running containers.
     pub(super) started: Option<Timestamp>,
     pub(super) unready_since: Option<Timestamp>,
     /// The names of the containers that are not ready.
     pub(super) unready: Vec<String>,
     pub(super) troubled: Vec<TroubledContainer>,
     pub(super) missed_plan: Option<MissedPlan>,
-    /// The whole Pod, where it may differ from its workload's template.
+    /// The whole Pod object, which is kept if the Pod may differ from its workload's template.
     pub(super) object: Option<Arc<Value>>,
 }
 
-/// A container that has ended at least once, or can't start.
+/// A container that has exited at least once, or can't start.
 #[derive(Debug)]
 pub(super) struct TroubledContainer {
     pub(super) name: String,
     pub(super) restarts: u64,
     pub(super) is_running: bool,
     pub(super) is_backing_off: bool,
-    /// The reason why it can't start.
+    /// The waiting reason, such as `ImagePullBackOff`, if the container can't start until a user acts.
     pub(super) stuck: Option<&'static str>,
-    /// The message on a container that could not be created, ready to be shown; empty if there is none.
+    /// The runtime's error if the container could not be created, with passwords cut off; otherwise empty.
     pub(super) start_error: String,
-    /// `None` also after a restart, once the runtime has removed the old container.
+    /// The container's last termination. It is `None` even after a restart if the runtime has removed the old
+    /// container.
     pub(super) last_exit: Option<Exit>,
-    /// The start of its current run.
+    /// The time at which the running container started.
     pub(super) started: Option<Timestamp>,
-    /// Its memory limit in this Pod, which may be older than the template.
+    /// The container's memory limit in bytes in this Pod, which may be older than the Pod template.
     pub(super) limit: Option<u64>,
 }
 
-/// The end of a container's run.
+/// One termination of a container, as the Pod's status reports it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Exit {
     pub(super) code: i64,
     pub(super) is_oom_kill: bool,
     pub(super) time: Option<Timestamp>,
-    /// The length of the run.
+    /// The number of seconds for which the container ran.
     pub(super) seconds: Option<i64>,
-    /// The cause that its termination message names.
+    /// The known Redis error that the container's termination message contains, if any.
     pub(super) last_words: Option<&'static LastWords>,
 }
 
 impl Pods {
     pub(super) fn new(mut all: Vec<PodState>) -> Self {
-        all.sort_by(|one, other| one.name.cmp(&other.name));
-        // A dump may hold a Pod twice.
-        all.dedup_by(|one, other| one.name == other.name);
+        all.sort_by(|pod, other| pod.name.cmp(&other.name));
+        // A cluster dump may contain a Pod twice.
+        all.dedup_by(|pod, other| pod.name == other.name);
         let mut by_workload: HashMap<ObjectRef, Vec<usize>> = HashMap::new();
         for (index, pod) in all.iter().enumerate() {
             let owners = pod.owner.as_ref().map(owning_workloads).unwrap_or_default();
@@ -98,12 +100,12 @@ impl Pods {
         Self { all, by_workload }
     }
 
-    /// Reads the Pods among saved objects.
-    pub(crate) fn of_saved(saved: &ManifestSet) -> Self {
-        Self::new(saved.redis_pods().filter_map(|pod| PodState::whole(Arc::clone(pod))).collect())
+    /// Reads the states of the Redis Pods in a cluster dump.
+    pub(crate) fn of_saved(dump: &ManifestSet) -> Self {
+        Self::new(dump.redis_pods().filter_map(|pod| PodState::whole(Arc::clone(pod))).collect())
     }
 
-    /// Returns the last time at which a container started or ended: a dump was saved no earlier.
+    /// Returns the last time at which a container started or exited. A cluster dump can't be older than this.
     pub(crate) fn last_change(&self) -> Option<Timestamp> {
         let exits = self.all.iter().flat_map(|pod| &pod.troubled).filter_map(|container| container.last_exit?.time);
         self.all.iter().filter_map(|pod| pod.started).chain(exits).max()
@@ -113,7 +115,7 @@ impl Pods {
         self.all
     }
 
-    /// Lists the Pods of a workload, by name.
+    /// Lists the Pods of a workload, sorted by name.
     pub(super) fn of(&self, workload: &ObjectRef) -> Vec<&PodState> {
         let indices = self.by_workload.get(workload).map(Vec::as_slice).unwrap_or_default();
         indices.iter().filter_map(|index| self.all.get(*index)).collect()
@@ -123,7 +125,7 @@ impl Pods {
     pub(super) fn count_outdated(&self, workload: &Value) -> u64 {
         let number = |pointer| json::at(workload, pointer).and_then(Value::as_u64);
         let (name, observed) = (ObjectRef::of(workload), number("/status/observedGeneration"));
-        // These kinds have no revisions, and the status of the others may lag.
+        // These kinds have no revisions. For the other kinds, a status that lags behind the spec is not trusted.
         let has_revisions = !["Pod", "ReplicaSet", "ReplicationController"].contains(&name.kind.as_str());
         if !has_revisions || observed.is_none() || observed < number("/metadata/generation") {
             return 0;
@@ -135,18 +137,18 @@ impl Pods {
 }
 
 impl PodState {
-    /// Parses an item of a list of Pods, unless it can't be a Redis.
-    pub(super) fn parse(kind: &Kind, item: &str) -> Option<Value> {
-        may_concern_server(item.as_bytes()).then(|| item_of_list(kind, item))?
+    /// Parses one JSON item of a Pod list; `None` if a quick search of the text shows that the Pod can't run Redis.
+    pub(super) fn parse(kind: &Kind, item_json: &str) -> Option<Value> {
+        may_concern_server(item_json.as_bytes()).then(|| item_of_list(kind, item_json))?
     }
 
-    /// Reads the state of a Pod, and keeps the Pod too.
+    /// Reads the state of a Pod, and keeps the whole Pod in the field `object`.
     pub(super) fn whole(pod: Arc<Value>) -> Option<Self> {
         let state = Self::read(&pod)?;
         Some(Self { object: Some(pod), ..state })
     }
 
-    /// Reads the state of a Pod; `None` if it terminates, is done, or was stopped by its node.
+    /// Reads the state of a Pod; `None` if the Pod is terminating, has succeeded, or was stopped by its node.
     pub(super) fn read(pod: &Value) -> Option<Self> {
         let phase = text(pod, "/status/phase");
         if is_being_deleted(pod)
@@ -157,13 +159,14 @@ impl PodState {
         }
         let statuses = list(pod, "/status/containerStatuses");
         let started = statuses.iter().filter_map(|status| read_time(status, "/state/running/startedAt")).max();
-        // A Pod without a node has no condition `Ready`.
-        let unready = list(pod, "/status/conditions")
-            .iter()
-            .find(|it| matches!(text(it, "/type"), "Ready" | "PodScheduled") && it["status"] == "False");
+        // An unscheduled Pod has no `Ready` condition, so `PodScheduled` is checked too.
+        let unready = list(pod, "/status/conditions").iter().find(|condition| {
+            matches!(text(condition, "/type"), "Ready" | "PodScheduled") && condition["status"] == "False"
+        });
         let pending_since = read_time(pod, "/metadata/creationTimestamp").filter(|_| phase == "Pending");
-        let mut initial: Vec<&Value> = list(pod, "/status/initContainerStatuses").iter().collect();
-        initial.retain(|status| json::at(status, "/state/terminated/exitCode").and_then(Value::as_i64) != Some(0));
+        let mut init_statuses: Vec<&Value> = list(pod, "/status/initContainerStatuses").iter().collect();
+        init_statuses
+            .retain(|status| json::at(status, "/state/terminated/exitCode").and_then(Value::as_i64) != Some(0));
         Some(Self {
             name: ObjectRef::of(pod),
             uid: text(pod, "/metadata/uid").to_owned(),
@@ -173,10 +176,14 @@ impl PodState {
             created: read_time(pod, "/metadata/creationTimestamp"),
             started,
             unready_since: unready.and_then(|condition| read_time(condition, "/lastTransitionTime")).or(pending_since),
-            unready: statuses.iter().filter(|it| it["ready"] != true).map(|it| text(it, "/name").to_owned()).collect(),
+            unready: statuses
+                .iter()
+                .filter(|status| status["ready"] != true)
+                .map(|status| text(status, "/name").to_owned())
+                .collect(),
             troubled: statuses
                 .iter()
-                .chain(initial)
+                .chain(init_statuses)
                 .filter_map(|status| TroubledContainer::read(pod, status))
                 .collect(),
             missed_plan: MissedPlan::detect_in_pod(pod),
@@ -187,9 +194,9 @@ impl PodState {
 
 impl TroubledContainer {
     fn read(pod: &Value, status: &Value) -> Option<Self> {
-        let waits_for = text(status, "/state/waiting/reason");
+        let waiting_reason = text(status, "/state/waiting/reason");
         let (is_backing_off, stuck) =
-            (waits_for == "CrashLoopBackOff", STUCK.into_iter().find(|reason| *reason == waits_for));
+            (waiting_reason == "CrashLoopBackOff", STUCK.into_iter().find(|reason| *reason == waiting_reason));
         let last_exit = ["/state/terminated", "/lastState/terminated"]
             .into_iter()
             .find_map(|pointer| json::at(status, pointer).filter(|exit| exit.is_object()))
@@ -208,15 +215,15 @@ impl TroubledContainer {
         })
     }
 
-    /// Returns true if only the count of its restarts shows that it has ended.
+    /// Returns true if the container has restarted, but its status has only the restart count and no `lastState`.
     pub(super) fn lacks_last_state(&self) -> bool {
         self.last_exit.is_none() && !self.is_backing_off && self.stuck.is_none()
     }
 }
 
-fn read_limit(pod: &Value, name: &str) -> Option<u64> {
+fn read_limit(pod: &Value, container_name: &str) -> Option<u64> {
     let mut containers = list(pod, "/spec/containers").iter().chain(list(pod, "/spec/initContainers"));
-    let container = containers.find(|container| text(container, "/name") == name)?;
+    let container = containers.find(|container| text(container, "/name") == container_name)?;
     Quantity::parse(&plain(json::at(container, "/resources/limits/memory")?)).ok()?.bytes()
 }
 
@@ -233,20 +240,21 @@ impl Exit {
     }
 }
 
-/// Returns the message on a container that could not be created or started; empty if its status has none.
-pub(super) fn read_start_error(status: &Value) -> &str {
-    let waits_for = text(status, "/state/waiting/reason");
-    if STUCK.contains(&waits_for) || NOT_CREATED.contains(&waits_for) {
-        return text(status, "/state/waiting/message");
+/// Returns the error message of a container that could not be created or started; empty if its status has none.
+pub(super) fn read_start_error(container_status: &Value) -> &str {
+    let waiting_reason = text(container_status, "/state/waiting/reason");
+    if STUCK.contains(&waiting_reason) || NOT_CREATED.contains(&waiting_reason) {
+        return text(container_status, "/state/waiting/message");
     }
-    let exit = if waits_for.is_empty() { &status["state"] } else { &status["lastState"] };
+    let exit = if waiting_reason.is_empty() { &container_status["state"] } else { &container_status["lastState"] };
     match text(exit, "/terminated/reason") {
         "StartError" | "ContainerCannotRun" => text(exit, "/terminated/message"),
         _ => "",
     }
 }
 
-/// Reads a time. The kubelet writes the epoch for a container that never started.
+/// Reads the timestamp at a JSON pointer. The Unix epoch gives `None`: the kubelet writes it for a container that never
+/// started.
 pub(super) fn read_time(value: &Value, pointer: &str) -> Option<Timestamp> {
     text(value, pointer).parse().ok().filter(|time| *time > Timestamp::UNIX_EPOCH)
 }

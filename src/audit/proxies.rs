@@ -1,4 +1,4 @@
-//! Proxies in front of a server that have no ready Pod.
+//! Detects proxies in front of a Redis server that have no ready Pod.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -11,7 +11,7 @@ use crate::kubernetes::{Kind, Quantity, is_being_deleted, list, plain, text};
 use crate::rules::Fault;
 use crate::rules::maxmemory::size;
 
-/// Lists the Pods of proxies. One whose Pods can't be listed is not judged.
+/// Lists the Pods of the proxies. A proxy whose Pods can't be listed gets none, and so is not diagnosed.
 pub(super) async fn list_proxy_pods(reader: &ClusterReader, proxies: &[FrontProxy]) -> Vec<Value> {
     const PODS: &Kind = &Kind::PODS_OF_NAMESPACE;
     let mut pods = Vec::new();
@@ -24,7 +24,7 @@ pub(super) async fn list_proxy_pods(reader: &ClusterReader, proxies: &[FrontProx
     pods
 }
 
-/// Finds a proxy that is down. That is an outage unless another one works.
+/// Returns the diagnosis of the first proxy that is down: an outage, or only degraded if another proxy works.
 pub(super) fn diagnose_proxies(proxies: &[FrontProxy], pods: &[&Value], now: Timestamp) -> Option<Diagnosis> {
     let down: Vec<Diagnosis> = proxies.iter().filter_map(|proxy| diagnose(proxy, pods, now)).collect();
     let has_other = down.len() < proxies.len();
@@ -35,7 +35,10 @@ fn diagnose(proxy: &FrontProxy, pods: &[&Value], now: Timestamp) -> Option<Diagn
     let mut failing = None;
     for pod in pods.iter().filter(|pod| belongs(pod, proxy)) {
         let Some(state) = PodState::read(pod) else { continue };
-        let is_stuck = state.troubled.iter().any(|it| it.stuck.is_some() || (!it.is_running && it.restarts > 0));
+        let is_stuck = state
+            .troubled
+            .iter()
+            .any(|container| container.stuck.is_some() || (!container.is_running && container.restarts > 0));
         if !is_stuck && is_recent(state.unready_since?, now) {
             return None;
         }
@@ -57,7 +60,8 @@ fn find_cure(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
         return Cure::new("read the events of the proxy's Pod", vec![Action::kubectl("describe", &state.name, &[])]);
     };
     let container = list(pod, "/spec/containers").iter().find(|container| text(container, "/name") == crashed.name);
-    let limit = container.and_then(|it| Quantity::parse(text(it, "/resources/limits/memory")).ok()?.bytes());
+    let limit =
+        container.and_then(|container| Quantity::parse(text(container, "/resources/limits/memory")).ok()?.bytes());
     let was_oom_killed = crashed.last_exit.is_some_and(|exit| exit.is_oom_kill);
     if let Some(limit) = limit.filter(|_| was_oom_killed && proxy.object.api_version == "apps/v1") {
         let memory = format!("memory={}", size::rounded_up(limit.saturating_mul(2)));

@@ -1,4 +1,4 @@
-//! Messages of Kubernetes as an audit shows them: one bounded line without passwords.
+//! Makes a Kubernetes message safe to print in an audit: one line of limited length, without passwords.
 
 use crate::kubernetes::printable;
 
@@ -24,7 +24,7 @@ const BEFORE_SECRET: [&str; 16] = [
     "token=",
 ];
 
-/// The first words of Redis' errors, causes before their effects: a wrong password is followed by `NOAUTH`.
+/// The codes with which Redis errors begin. Causes come before their effects: `NOAUTH` follows a wrong password.
 const ERROR_CODES: [&str; 12] = [
     "WRONGPASS",
     "NOAUTH",
@@ -40,16 +40,16 @@ const ERROR_CODES: [&str; 12] = [
     "OOM",
 ];
 
-/// Returns a message on one line. It ends where a password may begin.
+/// Returns the message as one line, cut off at `MAX_CHARS` or at the first point where a password may begin.
 pub(super) fn quote(message: &str) -> String {
     let line = printable(message).split_whitespace().collect::<Vec<_>>().join(" ");
     let lowercase = line.to_ascii_lowercase();
     let mut ends = Vec::from_iter(line.char_indices().nth(MAX_CHARS).map(|(index, _)| index));
-    for sign in BEFORE_SECRET {
-        ends.extend(lowercase.find(sign).map(|index| index + sign.len()));
+    for prefix in BEFORE_SECRET {
+        ends.extend(lowercase.find(prefix).map(|index| index + prefix.len()));
     }
     ends.extend(find_inside(&line, "://", ' ', '@').map(|(start, _)| start));
-    // A whole command line or script that was given as the name of a program.
+    // The runtime's `exec: "…"` error may quote a whole command line or script, so only the first word is kept.
     ends.extend(find_inside(&line, "exec: \"", '"', ' ').map(|(_, blank)| blank));
     match ends.into_iter().min() {
         Some(end) => format!("{}…", line.get(..end).unwrap_or_default()),
@@ -57,7 +57,8 @@ pub(super) fn quote(message: &str) -> String {
     }
 }
 
-/// Finds the first text between `opening` and `closing` that holds `wanted`. Returns the positions of its start and of `wanted`.
+/// Finds the first text between `opening` and `closing` that contains `wanted`. Returns the byte offsets of the text's
+/// start and of `wanted`.
 fn find_inside(line: &str, opening: &str, closing: char, wanted: char) -> Option<(usize, usize)> {
     for (index, _) in line.match_indices(opening).take(MAX_CHARS) {
         let start = index + opening.len();
@@ -68,8 +69,9 @@ fn find_inside(line: &str, opening: &str, closing: char, wanted: char) -> Option
     None
 }
 
-/// Finds Redis' error code in a probe's output. No other part of that is shown, since it may hold a password.
-pub(super) fn find_error_code(output: &str) -> Option<&'static str> {
-    let words: Vec<&str> = output.split(|letter: char| !letter.is_ascii_alphanumeric()).collect();
+/// Finds a Redis error code in a probe's output. The rest of the output is never shown, since it may contain a
+/// password.
+pub(super) fn find_error_code(probe_output: &str) -> Option<&'static str> {
+    let words: Vec<&str> = probe_output.split(|letter: char| !letter.is_ascii_alphanumeric()).collect();
     ERROR_CODES.into_iter().chain(["ERR"]).find(|code| words.contains(code))
 }

@@ -1,4 +1,4 @@
-//! The revision that a crashing workload ran before.
+//! Finds the previous revision (ReplicaSet or ControllerRevision) of a crashing workload.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -8,14 +8,15 @@ use crate::cluster::{ClusterReader, ListScope, item_of_list};
 use crate::diagnosis::Revision;
 use crate::kubernetes::{Kind, ObjectRef, controller, field};
 
-/// A failure that begins so soon after a change is put down to it.
+/// A failure that begins within this many seconds of a rollout is attributed to the rollout.
 const ROLLOUT_SECONDS: i64 = 10 * 60;
 
 pub(super) fn name_revision_kind(workload: &ObjectRef) -> &'static str {
     if workload.kind == "Deployment" { "ReplicaSet" } else { "ControllerRevision" }
 }
 
-/// Lists a workload's revisions. The roles of earlier releases lack this right, so its absence is no error.
+/// Lists a workload's revisions; empty on an error, because the RBAC roles of earlier Plimsoll releases don't allow
+/// this.
 pub(super) async fn list_revisions(reader: &ClusterReader, workload: &ObjectRef) -> Vec<Value> {
     let Some(kind) = Kind::find("apps", name_revision_kind(workload)) else { return Vec::new() };
     let scope = ListScope { namespace: workload.namespace.clone(), selector: String::new() };
@@ -23,7 +24,7 @@ pub(super) async fn list_revisions(reader: &ClusterReader, workload: &ObjectRef)
     reader.list(kind, &scope, keep).await.unwrap_or_default()
 }
 
-/// Finds the revision before a workload's newest.
+/// Finds the revision before a workload's newest; `None` if there is none, or if the newest is a rollback.
 pub(super) fn find_previous<'a>(
     revisions: impl Iterator<Item = &'a Value>,
     workload: &ObjectRef,
@@ -56,7 +57,7 @@ mod tests {
 
     use super::*;
 
-    fn previous(created: [&str; 2], failing_since: &str) -> Option<Revision> {
+    fn find_previous_of_two(created: [&str; 2], failing_since: &str) -> Option<Revision> {
         let time = |clock: &str| format!("2026-03-10T{clock}:00Z");
         let owner = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "cart", "controller": true});
         let revisions = [("9", created[0]), ("10", created[1])].map(|(number, clock)| {
@@ -73,15 +74,15 @@ mod tests {
     }
 
     #[test]
-    fn only_a_change_just_before_the_failure_is_blamed() {
+    fn blames_only_a_change_just_before_the_failure() {
         for (since, is_blamed) in [("11:50", false), ("12:01", true), ("15:00", false)] {
-            let revision = previous(["09:00", "12:00"], since).unwrap();
+            let revision = find_previous_of_two(["09:00", "12:00"], since).unwrap();
             assert_eq!((revision.number, revision.ended_at_failure), (9, is_blamed), "{since}");
         }
     }
 
     #[test]
-    fn a_rollback_is_not_undone() {
-        assert!(previous(["12:00", "09:00"], "12:01").is_none());
+    fn offers_no_previous_revision_after_a_rollback() {
+        assert!(find_previous_of_two(["12:00", "09:00"], "12:01").is_none());
     }
 }

@@ -1,4 +1,4 @@
-//! What an audit may do in a cluster, as the role that `plimsoll generate rbac` prints: exactly what it reads.
+//! Builds the RBAC roles that `plimsoll generate rbac` prints. They allow exactly the requests that an audit makes.
 
 use std::collections::BTreeMap;
 
@@ -6,33 +6,34 @@ use serde_json::{Value, json};
 
 use crate::kubernetes::{Kind, KindRole};
 
-/// The name of the role.
+/// The name of the ClusterRole for a one-off audit.
 const NAME: &str = "plimsoll-audit";
-/// The name of those of the continuous audit.
+/// The name of the ClusterRole and the Role for the continuous audit.
 const CONTINUOUS: &str = "plimsoll-continuous-audit";
 
-/// The kinds that an audit reads: all of the table but old revisions, which are many and large, and matter only after a crash.
+/// Returns the kinds that an audit lists: all known kinds except revisions, which are many and large, and matter only
+/// after a crash.
 pub(super) fn kinds_read() -> impl Iterator<Item = &'static Kind> {
     Kind::all().iter().filter(|kind| kind.role != KindRole::Revision)
 }
 
-/// How a kind is read: ConfigMaps by their names where there are few, everything else in lists.
+/// Returns the RBAC verbs needed to read a kind. ConfigMaps also need `get`, because a few are fetched by name.
 fn list_verbs(kind: &Kind) -> &'static [&'static str] {
     if kind.name == "ConfigMap" { &["get", "list"] } else { &["list"] }
 }
 
-/// Rules of a role by verbs and group, each with its resources.
+/// The RBAC rules of a role: the resources for each pair of verbs and API group.
 type Rules = BTreeMap<(&'static [&'static str], &'static str), Vec<&'static str>>;
 
-/// The rights that a role gets only on request.
+/// The optional permissions that the audit's role gets only on request.
 #[derive(Clone, Copy)]
 pub(crate) struct ExtraRights {
-    /// To reach the Pods through which running servers are asked.
+    /// True to allow port-forwarding to Pods, through which running Redis servers are queried.
     pub(crate) live: bool,
     pub(crate) logs: bool,
 }
 
-/// The role of an audit of all namespaces.
+/// Builds the ClusterRole for a one-off audit of all namespaces.
 pub(crate) fn audit_role(ExtraRights { live, logs }: ExtraRights) -> Value {
     let mut rules = Rules::new();
     for kind in Kind::all() {
@@ -50,8 +51,8 @@ pub(crate) fn audit_role(ExtraRights { live, logs }: ExtraRights) -> Value {
     build_role(&json!({"name": NAME, "labels": {"app.kubernetes.io/name": "plimsoll"}}), rules)
 }
 
-/// The roles of the continuous audit: for what it reads and reports everywhere, and for the Lease in its own namespace.
-pub(crate) fn continuous_audit_roles(live: bool) -> [Value; 2] {
+/// Builds the continuous audit's ClusterRole, for reading objects and writing reports, and the Role for its Lease.
+pub(crate) fn continuous_audit_roles(allows_port_forward: bool) -> [Value; 2] {
     let mut rules = Rules::new();
     for kind in kinds_read().chain([&Kind::MUTATING_WEBHOOKS]) {
         let verbs: &[&str] = if kind.name == "ConfigMap" { &["get", "list", "watch"] } else { &["list", "watch"] };
@@ -62,7 +63,7 @@ pub(crate) fn continuous_audit_roles(live: bool) -> [Value; 2] {
     }
     rules.insert((&["list"], ""), vec![Kind::EVENT.plural]);
     rules.insert((&["create"], "events.k8s.io"), vec!["events"]);
-    if live {
+    if allows_port_forward {
         allow_port_forward(&mut rules);
     }
     let leases = Rules::from([((&["create", "get", "update"] as &[&str], "coordination.k8s.io"), vec!["leases"])]);
@@ -74,7 +75,7 @@ pub(crate) fn continuous_audit_roles(live: bool) -> [Value; 2] {
 }
 
 fn allow_port_forward(rules: &mut Rules) {
-    // Older API servers ask for `get` where a connection is upgraded, newer ones for `create` too.
+    // Older API servers require `get` to upgrade the connection, and newer ones require `create` too.
     rules.insert((&["create", "get"], ""), vec!["pods/portforward"]);
 }
 
@@ -94,7 +95,7 @@ mod tests {
 
     use super::*;
 
-    /// Kind of role, group, resource and verb of each right.
+    /// Lists each permission of the roles as the role's kind, API group, resource and verb.
     fn rights<'a>(roles: impl IntoIterator<Item = &'a Value>) -> BTreeSet<[String; 4]> {
         let mut rights = BTreeSet::new();
         for role in roles {
@@ -104,7 +105,7 @@ mod tests {
             for rule in role["rules"].as_array().unwrap() {
                 for (resource, verb) in texts(&rule["resources"])
                     .iter()
-                    .flat_map(|of| texts(&rule["verbs"]).into_iter().map(move |verb| (of.clone(), verb)))
+                    .flat_map(|resource| texts(&rule["verbs"]).into_iter().map(move |verb| (resource.clone(), verb)))
                 {
                     let kind = role["kind"].as_str().unwrap().to_owned();
                     rights.insert([kind, texts(&rule["apiGroups"]).concat(), resource, verb]);
@@ -115,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shipped_roles_are_those_that_are_printed() {
+    fn shipped_roles_match_the_generated_roles() {
         let shipped = include_str!("../../deploy/audit/rbac.yaml");
         let shipped: Vec<Value> = serde_saphyr::from_multiple(shipped).unwrap();
         let roles = shipped.iter().filter(|object| object["rules"].is_array());

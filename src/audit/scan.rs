@@ -1,4 +1,4 @@
-//! One reading of a cluster: which kinds, in which scope, and what could not be read.
+//! Reads the objects of a cluster once for an audit, and records the kinds that could not be read.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,55 +18,56 @@ use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json};
 use crate::manifests::{Document, ManifestSet, Unseen};
 use crate::policy::Installed;
 
-/// Texts in the spec of a Redis that may have Sentinels or be a Cluster.
+/// Substrings of a workload's spec which suggest that it uses Sentinel or Redis Cluster.
 const FAILOVER_SIGNS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
 
-/// The namespaces whose Pods are listed side by side.
+/// The maximum number of namespaces whose Pods are listed concurrently.
 const AT_ONCE: usize = 8;
 
-/// What of a cluster is audited.
+/// The namespaces and workloads that an audit covers.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct AuditScope {
-    /// Empty for all namespaces.
+    /// The namespaces to audit; empty for all namespaces.
     pub(crate) namespaces: Vec<String>,
-    /// The labels of the workloads, as kubectl takes them by `-l`; empty for all.
+    /// The label selector for workloads, in the syntax of `kubectl -l`; empty for all workloads.
     pub(crate) selector: String,
 }
 
-/// What was read.
+/// Everything that one audit has read from a cluster.
 pub(crate) struct Scan {
     pub(crate) objects: ManifestSet,
     /// The kinds that could not be read, and why.
     pub(crate) unread: Vec<(&'static Kind, ReadError)>,
-    /// The memory of the nodes, where all Pods of the cluster were listed.
+    /// The memory of the nodes; `None` unless all Pods of the cluster were listed.
     pub(crate) nodes: Option<NodeMemory>,
     pub(crate) pods: Pods,
     pub(crate) installed: Option<Installed>,
 }
 
-/// A kind as it was listed.
+/// The result of listing one kind.
 struct Listed {
     kind: &'static Kind,
-    /// How many there are.
+    /// The number of objects that were listed, including the objects that were not kept.
     objects: usize,
     kept: Result<Vec<Document>, ReadError>,
-    /// Of Pods, what they ask for; of those that are not kept too.
+    /// The resource requests of all listed Pods, including the Pods that were not kept; empty for other kinds.
     requests: Vec<PodRequest>,
-    /// Of Pods that may run Redis, their states.
+    /// The states of the listed Pods that may run Redis; empty for other kinds.
     states: Vec<PodState>,
 }
 
-/// The parts of one item of a list. None is added up while the list is read: a list that is begun anew would count twice.
+/// The data extracted from one item of a list. Totals are computed only afterwards, because a list that restarts would
+/// count items twice.
 struct Item {
     kept: Option<Box<Document>>,
     request: Option<PodRequest>,
     state: Option<Box<PodState>>,
 }
 
-/// Reads a cluster.
+/// Reads the objects that an audit needs from a cluster.
 ///
 /// # Errors
-/// When not one kind of workload could be listed: with the reason of the first.
+/// Fails with the first error if no kind of workload could be listed.
 pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<Scan, ReadError> {
     let config_map = Kind::find("", "ConfigMap");
     let kinds = kinds_read().filter(|kind| Some(*kind) != config_map);
@@ -78,7 +79,7 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         objects += kind.objects;
         requests.extend(kind.requests);
         match kind.kept {
-            Ok(found) => kept.extend(found),
+            Ok(documents) => kept.extend(documents),
             Err(ReadError::NotFound) if kind.kind.is_optional() => {}
             Err(ReadError::Forbidden) if reader.lacks(kind.kind).await => {}
             Err(error) => unread.push((kind.kind, error)),
@@ -93,12 +94,12 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     let pods = complete_pods(reader, scope, &kept, Pods::new(states)).await;
     if let Some(kind) = config_map {
         let names = named_config_maps(kind, kept.iter().map(Document::peek));
-        for listed in scope.surroundings() {
+        for list_scope in scope.surroundings() {
             let mut names = names.clone();
-            names.retain(|name| listed.namespace.is_empty() || name.namespace == listed.namespace);
-            let (found, failure) = read_config_maps(reader, kind, &listed, &names).await;
-            objects += found.len();
-            kept.extend(found.into_iter().map(Document::packed));
+            names.retain(|name| list_scope.namespace.is_empty() || name.namespace == list_scope.namespace);
+            let (config_maps, failure) = read_config_maps(reader, kind, &list_scope, &names).await;
+            objects += config_maps.len();
+            kept.extend(config_maps.into_iter().map(Document::packed));
             unread.extend(failure.map(|error| (kind, error)));
         }
         unread.dedup_by_key(|(kind, _)| *kind);
@@ -111,8 +112,8 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
     Ok(Scan { objects: ManifestSet::of_cluster_documents(kept, objects, unseen), unread, nodes, pods, installed })
 }
 
-/// Lists the Pods of a namespace again where the first list does not suffice: a selector for workloads need not match their
-/// Pods, and a Pod of an older revision is needed whole.
+/// Lists the Pods of a namespace again if the first list is not enough: the label selector for workloads may not match
+/// their Pods, and a Pod of an older revision is needed as a whole object.
 async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Document], pods: Pods) -> Pods {
     let mut namespaces = BTreeSet::new();
     for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::is_judged)) {
@@ -125,16 +126,16 @@ async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Docum
     let mut states = pods.into_states();
     let mut lists =
         stream::iter(namespaces).map(|namespace| list_whole_pods(reader, kind, namespace)).buffer_unordered(AT_ONCE);
-    let (mut again, mut listed) = (Vec::new(), BTreeSet::new());
-    while let Some((namespace, found)) = lists.next().await {
-        // The first list has reported a missing right.
-        if let Ok(found) = found {
-            again.extend(found);
-            listed.insert(namespace);
+    let (mut relisted_pods, mut relisted_namespaces) = (Vec::new(), BTreeSet::new());
+    while let Some((namespace, result)) = lists.next().await {
+        // An error is ignored here, because the first list of Pods has already reported the missing permission.
+        if let Ok(namespace_pods) = result {
+            relisted_pods.extend(namespace_pods);
+            relisted_namespaces.insert(namespace);
         }
     }
-    states.retain(|state| !listed.contains(&state.name.namespace));
-    states.extend(again);
+    states.retain(|state| !relisted_namespaces.contains(&state.name.namespace));
+    states.extend(relisted_pods);
     Pods::new(states)
 }
 
@@ -144,19 +145,19 @@ async fn list_whole_pods(
     namespace: String,
 ) -> (String, Result<Vec<PodState>, ReadError>) {
     let scope = ListScope { namespace, selector: String::new() };
-    let found = reader.list(kind, &scope, |item| read_whole_pod(kind, item)).await;
-    (scope.namespace, found)
+    let pods = reader.list(kind, &scope, |item| read_whole_pod(kind, item)).await;
+    (scope.namespace, pods)
 }
 
-fn read_whole_pod(kind: &Kind, item: &str) -> Option<PodState> {
-    let mut pod = PodState::parse(kind, item)?;
+fn read_whole_pod(kind: &Kind, item_json: &str) -> Option<PodState> {
+    let mut pod = PodState::parse(kind, item_json)?;
     let mut state = PodState::read(&pod)?;
     take_out_unread(&mut pod);
     state.object = Some(Arc::new(json::compact(pod)));
     Some(state)
 }
 
-/// The memory of the nodes, of which these Pods ask for some; nothing where either can't be read.
+/// Lists the nodes and measures their memory against the Pods' `requests`; `None` if nodes or Pods can't be read.
 async fn read_nodes(
     reader: &ClusterReader,
     requests: &[PodRequest],
@@ -173,28 +174,28 @@ async fn read_nodes(
     }
 }
 
-/// The memory of the nodes among saved objects; nothing without nodes or without Pods.
-pub(crate) fn measure_saved_nodes(saved: &ManifestSet) -> Option<NodeMemory> {
-    let nodes: Vec<Node> = saved.of_kind("Node").filter_map(Node::of).collect();
+/// Measures the memory of the nodes in a cluster dump; `None` if the dump has no nodes or no Pods.
+pub(crate) fn measure_saved_nodes(dump: &ManifestSet) -> Option<NodeMemory> {
+    let nodes: Vec<Node> = dump.of_kind("Node").filter_map(Node::of).collect();
     if nodes.is_empty() {
         return None;
     }
-    let requests: Vec<PodRequest> = saved.of_kind("Pod").filter_map(PodRequest::of).collect();
+    let requests: Vec<PodRequest> = dump.of_kind("Pod").filter_map(PodRequest::of).collect();
     NodeMemory::measure(&nodes, &requests).filter(|_| !requests.is_empty())
 }
 
 async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> Listed {
-    let counts = kind.name == "Pod" && scope.is_whole_cluster();
+    let reads_pod_requests = kind.name == "Pod" && scope.is_whole_cluster();
     let (mut objects, mut kept, mut requests, mut states) = (0, Vec::new(), Vec::new(), Vec::new());
-    for listed in scope.of_kind(kind) {
-        let found = match reader.list(kind, &listed, |item| Some(read_item(kind, item, counts))).await {
-            Ok(found) => found,
+    for list_scope in scope.of_kind(kind) {
+        let items = match reader.list(kind, &list_scope, |item| Some(read_item(kind, item, reads_pod_requests))).await {
+            Ok(items) => items,
             Err(error) => {
                 return Listed { kind, objects: 0, kept: Err(error), requests: Vec::new(), states: Vec::new() };
             }
         };
-        objects += found.len();
-        for item in found {
+        objects += items.len();
+        for item in items {
             kept.extend(item.kept.map(|document| *document));
             requests.extend(item.request);
             states.extend(item.state.map(|state| *state));
@@ -203,15 +204,18 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
     Listed { kind, objects, kept: Ok(kept), requests, states }
 }
 
-fn read_item(kind: &Kind, item: &str, counts: bool) -> Item {
-    let request = if counts { PodRequest::read(item) } else { None };
-    let pod = if kind.name == "Pod" { PodState::parse(kind, item) } else { None };
-    let kept = choose(kind, item).map(|object| Box::new(Document::packed(Arc::new(object))));
+fn read_item(kind: &Kind, item_json: &str, reads_pod_requests: bool) -> Item {
+    let request = if reads_pod_requests { PodRequest::read(item_json) } else { None };
+    let pod = if kind.name == "Pod" { PodState::parse(kind, item_json) } else { None };
+    let kept = choose(kind, item_json).map(|object| Box::new(Document::packed(Arc::new(object))));
     Item { kept, request, state: pod.as_ref().and_then(PodState::read).map(Box::new) }
 }
 
-/// The ConfigMaps that workloads name.
-pub(super) fn named_config_maps(kind: &Kind, objects: impl Iterator<Item = Arc<Value>>) -> BTreeSet<ObjectRef> {
+/// Lists the ConfigMaps that Redis workloads, and some of their clients, refer to.
+pub(super) fn named_config_maps(
+    config_map_kind: &Kind,
+    objects: impl Iterator<Item = Arc<Value>>,
+) -> BTreeSet<ObjectRef> {
     let mut names = BTreeSet::new();
     let mut clients = Vec::new();
     let mut with_server = BTreeSet::new();
@@ -224,7 +228,9 @@ pub(super) fn named_config_maps(kind: &Kind, objects: impl Iterator<Item = Arc<V
         let workload = ObjectRef::of(&object);
         if Kind::of(&workload).is_some_and(Kind::is_judged) {
             let named = config_maps_of(&object).into_iter();
-            names.extend(named.map(|name| ObjectRef::new(kind.api_version, kind.name, &workload.namespace, name)));
+            names.extend(named.map(|name| {
+                ObjectRef::new(config_map_kind.api_version, config_map_kind.name, &workload.namespace, name)
+            }));
         }
         if Kind::of(&workload).is_some_and(|kind| kind.role == KindRole::Workload) {
             with_server.insert(workload.namespace.clone());
@@ -233,7 +239,8 @@ pub(super) fn named_config_maps(kind: &Kind, objects: impl Iterator<Item = Arc<V
             with_failover.insert(workload.namespace);
         }
     }
-    // A cluster has many other ConfigMaps, so only clients of Sentinel or Cluster count, known applications and proxies.
+    // To avoid reading most ConfigMaps of a cluster, only these clients count: known applications, proxies, and any
+    // client in a namespace with Sentinel or Redis Cluster.
     for NamedClient { name, client } in clients {
         let namespace = &name.namespace;
         if !with_failover.contains(namespace) && !with_server.contains(namespace) {
@@ -243,14 +250,18 @@ pub(super) fn named_config_maps(kind: &Kind, objects: impl Iterator<Item = Arc<V
             continue;
         }
         names.extend(
-            client.config_maps.iter().map(|named| ObjectRef::new(kind.api_version, kind.name, &name.namespace, named)),
+            client
+                .config_maps
+                .iter()
+                .map(|named| ObjectRef::new(config_map_kind.api_version, config_map_kind.name, &name.namespace, named)),
         );
     }
     names
 }
 
 impl AuditScope {
-    /// Which objects of a kind are listed. Policies, exceptions and the labels of namespaces hold from wherever they are.
+    /// Returns the list requests for a kind. Policies, exceptions and Namespaces are always listed cluster-wide,
+    /// because they apply to the audited namespaces from outside.
     fn of_kind(&self, kind: &Kind) -> Vec<ListScope> {
         if !kind.namespaced || kind.role == KindRole::Policy {
             return vec![ListScope::default()];
@@ -268,7 +279,8 @@ impl AuditScope {
         self.namespaces.is_empty() && self.selector.is_empty()
     }
 
-    /// Everything in the namespaces that are audited. Each has its own list, since a team may have rights only there.
+    /// Returns one list scope for each audited namespace, without a selector. The lists are separate because a team may
+    /// have permissions only in its own namespaces.
     fn surroundings(&self) -> Vec<ListScope> {
         if self.namespaces.is_empty() {
             return vec![ListScope::default()];
@@ -276,10 +288,11 @@ impl AuditScope {
         self.namespaces.iter().map(|name| ListScope { namespace: name.clone(), selector: String::new() }).collect()
     }
 
-    /// What of the cluster is unknown where it was not found.
+    /// Returns the kinds and namespaces for which an object that was not found is unknown rather than absent.
     pub(super) fn unseen(&self, unread: &[(&'static Kind, ReadError)]) -> Unseen {
         let mut unseen = Unseen { namespaces: self.namespaces.clone(), ..Unseen::default() };
-        // Rollouts are asked for only to find that of a Deployment, and all of those are kept.
+        // Argo Rollouts are looked up only to find the Rollout that refers to a Deployment, and all such Rollouts are
+        // kept.
         for kind in Kind::all().iter().filter(|kind| **kind != Kind::ROLLOUT) {
             if matches!(kind.role, KindRole::Workload | KindRole::Controller) {
                 unseen.kinds.insert(kind, "only what runs Redis is kept".to_owned());

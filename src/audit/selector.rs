@@ -1,18 +1,19 @@
-//! Label selectors as kubectl takes them by `-l`, for saved objects: there is no API server to read them.
+//! Parses label selectors in the syntax of `kubectl -l`. They filter a cluster dump, for which no API server does that.
 
 use std::collections::BTreeSet;
 
 use kube::core::{Expression, Selector};
 
-/// A requirement that can't be read.
+/// The error for a requirement of a label selector that can't be parsed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a label selector: write KEY=VALUE, KEY!=VALUE, KEY in (A,B), KEY or !KEY")]
 pub(crate) struct SelectorError(String);
 
-/// Reads `app=redis,tier!=test,zone in (a,b),owner,!legacy`. An empty text selects everything.
+/// Parses a label selector such as `app=redis,tier!=test,zone in (a,b),owner,!legacy`. An empty text selects
+/// everything.
 ///
 /// # Errors
-/// With the requirement that can't be read.
+/// Fails with the first requirement that can't be parsed.
 pub(crate) fn parse_selector(text: &str) -> Result<Selector, SelectorError> {
     if text.trim().is_empty() {
         return Ok(Selector::default());

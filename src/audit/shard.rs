@@ -1,19 +1,19 @@
-//! Part of an audit, as one of several that run at once, such as the Pods of an Indexed Job.
+//! Splits an audit by namespace into shards that can run in parallel, for example as the Pods of an Indexed Job.
 
 use std::str::FromStr;
 
 use sha2::{Digest as _, Sha256};
 
-/// One of several parts into which the namespaces of a cluster fall, the same ones at every run.
+/// A subset of a cluster's namespaces, chosen by a hash of the name, so that it is the same in every run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Shard {
-    /// From 0.
+    /// The zero-based number of this shard.
     index: u32,
     count: u32,
 }
 
 impl Shard {
-    /// Whether a namespace belongs to it: each one does to one shard.
+    /// Returns true if the namespace belongs to this shard. Each namespace belongs to exactly one shard.
     pub(crate) fn holds(self, namespace: &str) -> bool {
         let digest = Sha256::digest(namespace);
         let number = digest.iter().take(8).fold(0_u64, |number, byte| number << 8 | u64::from(*byte));
@@ -21,7 +21,7 @@ impl Shard {
     }
 }
 
-/// A text that does not name a shard.
+/// The error for a text that is not a valid `INDEX/COUNT`.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("write INDEX/COUNT, the first one being 0/COUNT")]
 pub(crate) struct ShardError;
@@ -29,7 +29,7 @@ pub(crate) struct ShardError;
 impl FromStr for Shard {
     type Err = ShardError;
 
-    /// Reads `2/8`: the third of eight.
+    /// Parses `INDEX/COUNT`. For example, `2/8` is the third of eight shards.
     fn from_str(text: &str) -> Result<Self, ShardError> {
         let numbers = text.split_once('/').and_then(|(index, count)| Some((index.parse().ok()?, count.parse().ok()?)));
         let shard = numbers.filter(|(index, count)| index < count).map(|(index, count)| Self { index, count });
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_shard_is_refused() {
+    fn rejects_malformed_and_out_of_range_shards() {
         for wrong in ["", "1", "8/8", "0/0", "-1/2", "a/b", "1/2/3"] {
             assert!(wrong.parse::<Shard>().is_err(), "{wrong}");
         }
