@@ -1,4 +1,4 @@
-//! What fixes write in files, for programs that apply them to the text.
+//! Converts fixes into text edits, for programs that apply them to the files.
 
 use json_patch::PatchOperation;
 
@@ -7,14 +7,14 @@ use crate::kubernetes::{Place, Pointer};
 use crate::manifests::{ManifestWorkload, locate_values_in_manifests};
 use crate::report::TextEdit;
 
-/// A value that a fix puts in the place of another one.
+/// A scalar value that a fix replaces, with the new text.
 struct Replacement {
     at: Place,
     text: String,
 }
 
-/// The edits of each finding, in their order. A fix that does more than replace values has none: where to add a line, and
-/// how its file writes such lines, is for people.
+/// Returns the text edits of each finding, in the order of `judged`. A fix that does more than replace values gets
+/// none, because the user must decide where to add a line and how to format it.
 pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<TextEdit>> {
     let replacements: Vec<Vec<Replacement>> = judged.iter().map(|(_, judged)| collect_replacements(judged)).collect();
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
@@ -26,7 +26,7 @@ pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<Tex
     for replacements in replacements {
         let located: Vec<_> = locations.by_ref().take(replacements.len()).collect();
         let edits = located.into_iter().zip(replacements);
-        // Half a fix may do harm.
+        // If one value can't be located, the fix gets no edits at all, because half a fix may do harm.
         let edits: Option<Vec<TextEdit>> = edits
             .map(|(location, replacement)| Some(TextEdit { location: location?, text: replacement.text }))
             .collect();
@@ -35,7 +35,7 @@ pub(crate) fn find_edits(judged: &[(&ManifestWorkload, &Judged)]) -> Vec<Vec<Tex
     all
 }
 
-/// What the patches of a finding replace; nothing where they do anything else.
+/// Lists the scalar values that a finding's patches replace; empty if the patches do anything else.
 fn collect_replacements(judged: &Judged) -> Vec<Replacement> {
     let mut replacements = Vec::new();
     for patch in &judged.patches {
@@ -45,7 +45,7 @@ fn collect_replacements(judged: &Judged) -> Vec<Replacement> {
                 _ => return Vec::new(),
             };
             let at = Place::new(patch.object.clone(), Pointer::new(replaced.path.as_str()));
-            // A scalar of JSON is one of YAML too, whichever of them the file is.
+            // A JSON scalar is also valid YAML, so the text suits both file formats.
             replacements.push(Replacement { at, text: replaced.value.to_string() });
         }
     }

@@ -1,4 +1,4 @@
-//! Reads the source lines of findings. A location may be in a file that holds no manifest, such as a chart's values.
+//! Reads the source lines of findings. A location may be in a file that contains no manifest, such as a chart's values.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use crate::manifests::{ManifestWorkload, STDIN, map_in_parallel, read_file};
 use crate::report::{Excerpts, WantedExcerpt, take_excerpts};
 use crate::yaml::{Location, decode};
 
-/// Collects locations by their files, so that each is read once.
+/// The source lines to read, grouped by file, so that each file is read once.
 #[derive(Default)]
 pub(super) struct ExcerptReader<'a> {
     files: BTreeMap<&'a str, SourceFile<'a>>,
@@ -17,13 +17,13 @@ pub(super) struct ExcerptReader<'a> {
 
 struct SourceFile<'a> {
     name: &'a str,
-    /// Any place in it, by which its text is found if it is not on disk.
+    /// Any workload and place in this file. They give access to the file's text if it is not on disk.
     place: (&'a ManifestWorkload<'a>, &'a Place),
     wanted: Vec<WantedExcerpt<'a>>,
 }
 
 impl<'a> ExcerptReader<'a> {
-    /// Asks for the line of a workload's place.
+    /// Requests the source line at `location`, which `read_all_excerpts` reads later.
     pub(super) fn add(
         &mut self,
         place: (&'a ManifestWorkload<'a>, &'a Place),
@@ -35,7 +35,7 @@ impl<'a> ExcerptReader<'a> {
         file.wanted.push(WantedExcerpt { location, quoted });
     }
 
-    /// Reads all files. One that can't be read again has no excerpts.
+    /// Reads the requested source lines from all files. A file that can't be read again gives no excerpts.
     pub(super) fn read(self) -> Excerpts {
         let files: Vec<SourceFile> = self.files.into_values().collect();
         let excerpts = map_in_parallel(&files, |file| Some(take_excerpts(&file.text()?, &file.wanted)));
@@ -50,7 +50,7 @@ impl<'a> SourceFile<'a> {
         if self.name != STDIN && path.is_file() {
             return Some(decode(read_file(path).ok()?).ok()?.0.into());
         }
-        // Standard input and pipes can be read only once.
+        // Standard input and pipes can be read only once, so the text that was kept in memory is used.
         workload.held_text(place).map(Cow::Borrowed)
     }
 }

@@ -1,4 +1,4 @@
-//! Adds judged workloads to a report, with the place of each finding where it is in a file.
+//! Adds judged workloads to a report, with the file and line of each finding.
 
 use serde_json::Value;
 
@@ -15,27 +15,27 @@ use crate::rules::{Context, Derivation, Door, Finding, Lifecycle, Scene, Writes,
 use crate::workload::{Topology, Workload};
 use crate::yaml::Location;
 
-/// A workload and what was found on it.
+/// A workload with its findings.
 struct JudgedWorkload<'a> {
     workload: ManifestWorkload<'a>,
     root: Place,
     findings: Vec<CheckedFinding>,
 }
 
-/// How much is found out about places in files.
+/// The amount of source information that a report has for each finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// Where findings are.
+    /// Only the file and line of each finding.
     Places,
-    /// Also the text that their fixes would write, and the memory that they add.
+    /// The locations, the text edits of the fixes, and the memory that the fixes add.
     Edits,
-    /// Their source lines too.
+    /// The locations and the source lines of the findings.
     Excerpts,
-    /// Both edits and source lines.
+    /// The locations, the text edits and the source lines.
     All,
 }
 
-/// Adds workloads to a report. `findings` holds those of each.
+/// Adds workloads to a report. `findings` has one list for each workload, in the same order.
 pub(crate) fn add_workloads(
     report: &mut RunReport,
     workloads: Vec<ManifestWorkload>,
@@ -49,25 +49,25 @@ pub(crate) fn add_workloads(
     }
     let mut findings: Vec<Vec<CheckedFinding>> = findings.into_iter().map(to_checked).collect();
     add_newer_actions(&mut findings, &workloads, policies);
-    let mut found = Vec::with_capacity(workloads.len());
+    let mut judged_workloads = Vec::with_capacity(workloads.len());
     for (workload, findings) in workloads.into_iter().zip(findings) {
         let root = Place::new(workload.name().clone(), Pointer::root());
-        found.push(JudgedWorkload { workload, root, findings });
+        judged_workloads.push(JudgedWorkload { workload, root, findings });
     }
-    let locations = locate_all(&found);
-    report.excerpts.extend(collect_excerpts(&found, &locations, detail));
+    let locations = locate_all(&judged_workloads);
+    report.excerpts.extend(collect_excerpts(&judged_workloads, &locations, detail));
     let mut locations = locations.into_iter();
-    let mut edits = collect_edits(&found, detail).into_iter();
+    let mut edits = collect_edits(&judged_workloads, detail).into_iter();
 
-    for JudgedWorkload { workload, findings, .. } in found {
+    for JudgedWorkload { workload, findings, .. } in judged_workloads {
         let spot = locations.next().flatten();
         let purpose = workload.purpose(policies);
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
         report.has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
         let mut located = Vec::with_capacity(findings.len());
-        for found in findings {
-            let found = with_locations(found, &mut locations);
-            located.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..found });
+        for finding in findings {
+            let finding = with_locations(finding, &mut locations);
+            located.push(CheckedFinding { edits: edits.next().unwrap_or_default(), ..finding });
         }
         let mut checked = CheckedWorkload {
             component: workload.made_name(),
@@ -86,11 +86,11 @@ pub(crate) fn add_workloads(
     }
 }
 
-/// Locates each workload, followed by the places of its findings.
-fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
+/// Returns a flat list of source locations: for each workload its own, followed by those of its findings' places.
+fn locate_all(workloads: &[JudgedWorkload]) -> Vec<Option<Location>> {
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
     let mut whole_objects = Vec::new();
-    for JudgedWorkload { workload, root, findings } in found {
+    for JudgedWorkload { workload, root, findings } in workloads {
         wanted.push((workload, root));
         for place in findings.iter().flat_map(|checked| places(checked.finding())) {
             if workload.is_rendered() && place.at == Pointer::root() {
@@ -101,7 +101,8 @@ fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
     }
     let mut locations = locate_in_manifests(&wanted);
     for index in whole_objects {
-        // A rendered object is located at its chart or overlay, but a finding belongs where the object is written.
+        // The root of a rendered object maps to its chart or overlay. Locating `kind` instead finds the file that
+        // defines the object.
         let (Some((workload, place)), Some(location)) = (wanted.get(index), locations.get_mut(index)) else { continue };
         let kind = Place::new(place.object.clone(), Pointer::root().key("kind"));
         *location = locate_in_manifests(&[(*workload, &kind)]).pop().flatten();
@@ -109,7 +110,8 @@ fn locate_all(found: &[JudgedWorkload]) -> Vec<Option<Location>> {
     locations
 }
 
-/// Returns the model to show, in which a master is part of a replication if other workloads follow it.
+/// Converts a workload into the model for the report. A master gets the topology `Replication` if other workloads
+/// replicate from it.
 pub(crate) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let is_master =
@@ -121,31 +123,32 @@ pub(crate) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
     model
 }
 
-/// Judges a server of which no object is known.
+/// Judges a running server that has no Kubernetes object.
 pub(crate) fn report_server(server: Workload, policies: &Policies) -> CheckedWorkload {
     let judged = engine::judge(policies, &server, &Value::Null, &Snapshot::new());
     CheckedWorkload::new(Box::new(server), to_checked(judged))
 }
 
-/// What the fixes of all findings write in files, in their order.
-fn collect_edits(found: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>> {
+/// Returns the text edits of each finding's fix, in order; empty if `detail` asks for no edits.
+fn collect_edits(workloads: &[JudgedWorkload], detail: Detail) -> Vec<Vec<TextEdit>> {
     if matches!(detail, Detail::Places | Detail::Excerpts) {
         return Vec::new();
     }
-    let judged = found
-        .iter()
-        .flat_map(|found| found.findings.iter().map(move |checked| (&found.workload, &checked.weighed.judged)));
+    let judged = workloads.iter().flat_map(|judged_workload| {
+        judged_workload.findings.iter().map(move |checked| (&judged_workload.workload, &checked.weighed.judged))
+    });
     find_edits(&judged.collect::<Vec<_>>())
 }
 
-/// Reads the source lines of all findings. `locations` has each workload's own, then those of its findings.
-fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], detail: Detail) -> Excerpts {
+/// Reads the source lines of all findings. `locations` has, for each workload, its own location and then those of its
+/// findings.
+fn collect_excerpts(workloads: &[JudgedWorkload], locations: &[Option<Location>], detail: Detail) -> Excerpts {
     if matches!(detail, Detail::Places | Detail::Edits) {
         return Excerpts::new();
     }
     let mut reader = ExcerptReader::default();
     let mut locations = locations.iter();
-    for JudgedWorkload { workload, findings, .. } in found {
+    for JudgedWorkload { workload, findings, .. } in workloads {
         locations.next();
         for finding in findings.iter().map(CheckedFinding::finding) {
             for (place, location) in places(finding).zip(&mut locations) {
@@ -158,30 +161,30 @@ fn collect_excerpts(found: &[JudgedWorkload], locations: &[Option<Location>], de
     reader.read()
 }
 
-/// The places of a finding: its own, then the related ones.
+/// Lists the places of a finding: the main place first, then the related places.
 pub(super) fn places(finding: &Finding) -> impl Iterator<Item = &Place> {
     std::iter::once(&finding.at).chain(finding.related.iter().map(|related| &related.place))
 }
 
-/// Gives a finding the locations of its places, which are the next of all.
+/// Sets the source locations of a finding, by taking one item from `locations` for each of its places.
 pub(super) fn with_locations(
-    mut found: CheckedFinding,
+    mut finding: CheckedFinding,
     locations: &mut impl Iterator<Item = Option<Location>>,
 ) -> CheckedFinding {
-    found.spot = locations.next().flatten();
-    for related in &mut found.related {
+    finding.spot = locations.next().flatten();
+    for related in &mut finding.related {
         *related = locations.next().flatten();
     }
-    found
+    finding
 }
 
 fn to_checked(findings: Vec<impl Into<DetailedFinding>>) -> Vec<CheckedFinding> {
     findings.into_iter().map(|finding| CheckedFinding::new(finding.into())).collect()
 }
 
-/// Lists the exceptions that are expired, about to expire or unused.
+/// Returns a finding for each exception that is expired, about to expire or unused.
 pub(crate) fn check_exceptions(policies: &Policies, report: &RunReport) -> Vec<CheckedFinding> {
     let workloads = report.workloads.iter().map(|reported| &reported.workload.object);
-    let judged = engine::exception_findings(policies, workloads, report.all().map(|found| &found.weighed.judged));
+    let judged = engine::exception_findings(policies, workloads, report.all().map(|finding| &finding.weighed.judged));
     to_checked(judged)
 }

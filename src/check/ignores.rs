@@ -1,4 +1,4 @@
-//! Finds the `[[ignore]]` entries of plimsoll.toml that reach further under a newer ruleset.
+//! Finds the `[[ignore]]` entries of plimsoll.toml that would suppress more findings under a newer ruleset.
 
 use std::fs;
 
@@ -8,21 +8,22 @@ use crate::report::RunReport;
 use crate::rules::ruleset::{Ruleset, ignores_by_file_of_finding};
 use crate::yaml::Diagnostic;
 
-/// Names the findings that still count under an older ruleset, although an entry lists their file.
+/// Returns a note for each finding that an `[[ignore]]` entry fails to suppress under an older ruleset, although the
+/// entry lists the finding's file.
 pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[Ignored]) -> Vec<Diagnostic> {
     let ruleset = Ruleset::first_with(ignores_by_file_of_finding);
     let mut notes = Vec::new();
-    for reported in &report.workloads {
-        for located in reported.findings.iter().filter(|located| located.counts()) {
-            let (Some(heading), Some(spot)) = (&reported.spot, &located.spot) else { continue };
-            let rule = &located.finding().rule;
+    for workload in &report.workloads {
+        for finding in workload.findings.iter().filter(|finding| finding.counts()) {
+            let (Some(workload_spot), Some(spot)) = (&workload.spot, &finding.spot) else { continue };
+            let rule = &finding.finding().rule;
             let mut of_rule = entries.iter().filter(|entry| ignore_item_matches_rule(&entry.rule, rule));
             if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.lists(&file))) {
                 continue;
             }
             let message = format!(
                 "[[ignore]] does not silence {rule} in {}; add {} to its paths, or name ruleset {ruleset}",
-                spot.file, heading.file
+                spot.file, workload_spot.file
             );
             let note = Diagnostic::of_file("plimsoll.toml", message);
             if !notes.contains(&note) {

@@ -1,6 +1,7 @@
 //! Builds the report on a set of manifests: locates the findings, and adds source lines, edits and unjudged inputs.
 //!
-//! `project` does so for `plimsoll check`, and an audit shares `findings`. Nothing here prints.
+//! `project` builds the report for `plimsoll check`, and the cluster audit shares `findings`. This module prints
+//! nothing.
 
 mod edits;
 mod excerpts;

@@ -20,7 +20,7 @@ pub(crate) struct ProjectCheck<'a> {
 }
 
 impl<'a> ProjectCheck<'a> {
-    /// Returns the workloads of all sets; with `--changed`, those that a changed file affects.
+    /// Returns all workloads of the project; with `--changed`, only the workloads that a changed file affects.
     pub(crate) fn find_workloads(&self) -> Vec<ManifestWorkload<'a>> {
         let mut workloads: Vec<_> =
             self.project.sets().flat_map(|set| set.workloads_under(Some(self.policies))).collect();
@@ -30,7 +30,8 @@ impl<'a> ProjectCheck<'a> {
         workloads
     }
 
-    /// Judges the workloads. For the text, it also notes what `fix` would try on the same paths.
+    /// Judges the workloads and builds the report. If source lines are wanted, it also notes the fixes that `plimsoll
+    /// fix` would try on `paths`.
     pub(crate) fn report(&self, workloads: Vec<ManifestWorkload>, paths: &[PathBuf]) -> RunReport {
         let previews = match self.detail {
             Detail::Excerpts | Detail::All => preview_fixes(&workloads, self.policies, paths),
@@ -40,7 +41,7 @@ impl<'a> ProjectCheck<'a> {
         if let Some(reached) = ReachedWorkloads::new(self.project, self.policies) {
             for (workload, findings) in workloads.iter().zip(&mut findings) {
                 let is_reached = reached.choose_findings(workload);
-                findings.retain(|found| is_reached(&found.judged));
+                findings.retain(|finding| is_reached(&finding.judged));
             }
         }
         let mut report = self.build_report(workloads, findings);
@@ -50,7 +51,7 @@ impl<'a> ProjectCheck<'a> {
         report
     }
 
-    /// Reports the change that led to this project.
+    /// Builds the report of `check --before` from the comparison of the old and the new manifests.
     pub(crate) fn report_change(&self, mut compared: Compared) -> RunReport {
         compared.comparison.unchanged_not_judged = self.project.unjudged.list_unchanged();
         RunReport { comparison: Some(compared.comparison), ..self.build_report(compared.workloads, compared.decisions) }
@@ -72,21 +73,25 @@ impl<'a> ProjectCheck<'a> {
     }
 }
 
-/// Lists the findings on exceptions, each with its place in the files that hold them.
-pub(crate) fn locate_exceptions(policies: &Policies, report: &RunReport, files: &[PathBuf]) -> Vec<CheckedFinding> {
+/// Lists the findings on exceptions, each with its source location in `exception_files`.
+pub(crate) fn locate_exceptions(
+    policies: &Policies,
+    report: &RunReport,
+    exception_files: &[PathBuf],
+) -> Vec<CheckedFinding> {
     let findings = check_exceptions(policies, report);
     if findings.is_empty() {
         return findings;
     }
-    let documents = Manifests::read(files).documents;
+    let documents = Manifests::read(exception_files).documents;
     let mut located = Vec::with_capacity(findings.len());
-    for found in findings {
+    for finding in findings {
         let mut locations = Vec::new();
-        for place in places(found.finding()) {
+        for place in places(finding.finding()) {
             let document = documents.iter().find(|document| document.name == place.object);
             locations.push(document.and_then(|document| locate_places(&[(document, place)]).pop()));
         }
-        located.push(with_locations(found, &mut locations.into_iter()));
+        located.push(with_locations(finding, &mut locations.into_iter()));
     }
     located
 }
