@@ -1,4 +1,5 @@
-//! Notes that a change is harmless only from Argo CD 3.4, which first obeys `Prune` and `Delete` of a whole Application.
+//! Warns about changes that are safe only with Argo CD 3.4 or later. Older versions ignore the sync options `Prune` and
+//! `Delete` on a whole Application.
 
 use super::deployers::{Deployers, relies_on_delete_option};
 use super::effect::Update;
@@ -10,7 +11,7 @@ const PRUNE: &str =
     "Argo CD before 3.4 ignores the Application's `Prune` option, and may delete what leaves the manifests";
 const DELETE: &str = "Argo CD before 3.4 ignores the Application's `Delete=false`, and deletes its objects with it";
 
-/// Returns the note for a deployer that is deleted.
+/// Returns a warning if the change deletes an Application whose objects survive only through `Delete=false`.
 pub(super) fn note_deletion(deployers: &Deployers, old: &Side, new: &Side) -> Option<String> {
     let is_spared = deployers.chain.iter().any(|owner| {
         relies_on_delete_option(owner.object())
@@ -19,12 +20,13 @@ pub(super) fn note_deletion(deployers: &Deployers, old: &Side, new: &Side) -> Op
     is_spared.then(|| DELETE.to_owned())
 }
 
-/// Returns the note for an Application that its ApplicationSet no longer generates.
+/// Returns a warning if an Application that its ApplicationSet no longer generates relies on `Delete=false`.
 pub(super) fn note_lost_application(deployers: &Deployers) -> Option<String> {
     relies_on_delete_option(deployers.chain.first()?.object()).then(|| DELETE.to_owned())
 }
 
-/// Returns the note for an update that takes a claim, a Namespace or the old workload out of the manifests.
+/// Returns a warning if an update removes a claim, a Namespace or the old workload, and only the `Prune` option keeps
+/// it.
 pub(super) fn note_pruning(update: &Update, applier: Applier, dropped: &[DroppedObject]) -> Option<String> {
     let loses_claim = update.objects.iter().any(|object| {
         object.name.kind == "PersistentVolumeClaim"
@@ -36,7 +38,7 @@ pub(super) fn note_pruning(update: &Update, applier: Applier, dropped: &[Dropped
     is_spared.then(|| PRUNE.to_owned())
 }
 
-/// Returns the note for a workload that is removed.
+/// Returns a warning if a removed workload survives only through the Application's `Prune` or `Delete` option.
 pub(super) fn note_removal(deployers: &Deployers, old: &Side, new: &Side) -> Option<String> {
     let stays = deployers.chain.first().is_some_and(|owner| !new.owners.list_namesakes(*owner).is_empty());
     if stays && has_prune_option(deployers.applier()) {

@@ -1,11 +1,13 @@
-//! Words the places that a change touches. Only images, replicas and resources are quoted: the rest may hold a password.
+//! Describes changed fields for the report. Only the values of images, replicas and resources are shown, because other
+//! fields may contain a password.
 
 use serde_json::Value;
 
 use super::differences::ChangedObject;
 use crate::kubernetes::{Pointer, plain, text};
 
-/// Describes a place of a workload or an operator's resource. `template` is the pointer to its Pod template.
+/// Describes one changed field of a workload or an operator's resource. `template` is the JSON pointer to its Pod
+/// template.
 pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: &Pointer) -> String {
     let segments: Vec<String> = place.segments().collect();
     let keys: Vec<&str> = segments.iter().map(String::as_str).collect();
@@ -33,12 +35,12 @@ pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: 
     }
 }
 
-fn quote(object: &ChangedObject, place: &Pointer, name: &str, if_unset: &str) -> String {
+fn quote(object: &ChangedObject, place: &Pointer, label: &str, if_unset: &str) -> String {
     let show = |side: &Value| match place.find(side) {
         Some(value @ (Value::String(_) | Value::Number(_))) => shorten_digest(plain(value)),
         _ => if_unset.to_owned(),
     };
-    format!("{name} {} to {}", show(&object.old), show(&object.new))
+    format!("{label} {} to {}", show(&object.old), show(&object.new))
 }
 
 fn shorten_digest(mut image: String) -> String {

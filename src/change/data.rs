@@ -1,4 +1,4 @@
-//! The outcome of a change for a server's data. It comes back only if nothing is in doubt.
+//! Predicts what a manifest change does to a server's data. The data is reported as restored only if that is certain.
 
 use crate::engine::DetailedFinding;
 use crate::kubernetes::json;
@@ -9,14 +9,14 @@ use crate::rules::{
 };
 use crate::workload::Topology;
 
-/// Adds the worst outcome for the data of the workload's servers.
+/// Sets `change.data` to the worst outcome for the data among the workload's servers.
 pub(super) fn add_data(change: &mut Change, scene: &Scene) {
     let may_fail_over = change.kind == ChangeKind::Restarted
         && matches!(scene.workload().topology, Topology::Sentinel | Topology::Cluster)
         && !(scene.fails_over_within() && scene.find_full_stop().is_some());
     for succession in scene.successions() {
         let mut reason = find_doubt(scene, &succession).map(str::to_owned);
-        let (outcome, home) = match &succession.fate {
+        let (outcome, location) = match &succession.fate {
             DataFate::Deleted(deletion) => {
                 reason = Some(deletion.to_string());
                 (
@@ -29,24 +29,26 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
             DataFate::WithMaster => (DataOutcome::FromMaster, None),
             DataFate::NeverKept if may_fail_over => (DataOutcome::OnlyInReplicas, None),
             DataFate::NeverKept => (DataOutcome::Lost, None),
-            DataFate::Loaded(home) if reason.is_none() => (DataOutcome::Loaded, Some(home.to_string())),
-            DataFate::Loaded(home) | DataFate::VolumeKept(home) => (DataOutcome::Unknown, Some(home.to_string())),
-            DataFate::NoLongerSaved(home) => (DataOutcome::NoLongerSaved, Some(home.to_string())),
-            DataFate::LeftBehind { from, .. } => (DataOutcome::LeftBehind, Some(from.to_string())),
-            DataFate::FileRenamed(home, _) | DataFate::AofIgnored(home) | DataFate::SnapshotIgnored(home) => {
-                (DataOutcome::NotLoaded, Some(home.to_string()))
+            DataFate::Loaded(location) if reason.is_none() => (DataOutcome::Loaded, Some(location.to_string())),
+            DataFate::Loaded(location) | DataFate::VolumeKept(location) => {
+                (DataOutcome::Unknown, Some(location.to_string()))
             }
+            DataFate::NoLongerSaved(location) => (DataOutcome::NoLongerSaved, Some(location.to_string())),
+            DataFate::LeftBehind { from, .. } => (DataOutcome::LeftBehind, Some(from.to_string())),
+            DataFate::FileRenamed(location, _)
+            | DataFate::AofIgnored(location)
+            | DataFate::SnapshotIgnored(location) => (DataOutcome::NotLoaded, Some(location.to_string())),
         };
         if Some(outcome) > change.data {
             change.data = Some(outcome);
-            change.data_in = home;
+            change.data_in = location;
             change.data_reason = reason;
         }
     }
     if change.restarts && scene.dissolves_cluster() {
         change.notes.push("the Cluster has to be created again".to_owned());
     }
-    // After a failover that goes wrong, the old master may copy an empty server, or itself.
+    // After a failed failover, the old master may replicate from an empty server, or from itself.
     if matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded))
         && let Some(sentinels) = scene.find_sentinels_of_unknown_master()
     {
@@ -57,7 +59,7 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
     }
 }
 
-/// Takes back the promise that the data comes back, if a server whose data had no bound gets a memory limit.
+/// Changes the data outcome from restored to unknown if a server with unbounded data gets its first memory limit.
 pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
     if !matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded)) {
         return;
@@ -74,16 +76,16 @@ pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
     }
 }
 
-/// Names the missing proof that a server loads the files which it keeps.
+/// Returns the reason why the new server might not load the data files that it keeps; `None` if there is no doubt.
 fn find_doubt(scene: &Scene, succession: &Succession) -> Option<&'static str> {
-    let DataFate::Loaded(home) = &succession.fate else { return None };
+    let DataFate::Loaded(location) = &succession.fate else { return None };
     if scene.find_refused_bus(succession.new?).is_some_and(|bus| bus.cause != BusProtection::PerhapsByDefault) {
         return Some("the new server does not start");
     }
     if scene.find_readability(succession.new?).is_some_and(|readability| readability != Readability::Readable) {
         return Some("it is unknown whether the new image reads the old one's file format");
     }
-    if matches!(home.volume, LastingVolume::HostPath(_)) && !stays_on_its_node(scene) {
+    if matches!(location.volume, LastingVolume::HostPath(_)) && !stays_on_its_node(scene) {
         return Some("the new Pod may start on another node");
     }
     None
@@ -100,8 +102,8 @@ fn stays_on_its_node(scene: &Scene) -> bool {
     scene.workload().object.kind == "DaemonSet" || (old.is_some() && old == new)
 }
 
-pub(super) fn add_harm(change: &mut Change, harm: &DetailedFinding) {
-    let finding = &harm.judged.finding;
+pub(super) fn add_harm(change: &mut Change, harmful_finding: &DetailedFinding) {
+    let finding = &harmful_finding.judged.finding;
     let is_certain = finding.severity == Severity::High;
     let outcome = match rules::entry(&finding.rule).and_then(|entry| entry.traits.change_harm) {
         Some(ChangeHarm::Refused) => {

@@ -1,27 +1,30 @@
-//! The units that a comparison pairs.
+//! A workload together with the GitOps objects that deploy it. `check --before` pairs these between the old and the new
+//! manifests.
 
 use super::deployers::Deployers;
 use super::side::Side;
 use super::withdrawal::Withdrawal;
 use crate::manifests::ManifestWorkload;
 
-/// A workload with one chain of deployers. Each cluster that deploys the same files has its own.
+/// A workload with one chain of Helm, Flux or Argo CD objects that deploy it. If several clusters deploy the same
+/// files, each gets its own value.
 pub(super) struct Deployed<'a> {
-    /// Its position among the workloads of its side.
+    /// The workload's index in `Side::workloads`.
     pub(super) index: usize,
     pub(super) workload: &'a ManifestWorkload<'a>,
     pub(super) deployers: Deployers<'a>,
     pub(super) file: String,
-    /// The folder of the last of its deployers.
+    /// The folder of the topmost object in the chain that deploys the workload.
     pub(super) top: String,
-    /// Set for an old one whose files stay.
+    /// Set for an old workload that is no longer deployed, although its files still exist.
     pub(super) withdrawal: Option<Box<Withdrawal<'a>>>,
-    /// Empty until replacements are searched.
+    /// The names of the workload's Services; empty until renamed workloads are searched for.
     pub(super) services: Vec<String>,
 }
 
 impl<'a> Deployed<'a> {
-    /// Returns true if a workload of the other side is made of this one's files, without some of its deployers.
+    /// Returns true if `other` comes from this workload's files, but has lost some of the objects that deploy this
+    /// workload.
     pub(super) fn has_left_over(&self, other: &Self, side: &Side) -> bool {
         let shared = self.deployers.count_shared(&other.deployers);
         if shared < other.deployers.chain.len() || shared == self.deployers.chain.len() {

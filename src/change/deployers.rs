@@ -1,6 +1,7 @@
-//! Reads how Helm, Flux or Argo CD applies a change, and whether it first deletes all that it has deployed.
+//! Reads how Helm, Flux or Argo CD applies a change, and whether the tool first deletes all objects that it has
+//! deployed.
 //!
-//! Source for the identity of a release: fluxcd/helm-controller, `ReleaseTargetChanged`.
+//! The fields that identify a Helm release follow `ReleaseTargetChanged` in fluxcd/helm-controller.
 
 use serde_json::Value;
 
@@ -11,16 +12,16 @@ use crate::rules::{Applier, ApplyMode, OnRefusal, Teardown, TeardownCause, Tool}
 
 const HELM_RELEASES: &str = "helm.toolkit.fluxcd.io";
 
-/// One way in which a workload reaches a cluster.
+/// The Helm release and the chain of GitOps objects (deployers) through which a workload reaches one cluster.
 #[derive(Default)]
 pub(super) struct Deployers<'a> {
     pub(super) release: Option<InstalledRelease>,
-    /// The object that deploys it, the one that deploys that, and so on.
+    /// The object that deploys the workload, such as a HelmRelease, then the object that deploys that one, and so on.
     pub(super) chain: Vec<Owner<'a>>,
 }
 
 impl<'a> Deployers<'a> {
-    /// Lists at least one.
+    /// Lists each chain that deploys `file`. The result is never empty.
     pub(super) fn list(set: &ManifestSet, file: &str, side: &Side<'a>) -> Vec<Self> {
         let release = side.owners.find_release(set);
         side.owners.list_chains(set, file).into_iter().map(|chain| Self { release: release.clone(), chain }).collect()
@@ -43,7 +44,7 @@ impl<'a> Deployers<'a> {
         }
     }
 
-    /// Returns the applier of a workload that is removed. A deployer that goes with it prunes nothing.
+    /// Returns the apply settings for a removed workload. If its GitOps object is removed too, pruning is off.
     pub(super) fn applier_for_removal(&self, new: &Side) -> Applier {
         let is_gone = self.chain.first().is_some_and(|owner| new.owners.list_namesakes(*owner).is_empty());
         if is_gone { Applier { prunes: Some(false), ..self.applier() } } else { self.applier() }
@@ -58,45 +59,48 @@ impl<'a> Deployers<'a> {
     }
 }
 
-/// Finds the deletion of all objects of a workload's old deployer, which may itself go with the deployer above it.
-pub(super) fn find_teardown(was: &Deployers, is: &Deployers, old: &Side, new: &Side) -> Option<Teardown> {
-    if let Some(teardown) = find_own_teardown(was, is, old, new) {
+/// Detects that the change makes the workload's old GitOps object delete everything that it deployed. That object may
+/// itself be deleted by its parent in the chain.
+pub(super) fn find_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, new: &Side) -> Option<Teardown> {
+    if let Some(teardown) = find_own_teardown(old_chain, new_chain, old, new) {
         return Some(teardown);
     }
-    let object = was.chain.first()?.object();
-    let above = find_own_teardown(&was.above(), &is.above(), old, new)?;
-    if above.tool.spares_at_teardown(object) || !cascades(object) {
+    let object = old_chain.chain.first()?.object();
+    let parent = find_own_teardown(&old_chain.above(), &new_chain.above(), old, new)?;
+    if parent.tool.spares_at_teardown(object) || !cascades(object) {
         return None;
     }
-    Some(Teardown { tool: read_applier(object).tool, ..above })
+    Some(Teardown { tool: read_applier(object).tool, ..parent })
 }
 
-fn find_own_teardown(was: &Deployers, is: &Deployers, old: &Side, new: &Side) -> Option<Teardown> {
-    let owner = *was.chain.first()?;
+fn find_own_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, new: &Side) -> Option<Teardown> {
+    let owner = *old_chain.chain.first()?;
     let (name, object) = (&owner.document.name, owner.object());
-    if was.count_shared(is) > 0 {
-        let (HELM_RELEASES, Some(old), Some(new)) = (name.group(), &was.release, &is.release) else { return None };
+    if old_chain.count_shared(new_chain) > 0 {
+        let (HELM_RELEASES, Some(old), Some(new)) = (name.group(), &old_chain.release, &new_chain.release) else {
+            return None;
+        };
         let cause = TeardownCause::NewTarget(find_new_target(old, new)?);
         return Some(Teardown { tool: Tool::Helm, cause, is_certain: true });
     }
     let Applier { tool, prunes, .. } = read_applier(object);
-    let above = was.above().applier();
-    // Another environment may have an object of the same name.
+    let parent = old_chain.above().applier();
+    // Objects are counted, because another environment may have an object of the same name.
     let is_deleted = new.owners.list_namesakes(owner).len() < old.owners.list_namesakes(owner).len()
-        || (tool == Tool::Helm && !is.chain.is_empty());
+        || (tool == Tool::Helm && !new_chain.chain.is_empty());
     let takes_objects_along = if is_deleted {
-        above.prunes != Some(false) && !above.tool.spares_at_pruning(object) && cascades(object)
+        parent.prunes != Some(false) && !parent.tool.spares_at_pruning(object) && cascades(object)
     } else {
-        !is.chain.is_empty() && prunes == Some(true)
+        !new_chain.chain.is_empty() && prunes == Some(true)
     };
-    // Flux and Argo CD spare an object that its new owner has applied in time. Helm does not.
-    let is_certain = tool == Tool::Helm && above.prunes == Some(true);
+    // Flux and Argo CD keep an object that its new owner has applied in time. Helm always deletes it.
+    let is_certain = tool == Tool::Helm && parent.prunes == Some(true);
     takes_objects_along.then(|| Teardown { tool, cause: TeardownCause::OwnerGone(name.clone()), is_certain })
 }
 
 /// Finds the deletion of an Application that its ApplicationSet no longer generates.
-pub(super) fn find_lost_application(was: &Deployers, new: &Side) -> Option<Teardown> {
-    let owner = was.find_former_generator(new)?;
+pub(super) fn find_lost_application(old_chain: &Deployers, new: &Side) -> Option<Teardown> {
+    let owner = old_chain.find_former_generator(new)?;
     let set = new.owners.list_namesakes(owner).first()?.object();
     if matches!(text(set, "/spec/syncPolicy/applicationsSync"), "create-only" | "create-update")
         || !cascades(owner.object())
@@ -107,7 +111,7 @@ pub(super) fn find_lost_application(was: &Deployers, new: &Side) -> Option<Teard
     Some(Teardown { tool: Tool::Argo, cause, is_certain: true })
 }
 
-/// Names the part of a HelmRelease's target that changes.
+/// Names the part of a HelmRelease's identity that changes, such as `target namespace`; `None` if none does.
 fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'static str> {
     let objects = [old.installer.as_deref()?, new.installer.as_deref()?];
     let moves = |field: &str| {
@@ -130,7 +134,8 @@ fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'s
     }
 }
 
-/// Returns true if deleting a deployer deletes the objects that it has deployed.
+/// Returns true if deleting a HelmRelease, Kustomization or Argo CD object also deletes the objects that it has
+/// deployed.
 pub(super) fn cascades(deployer: &Value) -> bool {
     let spec = &deployer["spec"];
     match text(deployer, "/kind") {
@@ -167,8 +172,8 @@ fn has_finalizer(application: &Value) -> bool {
     finalizers.any(|finalizer| finalizer.starts_with("resources-finalizer.argocd.argoproj.io"))
 }
 
-fn has_sync_option(policy: &Value, option: &str) -> bool {
-    list(policy, "/syncOptions").iter().any(|written| written == option)
+fn has_sync_option(sync_policy: &Value, option: &str) -> bool {
+    list(sync_policy, "/syncOptions").iter().any(|written| written == option)
 }
 
 pub(super) fn read_applier(deployer: &Value) -> Applier {
@@ -186,8 +191,8 @@ pub(super) fn read_applier(deployer: &Value) -> Applier {
     }
 }
 
-fn read_sync_policy(policy: &Value) -> Applier {
-    let has = |option: &str| has_sync_option(policy, option);
+fn read_sync_policy(sync_policy: &Value) -> Applier {
+    let has = |option: &str| has_sync_option(sync_policy, option);
     let mode = if has("Replace=true") {
         ApplyMode::Replace
     } else if has("ServerSideApply=true") {
@@ -198,21 +203,21 @@ fn read_sync_policy(policy: &Value) -> Applier {
     let prunes = if has("Prune=false") || has("Prune=confirm") {
         Some(false)
     } else {
-        // A manual sync may prune too.
-        (policy["automated"]["prune"] == true).then_some(true)
+        // Without automated pruning the result is unknown, because a manual sync may prune too.
+        (sync_policy["automated"]["prune"] == true).then_some(true)
     };
     Applier { tool: Tool::Argo, mode, on_refusal: OnRefusal::Stop, prunes }
 }
 
-fn read_helm_release(upgrade: &Value) -> Applier {
-    let mode = match text(upgrade, "/serverSideApply") {
+fn read_helm_release(upgrade_spec: &Value) -> Applier {
+    let mode = match text(upgrade_spec, "/serverSideApply") {
         "enabled" => ApplyMode::ServerSide,
         "disabled" => ApplyMode::ClientSide,
         _ => ApplyMode::Unknown,
     };
-    let remediation = &upgrade["remediation"];
+    let remediation = &upgrade_spec["remediation"];
     let remediates = remediation["retries"].as_i64().unwrap_or(0) != 0 || remediation["remediateLastFailure"] == true;
-    let uninstalls = remediation["strategy"] == "uninstall" && upgrade["strategy"]["name"] != "RetryOnFailure";
+    let uninstalls = remediation["strategy"] == "uninstall" && upgrade_spec["strategy"]["name"] != "RetryOnFailure";
     let on_refusal = if remediates && uninstalls { OnRefusal::Reinstall } else { OnRefusal::Stop };
     Applier { tool: Tool::Helm, mode, on_refusal, prunes: Some(true) }
 }
@@ -224,7 +229,7 @@ mod tests {
     use super::cascades;
 
     #[test]
-    fn a_deleted_deployer_takes_its_objects_along_unless_it_says_otherwise() {
+    fn deletion_cascades_according_to_kind_and_spec() {
         for (kind, spec, expected) in [
             ("HelmRelease", json!({}), true),
             ("HelmRelease", json!({"suspend": true}), false),

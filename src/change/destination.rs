@@ -1,4 +1,4 @@
-//! A move that only the destination of an Argo CD Application shows.
+//! Detects that a workload moves to another cluster or namespace through the `destination` of its Argo CD Application.
 
 use serde_json::Value;
 
@@ -10,16 +10,17 @@ use crate::rules::Relocation;
 /// The name and the address of the cluster in which Argo CD runs.
 const OWN_CLUSTER: [&str; 2] = ["in-cluster", "https://kubernetes.default.svc"];
 
-pub(super) fn find_relocation(was: &Deployed, is: &Deployed) -> Option<Relocation> {
-    let from = find_destination(&was.deployers)?;
-    let to = find_destination(&is.deployers)?;
+pub(super) fn find_relocation(old: &Deployed, new: &Deployed) -> Option<Relocation> {
+    let from = find_destination(&old.deployers)?;
+    let to = find_destination(&new.deployers)?;
     if is_other_cluster(from, to) {
         return Some(Relocation::Cluster);
     }
-    let (old, new) = (was.workload.name().namespace.as_str(), is.workload.name().namespace.as_str());
-    let [from, to] = [(old, from), (new, to)]
+    let (old_namespace, new_namespace) =
+        (old.workload.name().namespace.as_str(), new.workload.name().namespace.as_str());
+    let [from, to] = [(old_namespace, from), (new_namespace, to)]
         .map(|(written, destination)| if written.is_empty() { text(destination, "/namespace") } else { written });
-    (is_same_namespace(old, new) && differ(from, to)).then_some(Relocation::Namespace)
+    (is_same_namespace(old_namespace, new_namespace) && differ(from, to)).then_some(Relocation::Namespace)
 }
 
 fn find_destination<'a>(deployers: &'a Deployers) -> Option<&'a Value> {
@@ -28,19 +29,20 @@ fn find_destination<'a>(deployers: &'a Deployers) -> Option<&'a Value> {
     objects.find_map(|object| object.pointer("/spec/destination"))
 }
 
-/// Compares names with names and addresses with addresses, since only Argo CD knows which belong together.
-fn is_other_cluster(from: &Value, to: &Value) -> bool {
-    let [from, to] = [from, to].map(|destination| {
+/// Returns true if two Argo CD destinations are different clusters. A name is never compared with an address, because
+/// only Argo CD can map one to the other.
+fn is_other_cluster(old_destination: &Value, new_destination: &Value) -> bool {
+    let [old_destination, new_destination] = [old_destination, new_destination].map(|destination| {
         let written =
             [text(destination, "/name"), text(destination, "/server").trim_end_matches('/').trim_end_matches(":443")];
         if written[0] == OWN_CLUSTER[0] || written[1].starts_with(OWN_CLUSTER[1]) { OWN_CLUSTER } else { written }
     });
-    differ(from[0], to[0]) || differ(from[1], to[1])
+    differ(old_destination[0], new_destination[0]) || differ(old_destination[1], new_destination[1])
 }
 
-/// Returns false if a value is missing or has a placeholder.
-fn differ(one: &str, other: &str) -> bool {
-    one != other && [one, other].iter().all(|value| !value.is_empty() && !value.contains('{'))
+/// Returns true if the values differ, and neither is empty or contains a template placeholder.
+fn differ(first: &str, second: &str) -> bool {
+    first != second && [first, second].iter().all(|value| !value.is_empty() && !value.contains('{'))
 }
 
 #[cfg(test)]
@@ -50,7 +52,7 @@ mod tests {
     use super::is_other_cluster;
 
     #[test]
-    fn only_the_own_cluster_is_known_by_name_and_address() {
+    fn matches_a_name_with_an_address_only_for_the_local_cluster() {
         let remote = json!({"server": "https://east.example.com"});
         assert!(is_other_cluster(&json!({"name": "in-cluster"}), &remote));
         assert!(!is_other_cluster(&json!({"name": "east"}), &remote));

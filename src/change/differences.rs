@@ -1,4 +1,5 @@
-//! The places at which a workload and its neighbours differ between two states, without defaults and random values.
+//! Finds the fields in which a workload and its related objects differ between the old and the new manifests. Defaults
+//! and random values are ignored.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -12,14 +13,14 @@ use crate::rules::{Before, Context, Derivation, Door, Lifecycle, Scene};
 /// An object that is added, removed or changed.
 pub(super) struct ChangedObject {
     pub(super) name: ObjectRef,
-    /// Null if it is added.
+    /// The object before the change; `Null` if the change adds it.
     pub(super) old: Value,
-    /// Null if it is removed.
+    /// The object after the change; `Null` if the change removes it.
     pub(super) new: Value,
     pub(super) places: Vec<Pointer>,
 }
 
-/// The places at which a chart prints random values.
+/// A detector of the fields to which a Helm chart gives a random value at each rendering.
 #[derive(Default)]
 pub(crate) struct RandomPlaces<'a> {
     project: Option<&'a Project>,
@@ -34,7 +35,7 @@ impl<'a> RandomPlaces<'a> {
         Self { project: Some(project), second_renderings, ..Self::default() }
     }
 
-    /// Takes those at which two renderings of the same sources differ.
+    /// Treats as random each field in which two renderings of the same sources differ.
     pub(crate) fn between(first: &ManifestSet, second: &ManifestSet) -> Self {
         let mut known = BTreeSet::new();
         for (name, object) in first.list_objects() {
@@ -44,14 +45,14 @@ impl<'a> RandomPlaces<'a> {
         Self { known, ..Self::default() }
     }
 
-    /// Returns true if a second rendering of the same sources has yet another value at a place.
+    /// Returns true if the value at `place` is random: a second rendering of the same sources gives yet another value.
     pub(super) fn is_random(&self, set: &ManifestSet, old: &Value, new: &Value, place: &Pointer) -> bool {
         let Some(project) = self.project else { return self.known.contains(&(ObjectRef::of(new), place.clone())) };
         let (Some(Value::String(old_text)), Some(Value::String(new_text))) = (place.find(old), place.find(new)) else {
             return false;
         };
-        // Passwords and checksums keep their length, and most other changes then need no second rendering.
-        let may_vary = new["kind"] == "Secret"; // Generated certificates don't.
+        // Random passwords and checksums keep their length, so a changed length avoids the cost of a second rendering.
+        let may_vary = new["kind"] == "Secret"; // Generated certificates vary in length.
         if (old_text.len() != new_text.len() && !may_vary) || place.as_str().ends_with("/image") {
             return false;
         }
@@ -66,7 +67,7 @@ impl<'a> RandomPlaces<'a> {
     }
 }
 
-/// Returns the context of scenes that are only read, and not judged.
+/// Returns the rule context for a `Scene` that is only queried, and on which no rule runs.
 pub(super) fn reading_context() -> Context<'static> {
     Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default())
 }
@@ -83,7 +84,8 @@ pub(super) fn as_before<'a>(workload: &'a ManifestWorkload) -> Before<'a> {
     Before::new(&workload.workload, workload.object(), workload.inventory())
 }
 
-/// Lists the workload's own object first, if that differs. For an operator's resource, that is the resource.
+/// Lists the workload's objects that differ. The workload itself, or the operator's resource, comes first if it
+/// differs.
 pub(super) fn list_changed_objects(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
@@ -99,7 +101,7 @@ pub(super) fn list_changed_objects(
         }
         let mut places = list_differences(&without_defaults(old_object), &without_defaults(new_object));
         if places.is_empty() {
-            // The API server tells some empty fields from missing ones.
+            // The API server treats some empty fields as different from missing fields, and rejects such an update.
             places.extend(list_refused_changes(old_object, new_object).into_iter().map(|refused| refused.at));
         }
         places.retain(|place| !random.is_random(new.set(), old_object, new_object, place));
@@ -115,9 +117,9 @@ pub(super) fn list_changed_objects(
     compare(new.name(), old.resource(), new.resource());
     let mut seen = BTreeSet::new();
     for name in new_scene.name_neighbours().into_iter().chain(old_scene.name_neighbours()) {
-        let is_operators =
+        let is_made_by_operator =
             [old, new].iter().any(|side| side.component().is_some_and(|component| component.makes(&name)));
-        if !is_operators && seen.insert((name.kind.clone(), name.name.clone())) {
+        if !is_made_by_operator && seen.insert((name.kind.clone(), name.name.clone())) {
             let old_object = old_scene.find_counterpart(&name).unwrap_or(&Value::Null);
             compare(&name, old_object, new_scene.find_counterpart(&name).unwrap_or(&Value::Null));
         }

@@ -1,4 +1,5 @@
-//! Judges an edit that `fix` has made in memory. It moves and removes nothing, so the two states need no pairing.
+//! Judges an edit that `plimsoll fix` has made in memory. Such an edit moves and removes no workload, so old and new
+//! workloads need no pairing.
 
 use serde_json::Value;
 
@@ -17,15 +18,15 @@ use crate::rules::{Before, Transition, find_overlapped_volume};
 pub(crate) struct JudgedEdit {
     pub(crate) change: Change,
     pub(crate) harms: Vec<DetailedFinding>,
-    /// True if its rollout starts a server on the folder that the old one still writes to.
+    /// True if the rollout starts a new server on the data directory that the old server still writes to.
     pub(crate) overlaps: bool,
-    /// True if its restart leaves no Cluster.
+    /// True if the restart breaks up the Redis Cluster, so that it has to be created again.
     pub(crate) dissolves_cluster: bool,
-    /// The objects that change: its own, and its neighbours.
+    /// The objects that the edit changes: the workload itself, and related objects such as its ConfigMaps.
     pub(crate) objects: Vec<ObjectRef>,
 }
 
-/// Returns `None` if the edit does not reach the workload.
+/// Judges an edit of a workload as `check --before` would; `None` if the edit does not affect the workload.
 pub(crate) fn judge_edit(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
@@ -40,8 +41,9 @@ pub(crate) fn judge_edit(
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
     let transition = Transition { rolls_out: update.rolls_out(), secrets, ..Transition::default() };
     let before = Before { transition: Some(&transition), ..as_before(old) };
-    let harms =
-        new.decide_with(policies, |policies, part| judge_manifest_change(policies, part, before, new.manifests()));
+    let harms = new.decide_with(policies, |policies, component| {
+        judge_manifest_change(policies, component, before, new.manifests())
+    });
     let mut change = update.describe(new.anchor_file().to_owned(), before, &harms);
     let overlaps = change.restarts && find_overlapped_volume(&new.workload).is_some();
     if overlaps {
@@ -56,7 +58,7 @@ pub(crate) fn judge_edit(
     })
 }
 
-/// Lists the findings that an edit brings or makes worse.
+/// Lists the findings that an edit introduces or makes worse.
 pub(crate) fn list_new_findings(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
@@ -68,9 +70,9 @@ pub(crate) fn list_new_findings(
 }
 
 /// Returns true if this change of one of a workload's objects would by itself replace its Pods.
-pub(crate) fn restarts(workload: &ManifestWorkload, name: &ObjectRef, old: &Value, new: &Value) -> bool {
+pub(crate) fn restarts(workload: &ManifestWorkload, object_name: &ObjectRef, old: &Value, new: &Value) -> bool {
     let places = list_differences(old, new);
-    let object = ChangedObject { name: name.clone(), old: old.clone(), new: new.clone(), places };
+    let object = ChangedObject { name: object_name.clone(), old: old.clone(), new: new.clone(), places };
     update_of(workload, workload, vec![object]).rolls_out()
 }
 

@@ -13,18 +13,19 @@ use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{Change, ChangeKind, DataOutcome};
 use crate::rules::{Before, Context, Relocation, Scene};
 
-/// A workload on both sides of a change, with all that differs.
+/// A workload before and after a manifest change, with the objects and Secrets that differ.
 pub(super) struct Update<'a> {
     pub(super) old: &'a ManifestWorkload<'a>,
     pub(super) new: &'a ManifestWorkload<'a>,
     pub(super) relocation: Option<Relocation>,
     pub(super) objects: Vec<ChangedObject>,
     pub(super) secrets: Vec<ChangedSecret>,
-    /// True if Kustomize has yet to rename a changed ConfigMap, in the Pod template too.
+    /// True if a changed ConfigMap has a hash suffix, so that Kustomize will rename it and thereby change the Pod
+    /// template.
     pub(super) renames_input: bool,
 }
 
-/// Returns a change without causes or effects.
+/// Returns the report entry for a changed workload, with no causes or effects filled in yet.
 pub(super) fn start_line(workload: &ManifestWorkload, file: String, kind: ChangeKind) -> Change {
     Change {
         workload: workload.name().clone(),
@@ -44,18 +45,18 @@ pub(super) fn start_line(workload: &ManifestWorkload, file: String, kind: Change
     }
 }
 
-/// `rest` holds the objects that stay.
+/// Builds the report entry for a removed workload. `remaining` contains the objects that the change keeps.
 pub(super) fn describe_removal(
     workload: &ManifestWorkload,
     file: String,
     before: Before,
-    rest: &ManifestSet,
+    remaining: &ManifestSet,
 ) -> Change {
     let mut change = start_line(workload, file, ChangeKind::Removed);
     let context = reading_context();
     add_data(
         &mut change,
-        &Scene::new(&context, &workload.workload, workload.object(), rest).changed_from(Some(before)),
+        &Scene::new(&context, &workload.workload, workload.object(), remaining).changed_from(Some(before)),
     );
     change
 }
@@ -76,7 +77,7 @@ impl Update<'_> {
             && replaces_pods(self.new.object())
     }
 
-    pub(super) fn describe(&self, file: String, before: Before, harms: &[DetailedFinding]) -> Change {
+    pub(super) fn describe(&self, file: String, before: Before, harmful_findings: &[DetailedFinding]) -> Change {
         let Self { old, new, .. } = *self;
         let context = Context { old: Some(&old.workload), ..reading_context() };
         let scene = scene_of(&context, new).changed_from(Some(before));
@@ -109,11 +110,14 @@ impl Update<'_> {
         change.data.take_if(|data| *data == DataOutcome::Lost && old.workload.replicas.value() == Some(&0));
         let shares_volume =
             matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown | DataOutcome::NoLongerSaved));
-        if is_replaced(old, new) && shares_volume && !scene.find_own_removal().is_some_and(|it| it.is_certain()) {
+        if is_replaced(old, new)
+            && shares_volume
+            && !scene.find_own_removal().is_some_and(|removal| removal.is_certain())
+        {
             let name = old.name();
             change.notes.push(format!("no known tool prunes {name}, so delete it first, or both write to one volume"));
         }
-        // The reason for a deleted claim names the removal already.
+        // The note on the removal is skipped if the reason for a deleted claim already mentions it.
         if change.data < Some(DataOutcome::AtRisk) || change.data_reason.is_none() {
             change.notes.extend(removal.map(|removal| removal.to_string()));
         }
@@ -121,13 +125,13 @@ impl Update<'_> {
             change.notes.push("all its Pods stop at once, so none takes over".to_owned());
         }
         add_first_limit(&mut change, &scene);
-        for harm in harms {
-            add_harm(&mut change, harm);
+        for finding in harmful_findings {
+            add_harm(&mut change, finding);
         }
         change
     }
 
-    /// Adds the changes that the running Pods don't follow.
+    /// Adds to `change.not_in_effect` the changes that running Pods don't pick up until they restart.
     fn add_waiting(&self, change: &mut Change) {
         change.not_in_effect = self.list_new_files().map(describe_neighbour).collect();
         if self.has_new_template() {
@@ -153,15 +157,17 @@ impl Update<'_> {
     }
 }
 
-fn changes_template(workload: &ManifestWorkload, own: &ChangedObject) -> bool {
+fn changes_template(workload: &ManifestWorkload, workload_object: &ChangedObject) -> bool {
     match workload.component() {
-        Some(component) => restarts_component(&own.old, &own.new, component),
-        None if own.name.kind == "Pod" => own.places.iter().any(|place| place.as_str().starts_with("/spec/")),
-        None => own.places.iter().any(|place| place.is_within(&workload.workload.template)),
+        Some(component) => restarts_component(&workload_object.old, &workload_object.new, component),
+        None if workload_object.name.kind == "Pod" => {
+            workload_object.places.iter().any(|place| place.as_str().starts_with("/spec/"))
+        }
+        None => workload_object.places.iter().any(|place| place.is_within(&workload.workload.template)),
     }
 }
 
-/// Returns false if a new template waits until somebody deletes the Pods.
+/// Returns true if a new Pod template makes the controller replace the Pods, and false if a user must delete them.
 fn replaces_pods(workload: &Value) -> bool {
     let count = |pointer: &str| json::at(workload, pointer).and_then(Value::as_u64);
     text(workload, "/spec/updateStrategy/type") != "OnDelete"
@@ -170,7 +176,8 @@ fn replaces_pods(workload: &Value) -> bool {
         && count("/spec/updateStrategy/rollingUpdate/partition").unwrap_or(0) < count("/spec/replicas").unwrap_or(1)
 }
 
-/// Returns true for a ConfigMap with a changed key, unless that is a script which only probes and hooks run.
+/// Returns true if `object` is a ConfigMap with a changed key that the server reads at start. Scripts that only probes
+/// and hooks run don't count.
 fn is_read_at_start(object: &ChangedObject, workload: &ManifestWorkload) -> bool {
     if object.name.kind != "ConfigMap" || object.old.is_null() || object.new.is_null() {
         return false;
@@ -186,14 +193,16 @@ fn is_read_at_start(object: &ChangedObject, workload: &ManifestWorkload) -> bool
     keys.any(|key| !key.ends_with(".sh") || is_started(key))
 }
 
-/// Returns true if the workload asks Reloader for a rollout when this ConfigMap or Secret changes.
-fn is_reloaded(workload: &Value, input: &ObjectRef) -> bool {
-    let kind = input.kind.to_ascii_lowercase();
+/// Returns true if the workload's annotations make Stakater Reloader restart it when this ConfigMap or Secret changes.
+fn is_reloaded(workload: &Value, config_map_or_secret: &ObjectRef) -> bool {
+    let kind = config_map_or_secret.kind.to_ascii_lowercase();
     ["/metadata/annotations", "/spec/template/metadata/annotations"].into_iter().any(|annotations| {
         let read = |key: &str| field(workload, annotations, key).unwrap_or_default();
         read("reloader.stakater.com/auto") == "true"
             || read(&format!("{kind}.reloader.stakater.com/auto")) == "true"
-            || read(&format!("{kind}.reloader.stakater.com/reload")).split(',').any(|name| name.trim() == input.name)
+            || read(&format!("{kind}.reloader.stakater.com/reload"))
+                .split(',')
+                .any(|name| name.trim() == config_map_or_secret.name)
     })
 }
 
@@ -215,7 +224,8 @@ fn list_identity_changes(
     causes
 }
 
-/// Lists the changes of the Pod first. The labels and annotations of objects count only if nothing else changes.
+/// Describes each changed field, those of the Pod template first. Object metadata is listed only if nothing else
+/// changes.
 fn list_causes(workload: &ManifestWorkload, changed: &[ChangedObject]) -> Vec<String> {
     let template = &workload.workload.template;
     let is_metadata = |place: &Pointer| place.as_str().starts_with("/metadata/");
