@@ -163,7 +163,7 @@ impl PodState {
         let unready = list(pod, "/status/conditions").iter().find(|condition| {
             matches!(text(condition, "/type"), "Ready" | "PodScheduled") && condition["status"] == "False"
         });
-        let pending_since = read_time(pod, "/metadata/creationTimestamp").filter(|_| phase == "Pending");
+        let pending_since = if phase == "Pending" { read_time(pod, "/metadata/creationTimestamp") } else { None };
         let mut init_statuses: Vec<&Value> = list(pod, "/status/initContainerStatuses").iter().collect();
         init_statuses
             .retain(|status| json::at(status, "/state/terminated/exitCode").and_then(Value::as_i64) != Some(0));

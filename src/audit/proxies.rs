@@ -63,7 +63,10 @@ fn find_cure(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
     let limit =
         container.and_then(|container| Quantity::parse(text(container, "/resources/limits/memory")).ok()?.bytes());
     let was_oom_killed = crashed.last_exit.is_some_and(|exit| exit.is_oom_kill);
-    if let Some(limit) = limit.filter(|_| was_oom_killed && proxy.object.api_version == "apps/v1") {
+    if was_oom_killed
+        && proxy.object.api_version == "apps/v1"
+        && let Some(limit) = limit
+    {
         let memory = format!("memory={}", size::rounded_up(limit.saturating_mul(2)));
         let arguments = ["-c", &crashed.name, "--limits", &memory, "--requests", &memory];
         let raise = Action::kubectl("set resources", &proxy.object, &arguments);

@@ -122,7 +122,10 @@ async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Docum
             namespaces.insert(document.name.namespace.clone());
         }
     }
-    let Some(kind) = Kind::find("", "Pod").filter(|_| !namespaces.is_empty()) else { return pods };
+    if namespaces.is_empty() {
+        return pods;
+    }
+    let Some(kind) = Kind::find("", "Pod") else { return pods };
     let mut states = pods.into_states();
     let mut lists =
         stream::iter(namespaces).map(|namespace| list_whole_pods(reader, kind, namespace)).buffer_unordered(AT_ONCE);
@@ -181,7 +184,10 @@ pub(crate) fn measure_saved_nodes(dump: &ManifestSet) -> Option<NodeMemory> {
         return None;
     }
     let requests: Vec<PodRequest> = dump.of_kind("Pod").filter_map(PodRequest::of).collect();
-    NodeMemory::measure(&nodes, &requests).filter(|_| !requests.is_empty())
+    if requests.is_empty() {
+        return None;
+    }
+    NodeMemory::measure(&nodes, &requests)
 }
 
 async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> Listed {

@@ -106,7 +106,10 @@ impl<'a> Case<'a> {
             }
             _ => false,
         };
-        let name = incident.pods.first().filter(|_| has_run && incident.is_current)?;
+        if !has_run || !incident.is_current {
+            return None;
+        }
+        let name = incident.pods.first()?;
         let pod = *surroundings.pods.of(&ObjectRef::new("v1", "Pod", &workload.name().namespace, name)).first()?;
         let names = incident.container.as_ref().map_or(pod.unready.as_slice(), slice::from_ref);
         let mut containers = workload.workload.containers.iter().filter(|container| names.contains(&container.name));

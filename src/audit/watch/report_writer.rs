@@ -28,8 +28,10 @@ const KINDS: [Kind; 2] = [Kind::REPORT, Kind::POLICY_REPORT];
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of concurrent writes of reports.
 const AT_ONCE: usize = 4;
-/// The initial and the maximum back-off between retries of failed writes.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_mins(1));
+/// The delay before the first retry of failed writes. It doubles with each further retry.
+const INITIAL_RETRY_DELAY: Duration = Duration::from_millis(500);
+/// The longest delay between two retries of failed writes.
+const MAX_RETRY_DELAY: Duration = Duration::from_mins(1);
 /// The longest time that the watch is expected to take to deliver a report that was just written.
 const MAX_LAG: Duration = Duration::from_secs(10);
 /// The delay after a stored report changes, so that a burst of changes is handled at once.
@@ -101,7 +103,7 @@ impl ReportWriter {
     /// Reconciles the reports whenever the findings or the stored reports change, until the `findings` channel is
     /// closed.
     pub(super) async fn run(mut self, mut findings: Receiver<Option<Arc<ClusterFindings>>>) {
-        let mut pause = PAUSES.0;
+        let mut pause = INITIAL_RETRY_DELAY;
         loop {
             let latest = findings.borrow_and_update().clone();
             let is_complete = match latest {
@@ -110,10 +112,10 @@ impl ReportWriter {
             };
             if !is_complete {
                 sleep(pause).await;
-                pause = (pause * 2).min(PAUSES.1);
+                pause = (pause * 2).min(MAX_RETRY_DELAY);
                 continue;
             }
-            pause = PAUSES.0;
+            pause = INITIAL_RETRY_DELAY;
             tokio::select! {
                 changed = findings.changed() => if changed.is_err() { return },
                 () = self.reports_changed() => sleep(GATHERING).await,

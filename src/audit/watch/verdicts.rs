@@ -53,7 +53,10 @@ impl VerdictHistory {
     pub(super) async fn write_events(&mut self, client: &Client, queries: &[WorkloadQuery]) {
         let mut remaining_events = MAX_AT_ONCE;
         for query in queries {
-            let Some(tracked) = self.0.get_mut(&query.object).filter(|_| remaining_events > 0) else { continue };
+            if remaining_events == 0 {
+                break;
+            }
+            let Some(tracked) = self.0.get_mut(&query.object) else { continue };
             let (Some(kind), Some(diagnosis)) = (tracked.find_due_event(), &tracked.confirmed) else { continue };
             let fingerprint = format!("{} {} {:?} {}", query.object, kind.reason, diagnosis.fault, tracked.recoveries);
             let resource = &query.shape.resource;
@@ -87,8 +90,10 @@ impl Tracked {
     }
 
     fn find_due_event(&self) -> Option<&'static EventKind> {
-        let diagnosis =
-            self.confirmed.as_ref().filter(|_| self.written.is_none_or(|time| time.elapsed() >= RENEWAL))?;
+        if self.written.is_some_and(|time| time.elapsed() < RENEWAL) {
+            return None;
+        }
+        let diagnosis = self.confirmed.as_ref()?;
         match diagnosis.state {
             ServingState::NotServing => Some(&NOT_SERVING),
             ServingState::Degraded if diagnosis.is_incident() => Some(&DEGRADED),
