@@ -32,10 +32,8 @@ pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods:
     let is_deployment = object.kind == "Deployment";
     let mut advice = if killed_at_limit < limit {
         let step = if is_deployment { "find out why its rollout has stopped" } else { "replace the Pod" };
-        let [killed_at_limit, limit] = [killed_at_limit, limit].map(size::rounded_up);
-        format!(
-            "it was killed with a memory limit of {killed_at_limit}, and its template has {limit} already, so {step}{then}"
-        )
+        let [tried, limit] = [killed_at_limit, limit].map(size::rounded_up);
+        format!("it was killed with a memory limit of {tried}, and its template has {limit} already, so {step}{then}")
     } else {
         format!("raise its memory limit of {} until it starts{then}", size::rounded_up(killed_at_limit))
     };

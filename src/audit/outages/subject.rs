@@ -29,7 +29,7 @@ impl Subject {
         Self::new(workload.resource(), workload.object(), workload.manifests())
     }
 
-    /// Returns `None` for a workload that should have no Pod. `workload` is `resource` itself, or one of its components.
+    /// Returns `None` if the workload should have no Pod. `workload` is `resource` itself or one of its components.
     pub(in crate::audit) fn new(resource: &Arc<Value>, workload: &Value, cluster: &dyn Inventory) -> Option<Self> {
         let name = ObjectRef::of(referencing_rollout(workload, cluster).unwrap_or(workload));
         let stored = cluster.look(&Lookup::Object(name.clone())).found().and_then(<[_]>::first).cloned();

@@ -89,7 +89,7 @@ impl Judgement {
         let redis = policy.map(|policy| report_on(results, sentinel_links, object, &cluster, &policy));
         let mut lookups = cluster.references();
         // A policy may select the workload by the labels of its namespace, so the Namespace is a dependency too.
-        asked.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
+        lookups.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
         lookups.push(Lookup::Object(name));
         let mut grounds: Vec<Ground> = lookups.iter().flat_map(grounds_of).collect();
         grounds.sort_unstable();
@@ -166,7 +166,7 @@ fn judge_resource(
         let own = engine::judge_component(policies, resource_component, cluster);
         if component.is_twin {
             // A twin differs from another component only in its name, so only its running servers add findings.
-            found.judged.extend(own.into_iter().map(|decision| decision.judged));
+            results.judged.extend(own.into_iter().map(|decision| decision.judged));
         } else {
             judged.push(own);
             results.workloads.push(workload);

@@ -1,6 +1,7 @@
 //! Debounces the findings from running servers, so that they don't flap between query rounds.
 //!
-//! A measurement near a threshold, a restart or one lost connection must not rewrite a report or create an Event each round.
+//! A measurement near a threshold, a restart or one lost connection must not rewrite a report or create an Event
+//! each round.
 
 use super::findings::{ROUNDS_TO_CLEAR, ROUNDS_TO_CONFIRM};
 use super::live_rounds::Round;

@@ -99,7 +99,7 @@ impl ReportObject {
         high
     }
 
-    /// Builds the report object for a server-side apply. A result keeps its timestamp from the `earlier` reports on the
+    /// Builds the report object for a server-side apply. A result keeps its timestamp from `earlier_reports` on the
     /// same workload.
     pub(super) fn manifest(&self, resource: &ApiResource, earlier_reports: &[&StoredReport], now: Timestamp) -> Value {
         let owner = &self.owner;
