@@ -1,4 +1,4 @@
-//! Finds out how a template makes a memory limit or request: as a literal, or from values.
+//! Determines how a Helm template produces a memory limit or request: as a literal, or from the chart's values.
 
 use std::ops::Range;
 
@@ -9,23 +9,23 @@ use super::masked::{list_actions, split_affixes};
 use super::outline::{Entry, Outline, write_lookup, write_reference};
 use crate::kubernetes::Pointer;
 
-/// The functions that print a value as it is.
+/// The Helm template functions that only format a value, without changing it.
 const PRINTERS: [&str; 7] = ["toYaml", "toJson", "indent", "nindent", "trim", "quote", "squote"];
 /// The number of keys in `resources.limits.memory`.
 const OWN_KEYS: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Amount {
-    /// No values change it.
+    /// The quantity is a literal in the template, so no values can change it.
     Literal,
-    /// This expression gives it under any values.
+    /// This template expression evaluates to the quantity, whatever the values are.
     Expression(String),
-    /// Values may change it in a way that is not followed.
+    /// The values may change the quantity, but the template can't be traced.
     Unknown,
 }
 
 impl Amount {
-    /// Reads the source of the place `at` in a rendered object.
+    /// Determines how `template` produces the quantity at `at` in the rendered `object`.
     pub(super) fn read(template: &str, object: &Value, at: &Pointer) -> Self {
         let Some(outline) = Outline::read(template) else { return Self::Unknown };
         let keys: Vec<String> = at.segments().collect();
@@ -33,17 +33,17 @@ impl Amount {
         Self::agree(documents.iter().filter_map(|lines| read_members(&outline, lines, object, &keys)).collect())
     }
 
-    /// Returns the source that all of these share.
-    pub(super) fn agree(mut amounts: Vec<Self>) -> Self {
-        amounts.dedup();
-        match amounts.as_slice() {
-            [amount] => amount.clone(),
+    /// Returns the source that all of `sources` share; `Unknown` if they differ or there are none.
+    pub(super) fn agree(mut sources: Vec<Self>) -> Self {
+        sources.dedup();
+        match sources.as_slice() {
+            [source] => source.clone(),
             _ => Self::Unknown,
         }
     }
 }
 
-/// Follows keys in the map or list of these lines; `None` if they hold no such container.
+/// Traces `keys` through the map or list in the template's `lines`; `None` if the lines don't define that container.
 fn read_members(outline: &Outline, lines: &Range<usize>, rendered: &Value, keys: &[String]) -> Option<Amount> {
     let Some((key, rest)) = keys.split_first() else { return Some(Amount::Unknown) };
     if let Some(items) = rendered.as_array() {
@@ -70,7 +70,7 @@ fn read_entry(outline: &Outline, entry: &Entry, rendered: &Value, keys: &[String
     }
 }
 
-/// Follows keys in a value that starts on the line of its entry.
+/// Traces `keys` through a value that starts on the same line as its key or dash.
 fn read_inline(outline: &Outline, entry: &Entry, mut keys: &[String]) -> Option<Amount> {
     let rest = outline.text(entry.lines.start + 1..entry.lines.end);
     let Some(tree) = parse(&format!("value: {}\n{rest}", outline.split(entry).1)) else { return Some(Amount::Unknown) };
@@ -85,13 +85,13 @@ fn read_inline(outline: &Outline, entry: &Entry, mut keys: &[String]) -> Option<
     }
 }
 
-/// Makes the expression for the keys below what the one action of a masked text prints.
-fn read_action(outline: &Outline, text: &str, keys: &[String]) -> Option<Amount> {
-    let [number] = list_actions(text)[..] else { return None };
-    let ("", unit) = split_affixes(text)? else { return None };
+/// Builds the template expression that reads `keys` from the output of the only `{{ … }}` action in `masked_text`.
+fn read_action(outline: &Outline, masked_text: &str, keys: &[String]) -> Option<Amount> {
+    let [number] = list_actions(masked_text)[..] else { return None };
+    let ("", unit) = split_affixes(masked_text)? else { return None };
     let action = outline.masked.actions.get(number)?.trim_matches(['{', '}']).trim_matches('-').trim();
     let operands = action.split([' ', '(', ')', '|']).filter(|word| is_operand(word));
-    let printed = match outline.find_references(text).as_slice() {
+    let printed = match outline.find_references(masked_text).as_slice() {
         [value] if operands.count() == 1 => write_reference(value),
         _ => {
             let stages: Vec<&str> = action.split('|').map(str::trim).collect();

@@ -1,4 +1,4 @@
-//! One edit of the user's files, and the sources of a release that it is made in.
+//! A candidate edit of the user's files, and the chart and values of the Helm release that it applies to.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -15,53 +15,54 @@ use crate::fix::selection::Selection;
 use crate::manifests::ChartFolder;
 use crate::rules::Edit;
 
-/// The fields of a Chart.yaml that are written for other people.
+/// The fields of a Chart.yaml that indicate that the chart is published for other users.
 const PUBLISHED_FIELDS: [&str; 4] = ["home", "sources", "maintainers", "icon"];
 
-/// An edit of the drafts.
+/// A candidate edit of a release's values or templates.
 #[derive(Clone, Default)]
 pub(super) struct Attempt {
     pub(super) drafts: Drafts,
-    /// A file that it changes.
+    /// The name of one of the files that the edit changes.
     pub(super) file: Option<Arc<str>>,
     pub(super) values: Vec<Assignment>,
-    /// True if it makes a template compute maxmemory from the limit.
+    /// True if the edit makes a template compute maxmemory from the memory limit.
     pub(super) follows_limit: bool,
-    /// Words for it, if it is not made where the advice says.
+    /// The description of the edit, if it is made in another place than the advice names.
     pub(super) words: Option<String>,
-    /// A value beside it that the chart ignores.
+    /// A note about a related value of the user's that the chart ignores.
     pub(super) note: Option<Unwritable>,
-    /// The reason why it can't be written.
+    /// The reason why the edit can't be written, if any.
     pub(super) obstacle: Option<Unwritable>,
 }
 
 impl Attempt {
-    /// Returns the attempt with a new text of a file.
+    /// Returns the attempt with `text` as the new content of `file`, or with a blocker if the file may not be edited.
     pub(super) fn with_text(mut self, file: &SourceFile, text: &str) -> Self {
         match self.drafts.with(file, text) {
             Ok(drafts) => self.drafts = drafts,
-            Err(why) => self.obstacle = Some(why),
+            Err(reason) => self.obstacle = Some(reason),
         }
         self
     }
 }
 
-/// The sources of one release.
+/// The chart, values and files that one Helm release is rendered from.
 pub(super) struct Sources<'a> {
     pub(super) files: &'a SourceFiles<'a>,
     pub(super) values: &'a ReleaseValues,
     pub(super) selection: &'a Selection,
     pub(super) chart: Option<ChartFolder>,
-    /// True if the chart's files are the user's to edit.
+    /// True if the chart belongs to the user, so that its templates and defaults may be edited.
     pub(super) owns_chart: bool,
 }
 
 impl Sources<'_> {
-    pub(super) fn open(&self, path: &str) -> Option<Rc<SourceFile>> {
-        self.files.open(&self.chart.as_ref()?.find(path)?)
+    pub(super) fn open(&self, path_in_chart: &str) -> Option<Rc<SourceFile>> {
+        self.files.open(&self.chart.as_ref()?.find(path_in_chart)?)
     }
 
-    /// Returns the reason to keep a directive that suits one limit out of the defaults of a published chart.
+    /// Returns a reason not to write a fix into the defaults of a published chart, if the fix sets a directive that is
+    /// only right for the current memory limit.
     pub(super) fn veto_fixed_size(&self, fix: &RenderedFix) -> Option<Unwritable> {
         let [Edit::Directive { name, derived: Some(_), .. }] = fix.edits() else { return None };
         let fields = parse(&self.open("Chart.yaml").filter(|_| self.owns_chart)?.text)?;
@@ -70,29 +71,33 @@ impl Sources<'_> {
         is_published.then(|| Unwritable::FixedSize(name.clone()))
     }
 
-    /// Adds the attempts that write these values: beside their like, and where they override all others.
-    /// `veto` is the reason to keep them out of the chart's defaults.
+    /// Adds one attempt for each [`ValuePlacement`] of `assignments`, such as beside related keys or in the file that
+    /// overrides all others. `defaults_blocker` is a reason not to write them into the chart's defaults.
     pub(super) fn add_values(
         &self,
-        options: &mut Vec<Attempt>,
-        so_far: &Attempt,
-        merged: &Value,
+        attempts: &mut Vec<Attempt>,
+        base_attempt: &Attempt,
+        merged_values: &Value,
         assignments: &[Assignment],
-        veto: Option<&Unwritable>,
+        defaults_blocker: Option<&Unwritable>,
     ) {
         if assignments.is_empty() {
             return;
         }
-        let Some(leaves) = list_leaves(merged, assignments) else { return };
+        let Some(leaves) = list_leaves(merged_values, assignments) else { return };
         for placement in [Placement::Nearest, Placement::Last, Placement::Apart] {
-            let mut option = so_far.clone();
-            option.values.extend(leaves.iter().cloned());
-            match self.values.write(&so_far.drafts, &leaves, (placement, self.owns_chart && veto.is_none())) {
-                Ok((drafts, file)) => (option.drafts, option.file) = (drafts, file.or(option.file)),
-                Err(why) => option.obstacle = Some(veto.cloned().unwrap_or(why)),
+            let mut attempt = base_attempt.clone();
+            attempt.values.extend(leaves.iter().cloned());
+            match self.values.write(
+                &base_attempt.drafts,
+                &leaves,
+                (placement, self.owns_chart && defaults_blocker.is_none()),
+            ) {
+                Ok((drafts, file)) => (attempt.drafts, attempt.file) = (drafts, file.or(attempt.file)),
+                Err(reason) => attempt.obstacle = Some(defaults_blocker.cloned().unwrap_or(reason)),
             }
-            if !options.iter().any(|known| known.drafts == option.drafts && known.values == option.values) {
-                options.push(option);
+            if !attempts.iter().any(|known| known.drafts == attempt.drafts && known.values == attempt.values) {
+                attempts.push(attempt);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Reads and edits the values in a YAML document, also where they are YAML in a string.
+//! Reads and edits Helm values in a YAML document, including values that are embedded as YAML in a string.
 
 use std::sync::Arc;
 
@@ -9,28 +9,28 @@ use super::tree::{Assignment, below, find, set};
 use crate::kubernetes::{Pointer, list_differences};
 use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split_parts};
 
-/// The columns by which a list is indented in a document that shows no habit.
+/// The indentation of a list's dashes in a document that was empty, and so has no style to copy.
 const DASH_INDENT: usize = 2;
 
-/// Reads a text of one document; null if it has only comments.
+/// Parses a text that contains one YAML document; `Value::Null` if it has only comments.
 pub(super) fn parse(text: &str) -> Option<Value> {
-    let mut found = Value::Null;
+    let mut document = Value::Null;
     for part in split_parts(text.as_bytes()) {
         let read = read_part(&Arc::from(""), text.as_bytes(), part);
         for item in read.items {
-            if !found.is_null() || item.path != Path::default() {
+            if !document.is_null() || item.path != Path::default() {
                 return None;
             }
-            found = item.value;
+            document = item.value;
         }
         if !read.errors.is_empty() {
             return None;
         }
     }
-    Some(found)
+    Some(document)
 }
 
-/// Reads the values at a place of a document; null if there are none yet.
+/// Reads the Helm values at `at` in a YAML document; `Value::Null` if there are none yet.
 pub(super) fn read_values(document: &str, at: &Pointer) -> Option<Value> {
     let masked = Masked::of_values(document)?;
     let values = match find(&parse(&masked.text)?, at) {
@@ -40,13 +40,13 @@ pub(super) fn read_values(document: &str, at: &Pointer) -> Option<Value> {
     (values.is_object() || values.is_null()).then(|| masked.unmask_value(&values))
 }
 
-/// Sets values at a place of a document.
+/// Returns the YAML document with `assignments` made in the Helm values at `at`.
 pub(super) fn write_values(document: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
     let masked = Masked::of_values(document)?;
     Some(masked.unmask(&edit_yaml(&masked.text, at, assignments)?))
 }
 
-/// Sets values, and writes out the aliases that would change with them.
+/// Sets values, and expands each YAML alias that would otherwise change with them, so that it keeps its old value.
 pub(super) fn write_values_apart(document: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
     let mut wanted = read_values(document, at)?;
     for (path, value) in assignments {
@@ -60,7 +60,8 @@ pub(super) fn write_values_apart(document: &str, at: &Pointer, assignments: &[As
     if restored.is_empty() { Some(edited) } else { write_values(&edited, at, &restored) }
 }
 
-/// Makes assignments below a place, where null removes a key, and parses the result again. Aliases below that place follow their anchors.
+/// Returns `text` with `assignments` made below `at`, verified by parsing it again. Assigning null removes a key. YAML
+/// aliases below `at` change together with their anchors.
 pub(super) fn edit_yaml(text: &str, at: &Pointer, assignments: &[Assignment]) -> Option<String> {
     let old = parse(text)?;
     let assignments: Vec<Assignment> = match find(&old, at) {

@@ -1,4 +1,4 @@
-//! The user's files that charts are rendered from, and their edited texts.
+//! The user's values files and chart files, and their edited texts in memory.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,56 +13,57 @@ use crate::fix::sealed::find_owner;
 use crate::manifests::read_file;
 use crate::yaml;
 
-/// A file as it is on disk.
+/// A values file or chart file with its unedited content on disk.
 pub(super) struct SourceFile {
     pub(super) name: Arc<str>,
     pub(super) real: PathBuf,
     pub(super) text: String,
     bytes: Vec<u8>,
-    /// The reason why it may not be edited.
+    /// The reason why the file must not be edited, if any.
     pub(super) lock: Option<Unwritable>,
 }
 
-/// Reads each file once.
+/// A cache that reads each source file only once.
 pub(super) struct SourceFiles<'a> {
-    /// The canonical paths of the YAML files that the user asks to fix.
+    /// The canonical paths of the YAML files that the user asked to fix.
     named: &'a BTreeSet<PathBuf>,
     read: RefCell<BTreeMap<PathBuf, Rc<SourceFile>>>,
 }
 
 impl<'a> SourceFiles<'a> {
-    pub(super) fn new(named: &'a BTreeSet<PathBuf>) -> Self {
-        Self { named, read: RefCell::default() }
+    pub(super) fn new(editable_paths: &'a BTreeSet<PathBuf>) -> Self {
+        Self { named: editable_paths, read: RefCell::default() }
     }
 
     pub(super) fn open(&self, name: &Arc<str>) -> Option<Rc<SourceFile>> {
-        let real = fs::canonicalize(&**name).ok().filter(|real| real.is_file())?;
-        if let Some(file) = self.read.borrow().get(&real) {
+        let canonical_path = fs::canonicalize(&**name).ok().filter(|canonical_path| canonical_path.is_file())?;
+        if let Some(file) = self.read.borrow().get(&canonical_path) {
             return Some(Rc::clone(file));
         }
-        let bytes = read_file(&real).ok()?;
+        let bytes = read_file(&canonical_path).ok()?;
         let (text, _) = yaml::decode(bytes.clone()).ok()?;
-        let lock = match find_owner(name, &real, &text) {
+        let lock = match find_owner(name, &canonical_path, &text) {
             Some(cause) => Some(Unwritable::Sealed(Arc::clone(name), Rc::new(cause))),
-            None => (!self.is_named(&real)).then(|| Unwritable::NotNamed(Arc::clone(name))),
+            None => (!self.is_named(&canonical_path)).then(|| Unwritable::NotNamed(Arc::clone(name))),
         };
-        let file = Rc::new(SourceFile { name: Arc::clone(name), real: real.clone(), text, bytes, lock });
-        self.read.borrow_mut().insert(real, Rc::clone(&file));
+        let file = Rc::new(SourceFile { name: Arc::clone(name), real: canonical_path.clone(), text, bytes, lock });
+        self.read.borrow_mut().insert(canonical_path, Rc::clone(&file));
         Some(file)
     }
 
-    /// No search lists a chart's `redis.conf`, so it counts with its chart.
-    fn is_named(&self, real: &Path) -> bool {
-        let is_yaml = real.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
-        self.named.contains(real)
-            || (!is_yaml && real.ancestors().any(|folder| self.named.contains(&folder.join("Chart.yaml"))))
+    /// Returns true if the user asked to fix this file. A non-YAML file, such as a chart's `redis.conf`, is never
+    /// listed by the file search, so it counts if its Chart.yaml does.
+    fn is_named(&self, canonical_path: &Path) -> bool {
+        let is_yaml = canonical_path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
+        self.named.contains(canonical_path)
+            || (!is_yaml && canonical_path.ancestors().any(|folder| self.named.contains(&folder.join("Chart.yaml"))))
     }
 
-    /// Returns the files that change; `None` if one can't keep its encoding.
+    /// Returns the edited files with their old and new content; `None` if a new text can't use its file's encoding.
     pub(super) fn finish(&self, drafts: &Drafts) -> Option<Vec<EditedFile>> {
         let mut edited = Vec::new();
-        for (real, new_text) in &drafts.0 {
-            let file = Rc::clone(self.read.borrow().get(real)?);
+        for (canonical_path, new_text) in &drafts.0 {
+            let file = Rc::clone(self.read.borrow().get(canonical_path)?);
             let (_, encoding) = yaml::decode(file.bytes.clone()).ok()?;
             edited.push(EditedFile {
                 name: Arc::clone(&file.name),
@@ -76,7 +77,7 @@ impl<'a> SourceFiles<'a> {
     }
 }
 
-/// The edited texts by canonical path.
+/// The edited texts of files, by canonical path.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Drafts(pub(super) BTreeMap<PathBuf, Arc<str>>);
 
@@ -85,7 +86,7 @@ impl Drafts {
         self.0.get(&file.real).map_or(file.text.as_str(), |text| &**text)
     }
 
-    /// Returns the drafts with a new text, or the reason why the file stays as it is.
+    /// Returns a copy with `text` as the new content of `file`, or the reason why the file must not be edited.
     pub(super) fn with(&self, file: &SourceFile, text: &str) -> Result<Self, Unwritable> {
         if let Some(lock) = &file.lock {
             return Err(lock.clone());

@@ -1,4 +1,4 @@
-//! Writes the actions by which a size in a template follows a value.
+//! Generates the Helm template code that computes maxmemory from the memory limit in a chart's values.
 
 use crate::kubernetes::Quantity;
 use crate::rules::maxmemory::size;
@@ -7,15 +7,24 @@ use crate::rules::{Derivation, Derived};
 const HELPER: &str = include_str!("maxmemory.tpl");
 const MIB: u128 = 1 << 20;
 
-/// Writes the action that derives maxmemory from the expression of a limit. It gives `value` for the present limit.
-pub(super) fn call_helper(chart: &str, limit: &str, value: &str, derived: &Derived) -> Option<String> {
-    let share = find_share(size::of_directive(value)?, derived)?;
-    Some(format!("{{{{ include \"{}\" (dict \"limit\" {limit} \"share\" {share}) }}}}", name_helper(chart)))
+/// Returns the `{{ include … }}` action that computes maxmemory from `limit_expression`. For the current limit, the
+/// action prints `maxmemory`.
+pub(super) fn call_helper(
+    chart_name: &str,
+    limit_expression: &str,
+    maxmemory: &str,
+    derived: &Derived,
+) -> Option<String> {
+    let share = find_share(size::of_directive(maxmemory)?, derived)?;
+    Some(format!(
+        "{{{{ include \"{}\" (dict \"limit\" {limit_expression} \"share\" {share}) }}}}",
+        name_helper(chart_name)
+    ))
 }
 
-/// Returns the text of a template with the definition of the helper.
-pub(super) fn define_helper(chart: &str, template: &str) -> String {
-    let name = name_helper(chart);
+/// Returns `template` with the definition of the maxmemory helper appended, unless it is already defined there.
+pub(super) fn define_helper(chart_name: &str, template: &str) -> String {
+    let name = name_helper(chart_name);
     if template.contains(&format!("define \"{name}\"")) {
         return template.to_owned();
     }
@@ -24,11 +33,12 @@ pub(super) fn define_helper(chart: &str, template: &str) -> String {
     [template, gap, &HELPER.replace("NAME", &name).replace('\n', newline)].concat()
 }
 
-fn name_helper(chart: &str) -> String {
-    format!("{chart}.maxmemoryOfLimit")
+fn name_helper(chart_name: &str) -> String {
+    format!("{chart_name}.maxmemoryOfLimit")
 }
 
-/// Returns the policy's ratio, or else the shortest decimal that gives this maxmemory in whole MiB.
+/// Returns the ratio of maxmemory to the limit: the policy's ratio if it gives this maxmemory, or else the shortest
+/// decimal that does so in whole MiB.
 fn find_share(maxmemory: u64, derived: &Derived) -> Option<String> {
     let limit = Quantity::parse(&derived.limit).ok()?.bytes()?;
     if let Some(derivation) = Derivation::parse(&derived.by)
@@ -48,9 +58,9 @@ fn find_share(maxmemory: u64, derived: &Derived) -> Option<String> {
     None
 }
 
-/// Puts an action in the place of the literal that an edit has added to a text.
-pub(super) fn replace_added(old: &str, new: &str, literal: &str, action: &str) -> Option<String> {
-    let shared = old.bytes().zip(new.bytes()).take_while(|(old, new)| old == new).count();
-    let (start, _) = new.match_indices(literal).find(|(start, _)| start + literal.len() > shared)?;
-    Some([new.get(..start)?, action, new.get(start + literal.len()..)?].concat())
+/// Returns `new_text` with `action` in place of the `literal` that was added since `old_text`.
+pub(super) fn replace_added(old_text: &str, new_text: &str, literal: &str, action: &str) -> Option<String> {
+    let shared = old_text.bytes().zip(new_text.bytes()).take_while(|(old, new)| old == new).count();
+    let (start, _) = new_text.match_indices(literal).find(|(start, _)| start + literal.len() > shared)?;
+    Some([new_text.get(..start)?, action, new_text.get(start + literal.len()..)?].concat())
 }

@@ -1,4 +1,4 @@
-//! The harm that an edit of a chart may do to releases with other values, which no rendering here shows.
+//! The risks that editing a chart poses to releases with other values, which can't be rendered from this repository.
 
 use super::amount::Amount;
 use super::state::RenderedFix;
@@ -9,38 +9,39 @@ use crate::rules::{Derived, Edit, Stage};
 
 #[derive(Clone, Copy)]
 pub(super) enum Hazard<'a> {
-    /// A directive that suits only the present limit.
+    /// A directive whose value is only right for the current memory limit.
     Size { name: &'a str, value: &'a str, derived: &'a Derived },
-    /// A request that may exceed another limit.
+    /// A raised memory request, which may exceed the limit of another release.
     Request,
-    /// A first limit, or the request that comes with it.
+    /// A newly added memory limit, or the request that is added with it.
     FirstLimit,
-    /// A field that no installed release can change.
+    /// An immutable field, which would make the upgrade of an installed release fail.
     Immutable,
 }
 
 impl<'a> Hazard<'a> {
-    /// Returns the hazard of one change of a fix, given the source of the server's limit.
-    pub(super) fn of(step: &'a RenderedFix, change: &Change, limit: &Amount) -> Option<Self> {
+    /// Returns the risk of making `change` in the chart itself, given how the template produces the memory limit.
+    pub(super) fn of(fix: &'a RenderedFix, change: &Change, limit_source: &Amount) -> Option<Self> {
         if matches!(change.at.as_str(), "/spec/clusterIP" | "/spec/serviceName") {
             return Some(Self::Immutable);
         }
-        if *limit == Amount::Literal {
+        if *limit_source == Amount::Literal {
             return None;
         }
-        match step.edits() {
+        match fix.edits() {
             [Edit::Directive { name, value, derived: Some(derived), .. }] => {
-                // A change may only prepare the delivery, and an operator may take a percentage.
+                // The change may not contain the size: it may only prepare the delivery, or an operator may take a
+                // percentage.
                 let size = value.split(' ').next()?;
                 change.new.to_string().contains(size).then_some(Self::Size { name, value, derived })
             }
-            _ if step.stage() == Some(Stage::Limit) => Some(Self::FirstLimit),
+            _ if fix.stage() == Some(Stage::Limit) => Some(Self::FirstLimit),
             _ if is_request(&change.at) => Some(Self::Request),
             _ => None,
         }
     }
 
-    /// Says why the chart does not take the change, and what to do.
+    /// Returns the reason why the change is not written into the chart, with advice for the user.
     pub(super) fn explain(self) -> Unwritable {
         match self {
             Self::Size { name, .. } => Unwritable::FixedSize(name.to_owned()),

@@ -1,5 +1,6 @@
-//! Guesses the keys of a chart's values that make a change: from the table of charts, from the conventions of bjw-s's
-//! library chart, or by finding the rendered value among the values. Only a rendering tells whether a guess is right.
+//! Guesses which keys of a chart's values produce a change: from Plimsoll's table of known charts, from the conventions
+//! of the bjw-s library chart, or by searching the values for the rendered value. Each guess must be verified by
+//! rendering.
 
 use std::cmp::Reverse;
 
@@ -14,33 +15,34 @@ use crate::kubernetes::{Pointer, field, plain};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, ChartKeys, Edit, Stage};
 
-/// The most guesses of one kind: each costs a rendering.
+/// The maximum number of guesses of one kind. Each guess costs a rendering.
 const MAX_GUESSES: usize = 2;
 const SERVER_NAMES: [&str; 4] = ["redis", "valkey", "keydb", "cache"];
 
-/// One fix of a rendered object, and the values that the object was rendered with.
+/// Finds the keys in the Helm values that implement one fix of a rendered object.
 pub(super) struct Keys<'a> {
     pub(super) step: &'a RenderedFix,
     pub(super) merged: &'a Value,
 }
 
 impl Keys<'_> {
-    /// Returns the values for a chart in which maxmemory has a key of its own. `given` lacks the chart's defaults.
-    pub(super) fn find_named(&self, given: &Value) -> Option<Vec<Assignment>> {
+    /// Returns the assignments for a chart that has a dedicated key for the directive, such as maxmemory.
+    /// `release_values` excludes the chart's defaults.
+    pub(super) fn find_named(&self, release_values: &Value) -> Option<Vec<Assignment>> {
         let keys = self.step.container.as_ref()?.section?.directives?;
         let [Edit::Directive { name, value, .. }] = self.step.edits() else { return None };
-        let own = |values| find(values, &self.step.prefix).unwrap_or(&Value::Null);
-        let named = keys.set_named(name, value, own(self.merged), own(given));
+        let subchart_values = |values| find(values, &self.step.prefix).unwrap_or(&Value::Null);
+        let named = keys.set_named(name, value, subchart_values(self.merged), subchart_values(release_values));
         Some(named.into_iter().map(|(key, value)| (self.key(key), value.into())).collect())
     }
 
-    /// Returns the values that the table of charts has for the whole fix.
+    /// Returns the assignments that implement the whole fix, according to Plimsoll's table of known charts.
     pub(super) fn find_in_table(&self, changes: &[Change]) -> Option<Vec<Assignment>> {
         let container = self.step.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let (resources, rendered) = (self.key(section.resources), container.at.key("resources"));
-        // A chart drops its whole preset once `resources` holds anything.
-        if self.has_preset() && changes.iter().any(|it| it.at.is_within(&rendered)) {
+        // A chart ignores its `resourcesPreset` once `resources` is not empty, so all of `resources` must be written.
+        if self.has_preset() && changes.iter().any(|change| change.at.is_within(&rendered)) {
             return Some(vec![(resources, find(&self.step.new, &rendered)?.clone())]);
         }
         let prefix = &self.dotted_prefix();
@@ -55,33 +57,35 @@ impl Keys<'_> {
         Some(assignments)
     }
 
-    /// Returns true if the container's resources are a preset of the chart.
+    /// Returns true if the container's resources come from the chart's `resourcesPreset`.
     fn has_preset(&self) -> bool {
         let keys = self.step.container.as_ref().and_then(|container| container.release.zip(container.section));
         keys.is_some_and(|(release, section)| release.chart.has_presets && self.is_empty(&self.key(section.resources)))
     }
 
-    /// Returns true if the fix is derived from a preset of resources that the deployed chart may not have.
+    /// Returns true if the fix is derived from the `resourcesPreset` of a substitute chart, which the deployed chart
+    /// may not have.
     pub(super) fn follows_assumed_preset(&self) -> bool {
         let has_stand_in = self.step.container.as_ref().is_some_and(|container| container.has_stand_in);
         has_stand_in && matches!(self.step.stage(), Some(Stage::Request | Stage::Maxmemory)) && self.has_preset()
     }
 
-    /// Returns the reason to wait if the fix is derived from the chart's default, while the user's resources are ignored.
+    /// Returns a reason not to write the fix if it is derived from the chart's default size, because the chart ignores
+    /// the resources that the user set.
     pub(super) fn describe_ignored_resources(&self) -> Option<Unwritable> {
         let container = self.step.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
         let is_derived = is_sized && release.section(false)?.resources == section.resources;
         match release.find_ignored_size(self.merged, &self.dotted_prefix(), &self.step.unread_keys) {
-            // Any new value under the right name would be in the way of renaming the wrong one.
+            // A new value under the correct key would conflict with renaming the user's misplaced key.
             Some(size) if is_derived || size.is_stray => Some(Unwritable::IgnoredSize(size.key, size.home)),
             None if is_derived && self.has_preset() => self.describe_ignored_maxmemory(),
             _ => None,
         }
     }
 
-    /// Names a key without effect under which the user wrote a maxmemory, if the server has none.
+    /// Returns a note if the server has no maxmemory because the user set it under a key that the chart ignores.
     pub(super) fn describe_ignored_maxmemory(&self) -> Option<Unwritable> {
         let container = self.step.container.as_ref().filter(|container| container.lacks_maxmemory)?;
         let ignored = container.release?.find_ignored_directive(find(self.merged, &self.step.prefix)?, MAXMEMORY)?;
@@ -90,8 +94,8 @@ impl Keys<'_> {
         Some(Unwritable::IgnoredDirectives(ignored, home))
     }
 
-    fn key(&self, dotted: &str) -> Pointer {
-        below(&self.step.prefix, dotted.split('.'))
+    fn key(&self, dotted_key: &str) -> Pointer {
+        below(&self.step.prefix, dotted_key.split('.'))
     }
 
     fn dotted_prefix(&self) -> String {
@@ -102,19 +106,20 @@ impl Keys<'_> {
         find(self.merged, at).and_then(Value::as_object).is_none_or(serde_json::Map::is_empty)
     }
 
-    /// Returns the keys of a change below the fix's container.
+    /// Returns the path of `change` relative to the fix's container; `None` if it is outside the container.
     fn in_container(&self, change: &Change) -> Option<Vec<String>> {
         let container = self.step.container.as_ref().filter(|container| change.at.is_within(&container.at))?;
         Some(change.at.segments().skip(container.at.segments().count()).collect())
     }
 
-    /// Makes a change at a place of the values.
+    /// Returns the assignment that applies `change` to the Helm value at `at`.
     pub(super) fn assign(&self, at: Pointer, change: &Change) -> Option<Assignment> {
         let value = change.apply(find(self.merged, &at))?;
         Some((at, value))
     }
 
-    /// Finds a container's field in app-template, or in another chart that is built on its library.
+    /// Finds the assignments for a container's field in the bjw-s app-template chart, or in a chart built on its
+    /// library.
     pub(super) fn find_in_controllers(&self, change: &Change) -> Vec<Assignment> {
         let label = |key: &str| field(&self.step.old, "/metadata/labels", &format!("app.kubernetes.io/{key}"));
         let (Some(container), Some(keys)) = (&self.step.container, self.in_container(change)) else {
@@ -123,11 +128,12 @@ impl Keys<'_> {
         let Some(controller) = label("controller").or_else(|| label("component")) else { return Vec::new() };
         let ending = Pointer::new("/controllers").key(controller);
         let nodes = list_nodes(self.merged, &self.step.prefix).into_iter().map(|(at, _)| at);
-        let mut found: Vec<Pointer> = nodes.filter(|at| at.as_str().ends_with(ending.as_str())).collect();
+        let mut controllers: Vec<Pointer> = nodes.filter(|at| at.as_str().ends_with(ending.as_str())).collect();
         if let (Some(name), Some(_)) = (label("name"), label("controller")) {
-            found.extend([self.step.prefix.key(name), self.step.prefix.clone()].map(|at| at.join(ending.as_str())));
+            controllers
+                .extend([self.step.prefix.key(name), self.step.prefix.clone()].map(|at| at.join(ending.as_str())));
         }
-        let roots = found.iter().map(|at| at.key("containers").key(&container.name));
+        let roots = controllers.iter().map(|at| at.key("containers").key(&container.name));
         let mut roots: Vec<Pointer> = roots.collect();
         roots.sort_by_key(|at| Reverse((find(self.merged, at).is_some(), self.is_about_server(at))));
         roots.dedup();
@@ -151,39 +157,42 @@ impl Keys<'_> {
         Some((at, value))
     }
 
-    /// Finds the changed value, or a map or list around it, among the values.
+    /// Searches the Helm values for the rendered value that `change` replaces, or for a map or list that contains it.
     pub(super) fn find_rendered(&self, change: &Change) -> Vec<Assignment> {
         let nodes = list_nodes(self.merged, &self.step.prefix);
         let keys: Vec<String> = change.at.segments().collect();
-        let outermost = self.step.container.as_ref().map(|it| &it.at).filter(|at| change.at.is_within(at));
-        let mut found = Vec::new();
+        let outermost =
+            self.step.container.as_ref().map(|container| &container.at).filter(|at| change.at.is_within(at));
+        let mut assignments = Vec::new();
         for above in change.at.ancestors().take_while(|above| Some(above) != outermost && above.segments().count() > 1)
         {
             let Some(rendered) = find(&self.step.old, &above) else { continue };
             let depth = above.segments().count();
             let places = nodes.iter().filter(|(at, value)| is_source(at, value, &above, rendered));
             for at in self.rank(places.map(|(at, _)| at).collect(), &above) {
-                found.extend(self.assign(below(at, keys.iter().skip(depth)), change));
+                assignments.extend(self.assign(below(at, keys.iter().skip(depth)), change));
             }
-            if !found.is_empty() {
-                return found;
+            if !assignments.is_empty() {
+                return assignments;
             }
         }
-        // One word of a text may be a value, as in `maxmemory {{ .Values.maxmemory }}`.
+        // A single word of a text may come from a Helm value, as in `maxmemory {{ .Values.maxmemory }}`.
         if let Some(words) = change.texts().and_then(|(old, new)| Words::compare(old, new))
             && let ([old], [new]) = (words.removed.as_slice(), words.inserted.as_slice())
         {
             let places = nodes.iter().filter(|(_, value)| plain(value) == *old).map(|(at, _)| at);
-            found.extend(self.rank(places.collect(), &change.at).into_iter().map(|at| (at.clone(), Value::from(*new))));
+            assignments
+                .extend(self.rank(places.collect(), &change.at).into_iter().map(|at| (at.clone(), Value::from(*new))));
         }
-        found
+        assignments
     }
 
-    /// Guesses the usual keys for what the values don't have yet.
+    /// Guesses the conventional keys for a setting that the Helm values don't contain yet.
     pub(super) fn guess(&self, change: &Change) -> Vec<Assignment> {
         let mut places = Vec::new();
-        if let Some(keys) =
-            self.in_container(change).filter(|_| self.step.container.iter().all(|it| it.section.is_none()))
+        if let Some(keys) = self
+            .in_container(change)
+            .filter(|_| self.step.container.iter().all(|container| container.section.is_none()))
         {
             places.push(below(&self.step.prefix, keys));
         } else if self.step.old["kind"] == "Service" {
@@ -195,15 +204,20 @@ impl Keys<'_> {
         places.into_iter().filter_map(|at| self.assign(at, change)).collect()
     }
 
-    /// Keeps the places that are most likely the source of a rendered one.
-    fn rank<'p>(&self, mut places: Vec<&'p Pointer>, rendered: &Pointer) -> Vec<&'p Pointer> {
+    /// Keeps the `MAX_GUESSES` keys of the values that are most likely the source of the rendered field.
+    fn rank<'p>(&self, mut places: Vec<&'p Pointer>, rendered_at: &Pointer) -> Vec<&'p Pointer> {
         if places.len() > MAX_GUESSES {
             places.retain(|at| self.is_about_server(at));
         }
-        let keys: Vec<String> = rendered.segments().collect();
+        let keys: Vec<String> = rendered_at.segments().collect();
         places.sort_by_key(|at| {
-            let own: Vec<String> = at.segments().collect();
-            let shared = own.iter().rev().zip(keys.iter().rev()).take_while(|(one, other)| one == other).count();
+            let segments: Vec<String> = at.segments().collect();
+            let shared = segments
+                .iter()
+                .rev()
+                .zip(keys.iter().rev())
+                .take_while(|(key, rendered_key)| key == rendered_key)
+                .count();
             Reverse((self.is_about_server(at), shared))
         });
         places.truncate(MAX_GUESSES);
@@ -217,17 +231,18 @@ impl Keys<'_> {
     }
 }
 
-/// Lists the steps that a fix's changes stand for. The change of a probe's command belongs to its timeout.
+/// Converts a fix's changes to `rules::Step`s. A change of a probe's command is part of the step for its timeout.
 fn list_steps(edits: &[Edit], changes: &[Change]) -> Vec<rules::Step> {
     if let [Edit::Directive { name, value, .. }] = edits {
         return vec![rules::Step::directive(name, value)];
     }
-    let (commands, fields): (Vec<&Change>, _) = changes.iter().partition(|it| it.at.as_str().contains("Probe/exec"));
+    let (commands, fields): (Vec<&Change>, _) =
+        changes.iter().partition(|change| change.at.as_str().contains("Probe/exec"));
     let command = commands.first().map(|change| (change.at.clone(), change.new.clone()));
     fields.iter().map(|change| rules::Step::of_change(change.at.clone(), change.new, command.clone())).collect()
 }
 
-/// Returns true if a value may be the one that a rendered value was copied from.
+/// Returns true if the template may have copied the Helm value at `at` to the rendered field at `rendered_at`.
 fn is_source(at: &Pointer, value: &Value, rendered_at: &Pointer, rendered: &Value) -> bool {
     if let Some(text) = rendered.as_str().map(str::trim).filter(|text| text.contains(char::is_whitespace)) {
         return value.as_str().is_some_and(|own| own.trim() == text);
@@ -239,13 +254,15 @@ fn is_source(at: &Pointer, value: &Value, rendered_at: &Pointer, rendered: &Valu
 
 fn is_part_of(value: &Value, rendered: &Value) -> bool {
     match value {
-        Value::Object(fields) => !fields.is_empty() && fields.iter().all(|(key, it)| is_part_of(it, &rendered[key])),
+        Value::Object(fields) => {
+            !fields.is_empty() && fields.iter().all(|(key, member)| is_part_of(member, &rendered[key]))
+        }
         Value::Array(items) => !items.is_empty() && value == rendered,
         _ => plain(value) == plain(rendered),
     }
 }
 
-/// Returns true for `service`, or for one of several under that key.
+/// Returns true if a Helm value looks like the settings of a Service: `service`, or an entry directly below that key.
 fn is_service(at: &Pointer, value: &Value) -> bool {
     let is_named = |at: &Pointer| at.as_str().ends_with("/service");
     let has_port = ["port", "ports", "type"].iter().any(|key| value.get(key).is_some());

@@ -1,4 +1,4 @@
-//! A text whose template actions (`{{ … }}`) are replaced by plain words, so that it can be read and edited as YAML.
+//! Replaces the template actions (`{{ … }}`) in a text with plain tokens, so that it can be parsed and edited as YAML.
 
 use serde_json::Value;
 
@@ -12,12 +12,12 @@ pub(super) struct Masked {
 }
 
 impl Masked {
-    /// Masks a template of a chart.
+    /// Replaces every `{{ … }}` action in a chart's template with a token.
     pub(super) fn of_template(text: &str) -> Option<Self> {
         Self::new(text, |_| true)
     }
 
-    /// Masks the placeholders in values. Braces on different lines are none.
+    /// Replaces the `{{ … }}` placeholders in Helm values with tokens. Braces on different lines are not a placeholder.
     pub(super) fn of_values(text: &str) -> Option<Self> {
         Self::new(text, |action| !action.contains('\n'))
     }
@@ -30,7 +30,7 @@ impl Masked {
         while let Some(start) = rest.find("{{") {
             let (before, open) = rest.split_at(start);
             masked.text.push_str(before);
-            let action = measure_action(open).and_then(|length| open.get(..length)).filter(|it| is_action(it));
+            let action = measure_action(open).and_then(|length| open.get(..length)).filter(|action| is_action(action));
             if let Some(action) = action {
                 masked.text.extend([OPEN, &masked.actions.len().to_string(), CLOSE]);
                 masked.actions.push(action.to_owned());
@@ -43,7 +43,7 @@ impl Masked {
         Some(masked)
     }
 
-    /// Puts the actions back into a text that was made from this one.
+    /// Replaces the tokens in `text`, which was derived from `self.text`, with their original `{{ … }}` actions.
     pub(super) fn unmask(&self, text: &str) -> String {
         let mut pieces = text.split(OPEN);
         let mut unmasked = pieces.next().unwrap_or_default().to_owned();
@@ -63,40 +63,40 @@ impl Masked {
     }
 }
 
-/// Returns the length of the action at the start of a text. A comment may hold braces.
+/// Returns the length of the `{{ … }}` action at the start of `text`. Braces inside a template comment are skipped.
 fn measure_action(text: &str) -> Option<usize> {
     let is_comment = text.trim_start_matches(['{', '-', ' ']).starts_with("/*");
     let from = if is_comment { text.find("*/")? } else { 0 };
     Some(from + text.get(from..)?.find("}}")? + 2)
 }
 
-fn read_number(piece: &str) -> Option<(usize, &str)> {
-    let (number, after) = piece.split_once(CLOSE)?;
+fn read_number(text_after_token_prefix: &str) -> Option<(usize, &str)> {
+    let (number, after) = text_after_token_prefix.split_once(CLOSE)?;
     Some((number.parse().ok()?, after))
 }
 
-/// Lists the numbers of the actions in a masked text.
-pub(super) fn list_actions(text: &str) -> Vec<usize> {
-    text.split(OPEN).skip(1).filter_map(read_number).map(|(number, _)| number).collect()
+/// Lists the index in `MaskedText::actions` of each action token in `masked_text`.
+pub(super) fn list_actions(masked_text: &str) -> Vec<usize> {
+    masked_text.split(OPEN).skip(1).filter_map(read_number).map(|(number, _)| number).collect()
 }
 
-/// Returns true for a masked text that has actions, and nothing else but white space.
-pub(super) fn is_only_actions(text: &str) -> bool {
-    let Some(rest) = text.trim_start().strip_prefix(OPEN) else { return false };
+/// Returns true if `masked_text` consists only of action tokens and white space, with at least one token.
+pub(super) fn is_only_actions(masked_text: &str) -> bool {
+    let Some(rest) = masked_text.trim_start().strip_prefix(OPEN) else { return false };
     rest.split(OPEN).all(|piece| read_number(piece).is_some_and(|(_, after)| after.trim().is_empty()))
 }
 
 /// Returns the texts before the first action and after the last; `None` if there is no action.
-pub(super) fn split_affixes(text: &str) -> Option<(&str, &str)> {
-    let (prefix, _) = text.split_once(OPEN)?;
-    let (_, suffix) = read_number(text.rsplit_once(OPEN)?.1)?;
+pub(super) fn split_affixes(masked_text: &str) -> Option<(&str, &str)> {
+    let (prefix, _) = masked_text.split_once(OPEN)?;
+    let (_, suffix) = read_number(masked_text.rsplit_once(OPEN)?.1)?;
     Some((prefix, suffix))
 }
 
-/// Returns true if a masked scalar may print this text.
-pub(super) fn may_print(masked: &str, text: &str) -> bool {
-    match split_affixes(masked) {
-        Some((prefix, suffix)) => text.starts_with(prefix.trim()) && text.ends_with(suffix.trim()),
-        None => masked == text,
+/// Returns true if a scalar with masked template actions could render as `rendered_text`.
+pub(super) fn may_print(masked_scalar: &str, rendered_text: &str) -> bool {
+    match split_affixes(masked_scalar) {
+        Some((prefix, suffix)) => rendered_text.starts_with(prefix.trim()) && rendered_text.ends_with(suffix.trim()),
+        None => masked_scalar == rendered_text,
     }
 }

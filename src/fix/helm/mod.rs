@@ -1,16 +1,16 @@
-//! Fixes Helm releases where their users write: in values files, in the values of a HelmRelease or an Application, and in
+//! Fixes Helm releases in the files that users edit: values files, the values of a HelmRelease or an Application, and
 //! the templates of the repository's own charts.
 //!
-//! The fixes are planned on the rendering. Each is then guessed as an edit of the sources, and kept only if a new
-//! rendering proves it.
+//! The fixes are first planned on the rendered manifests. For each fix, an edit of the source files is then guessed,
+//! and kept only if rendering the chart again gives the planned result.
 //!
 //! | file | job |
 //! |---|---|
-//! | `run`, `search` | goes through the releases, and through the guesses for each |
+//! | `run`, `search` | iterates over the releases, and over the candidate edits for each |
 //! | `state` | plans the fixes of one rendering |
-//! | `options`, `attempt`, `keys`, `template` | guesses the values or the template's lines that make a fix |
-//! | `own_chart`, `hazard` | keeps an edit of a chart right for releases with other values |
-//! | `amount`, `follow` | finds the value that holds a limit, and derives maxmemory from it in the template |
+//! | `options`, `attempt`, `keys`, `template` | guesses the values or template lines that implement a fix |
+//! | `own_chart`, `hazard` | keeps an edit of a chart safe for releases with other values |
+//! | `amount`, `follow` | finds the value that sets a memory limit, and derives maxmemory from it in the template |
 //! | `value_edits` | sets the values that the advice for a known chart names |
 //! | `prover` | renders every release that reads an edited file |
 //! | `unwritable` | the reasons that an edit is not written |

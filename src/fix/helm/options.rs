@@ -1,4 +1,4 @@
-//! Lists the edits of the user's files that may make one fix, the most likely first.
+//! Lists the candidate edits of the user's files that may implement one fix, the most likely first.
 
 use super::attempt::{Attempt, Sources};
 use super::drafts::Drafts;
@@ -15,49 +15,58 @@ use crate::kubernetes::Pointer;
 use crate::workload::ValueEdit;
 
 impl Sources<'_> {
-    /// Returns the attempt with this number; `None` after the last.
-    pub(super) fn attempt(&self, step: &RenderedFix, drafts: &Drafts, number: usize) -> Option<Attempt> {
-        if self.owns_chart && self.is_for_this_release_only(step, drafts) {
-            return Sources { owns_chart: false, chart: self.chart.clone(), ..*self }.attempt(step, drafts, number);
+    /// Returns the candidate edit number `index` (from 0) for a fix; `None` if there are no more.
+    pub(super) fn attempt(&self, fix: &RenderedFix, drafts: &Drafts, index: usize) -> Option<Attempt> {
+        if self.owns_chart && self.is_for_this_release_only(fix, drafts) {
+            return Sources { owns_chart: false, chart: self.chart.clone(), ..*self }.attempt(fix, drafts, index);
         }
-        let changes = Change::list(&step.old, &step.new);
+        let changes = Change::list(&fix.old, &fix.new);
         let merged = self.values.merged(drafts);
-        let keys = Keys { step, merged: &merged };
+        let keys = Keys { step: fix, merged: &merged };
         let start = Attempt { drafts: drafts.clone(), note: keys.describe_ignored_maxmemory(), ..Attempt::default() };
-        if let Some(purpose) = annotated_purpose(step) {
+        if let Some(purpose) = annotated_purpose(fix) {
             let mut attempts = Vec::new();
             if self.owns_chart
                 && let [change] = changes.as_slice()
             {
-                attempts = self.list_options(step, &start, change);
+                attempts = self.list_options(fix, &start, change);
                 attempts.truncate(1);
             }
-            attempts.extend(self.list_annotations(step, &start, &merged, purpose));
-            return attempts.into_iter().nth(number);
+            attempts.extend(self.list_annotations(fix, &start, &merged, purpose));
+            return attempts.into_iter().nth(index);
         }
-        if let Some(why) = keys.describe_ignored_resources() {
-            return (number == 0).then(|| Attempt { obstacle: Some(why), ..start });
+        if let Some(reason) = keys.describe_ignored_resources() {
+            return (index == 0).then(|| Attempt { obstacle: Some(reason), ..start });
         }
         if keys.follows_assumed_preset() {
-            return (number == 0).then(|| Attempt { obstacle: Some(Unwritable::AssumedPreset), ..start });
+            return (index == 0).then(|| Attempt { obstacle: Some(Unwritable::AssumedPreset), ..start });
         }
-        let mut known = Vec::new();
-        // An umbrella's defaults are given to its dependency.
-        let given = if step.template.is_some() { self.values.given(drafts) } else { merged.clone() };
+        let mut known_chart_attempts = Vec::new();
+        // An umbrella chart's defaults count as values that are passed to its subchart.
+        let given = if fix.template.is_some() { self.values.given(drafts) } else { merged.clone() };
         for assignments in [keys.find_named(&given), keys.find_in_table(&changes)].into_iter().flatten() {
-            self.add_values(&mut known, &start, &merged, &assignments, self.veto_fixed_size(step).as_ref());
+            self.add_values(
+                &mut known_chart_attempts,
+                &start,
+                &merged,
+                &assignments,
+                self.veto_fixed_size(fix).as_ref(),
+            );
         }
-        let Some(number) = number.checked_sub(known.len()) else { return known.into_iter().nth(number) };
-        let (mut attempt, mut most) = (Some(start), 0);
+        let Some(index) = index.checked_sub(known_chart_attempts.len()) else {
+            return known_chart_attempts.into_iter().nth(index);
+        };
+        let (mut attempt, mut max_option_count) = (Some(start), 0);
         for change in &changes {
-            let options = attempt.map(|so_far| self.list_options(step, &so_far, change)).unwrap_or_default();
-            most = most.max(options.len());
-            attempt = options.into_iter().take(number + 1).next_back();
+            let options = attempt.map(|base_attempt| self.list_options(fix, &base_attempt, change)).unwrap_or_default();
+            max_option_count = max_option_count.max(options.len());
+            attempt = options.into_iter().take(index + 1).next_back();
         }
-        attempt.filter(|_| number < most)
+        attempt.filter(|_| index < max_option_count)
     }
 
-    /// Lists the ways to set the values of a suggestion: in the user's own line of the directive, or under the chart's keys.
+    /// Lists the candidate edits that set the values of a suggestion: in the user's existing line for the directive, or
+    /// under the chart's keys.
     pub(super) fn list_for_values(&self, edits: &[ValueEdit], drafts: &Drafts) -> Vec<Attempt> {
         let merged = self.values.merged(drafts);
         let start = Attempt { drafts: drafts.clone(), ..Attempt::default() };
@@ -76,18 +85,18 @@ impl Sources<'_> {
         attempts
     }
 
-    /// Lists the ways to add one change to an attempt.
-    fn list_options(&self, step: &RenderedFix, so_far: &Attempt, change: &Change) -> Vec<Attempt> {
-        let merged = self.values.merged(&so_far.drafts);
-        let keys = Keys { step, merged: &merged };
-        let edit = ChartEdit::new(self, &keys, so_far, change);
+    /// Lists the candidate edits that add `change` to `base_attempt`.
+    fn list_options(&self, fix: &RenderedFix, base_attempt: &Attempt, change: &Change) -> Vec<Attempt> {
+        let merged = self.values.merged(&base_attempt.drafts);
+        let keys = Keys { step: fix, merged: &merged };
+        let edit = ChartEdit::new(self, &keys, base_attempt, change);
         let mut options = Vec::new();
         for assignment in keys.find_in_controllers(change) {
             edit.add_values(&mut options, assignment);
         }
-        if let Some(template) = step.template.as_deref().and_then(|path| self.open(path)) {
-            for way in trace(so_far.drafts.text(&template), &step.new, change) {
-                match way {
+        if let Some(template) = fix.template.as_deref().and_then(|path| self.open(path)) {
+            for target in trace(base_attempt.drafts.text(&template), &fix.new, change) {
+                match target {
                     Trace::Values(at) => {
                         if let Some(assignment) = keys.assign(at, change) {
                             edit.add_values(&mut options, assignment);
@@ -106,7 +115,7 @@ impl Sources<'_> {
         for assignment in guesses {
             edit.add_values(&mut options, assignment);
         }
-        // A maxmemory that follows the limit is right for every release.
+        // Prefer a maxmemory that the template computes from the limit, because it is right for every release.
         options.sort_by_key(|option| !option.follows_limit);
         options
     }

@@ -1,4 +1,5 @@
-//! The structure of a chart's template, as far as its indentation shows it. A template is no YAML, so it is read by lines.
+//! Infers the structure of a Helm template from its indentation. A template is not valid YAML, so it is read line by
+//! line.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,28 +14,28 @@ const OPENERS: [&str; 5] = ["if", "with", "range", "define", "block"];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Content {
-    /// Nothing, or a comment.
+    /// An empty line or a YAML comment.
     Blank,
-    /// Only actions that print nothing, such as `if` and `end`.
+    /// A line with only template actions that print nothing, such as `if` and `end`.
     Control,
-    /// Only actions, of which one prints.
+    /// A line with only template actions, at least one of which prints.
     Output,
     Text,
 }
 
 pub(super) struct Line {
-    /// Its bytes in the masked text, with the line break.
+    /// The byte range of the line in the masked text, including the line break.
     pub(super) range: Range<usize>,
     pub(super) content: Content,
-    /// The column of its first letter; for an output, that which its `nindent` gives.
+    /// The column of the first character or, for a line that only prints an action, the argument of its `nindent`.
     pub(super) indent: usize,
-    /// The column after a dash, else `indent`.
+    /// The column of the text after a list item's dash; equal to `indent` for other lines.
     pub(super) column: usize,
-    /// The number of `if`, `with` and `range` that are open after it.
+    /// The number of template blocks, such as `if`, `with` and `range`, that are open after this line.
     depth: usize,
 }
 
-/// A key with its value, or an item of a list.
+/// A map key with its value, or a list item, in a Helm template.
 #[derive(Clone)]
 pub(super) struct Entry {
     pub(super) lines: Range<usize>,
@@ -63,10 +64,10 @@ impl Outline {
                     output = Some(action);
                 }
             }
-            let words = text.trim_start_matches(' ');
-            let mut indent = text.len() - words.len();
+            let unindented = text.trim_start_matches(' ');
+            let mut indent = text.len() - unindented.len();
             let content = match output {
-                _ if words.trim().is_empty() || words.starts_with('#') => Content::Blank,
+                _ if unindented.trim().is_empty() || unindented.starts_with('#') => Content::Blank,
                 _ if !is_only_actions(text) => Content::Text,
                 Some(action) => {
                     indent = read_indent(action).unwrap_or(indent);
@@ -74,7 +75,7 @@ impl Outline {
                 }
                 None => Content::Control,
             };
-            let item = words.strip_prefix('-').filter(|rest| rest.starts_with(char::is_whitespace));
+            let item = unindented.strip_prefix('-').filter(|rest| rest.starts_with(char::is_whitespace));
             let column = item.map_or(indent, |rest| text.len() - rest.trim_start().len());
             lines.push(Line { range: start..start + text.len(), content, indent, column, depth: scopes.open.len() });
             start += text.len();
@@ -82,7 +83,7 @@ impl Outline {
         Some(Self { masked, lines, references })
     }
 
-    /// Returns the masked text of some lines.
+    /// Returns the text of `lines`, with template actions masked.
     pub(super) fn text(&self, lines: Range<usize>) -> &str {
         self.masked.text.get(self.offset(lines.start)..self.offset(lines.end)).unwrap_or_default()
     }
@@ -95,12 +96,17 @@ impl Outline {
         self.lines.iter().enumerate().take(lines.end).skip(lines.start)
     }
 
-    /// Lists the values that the actions in a masked text read.
-    pub(super) fn find_references(&self, text: &str) -> Vec<Pointer> {
-        list_actions(text).into_iter().filter_map(|number| self.references.get(number)).flatten().cloned().collect()
+    /// Lists the paths of the Helm values that the template actions in `masked_text` read.
+    pub(super) fn find_references(&self, masked_text: &str) -> Vec<Pointer> {
+        list_actions(masked_text)
+            .into_iter()
+            .filter_map(|number| self.references.get(number))
+            .flatten()
+            .cloned()
+            .collect()
     }
 
-    /// Lists the documents that may print an object.
+    /// Returns the line ranges of the template's YAML documents that may render `object`.
     pub(super) fn find_documents(&self, object: &Value) -> Vec<Range<usize>> {
         let mut documents = self.documents();
         documents.retain(|document| {
@@ -116,7 +122,8 @@ impl Outline {
         self.keys(lines).into_iter().filter(|entry| self.split(entry).0 == key).collect()
     }
 
-    /// Lists the items in these lines that may print the item of a rendered list, the most likely first.
+    /// Lists the list items in `lines` that may render `item`, which is at `index` in the rendered list, the most
+    /// likely first.
     pub(super) fn find_items(&self, lines: &Range<usize>, index: usize, item: &Value) -> Vec<Entry> {
         let mut entries: Vec<_> = self.items(lines).into_iter().enumerate().collect();
         entries.retain(|(at, entry)| match self.inside(entry) {
@@ -127,14 +134,15 @@ impl Outline {
         entries.into_iter().map(|(_, entry)| entry).collect()
     }
 
-    /// Returns false if the map in these lines has another text under a key than the rendered map.
+    /// Returns false if the template's map in `lines` has a value for `key` that can't render as the value in
+    /// `rendered`.
     fn may_have(&self, lines: &Range<usize>, key: &str, rendered: &Value) -> bool {
         let entries = self.find_keys(lines, key);
         let mut written = entries.iter().map(|entry| self.split(entry).1.trim_matches(['"', '\'']));
         entries.is_empty() || written.any(|text| may_print(text, &plain(&rendered[key])))
     }
 
-    /// Lists the masked lines that print whole members of the map in these lines.
+    /// Lists the masked lines whose template actions print whole entries of the map in `lines`.
     pub(super) fn list_outputs(&self, lines: &Range<usize>) -> Vec<&str> {
         let members = self.keys(lines);
         let mut outputs = Vec::new();
@@ -146,7 +154,7 @@ impl Outline {
         outputs
     }
 
-    /// Returns the lines of each document.
+    /// Returns the line range of each YAML document in the template.
     fn documents(&self) -> Vec<Range<usize>> {
         let (mut documents, mut start) = (Vec::new(), 0);
         for index in (0..self.lines.len()).filter(|index| self.text(*index..index + 1).starts_with("---")) {
@@ -157,7 +165,7 @@ impl Outline {
         documents
     }
 
-    /// Returns the key of an entry, and the rest of its line without a comment. An item has no key.
+    /// Returns the key of an entry, and the rest of its line without a comment. The key of a list item is empty.
     pub(super) fn split(&self, entry: &Entry) -> (&str, &str) {
         let line = self.text(entry.lines.start..entry.lines.start + 1).get(entry.column..).unwrap_or_default();
         let line = line.split(" #").next().unwrap_or_default().trim_end();
@@ -168,7 +176,7 @@ impl Outline {
         (key.trim_matches(['"', '\'']), value.trim())
     }
 
-    /// Returns the lines that hold the members of an entry; `None` if its value is on its own line.
+    /// Returns the lines of the map or list nested in `entry`; `None` if its value starts on the entry's first line.
     pub(super) fn inside(&self, entry: &Entry) -> Option<Range<usize>> {
         let (_, value) = self.split(entry);
         if value.is_empty() {
@@ -178,7 +186,7 @@ impl Outline {
         (entry.is_item && is_map).then(|| entry.lines.clone())
     }
 
-    /// Lists the keys of the map in these lines. A key occurs once for each branch of an `if`.
+    /// Lists the entries of the map in `lines`. A key occurs once for each branch of an `if`.
     pub(super) fn keys(&self, lines: &Range<usize>) -> Vec<Entry> {
         self.list_entries(lines, false)
     }
@@ -201,12 +209,12 @@ impl Outline {
         entries
     }
 
-    /// Returns the line after an entry, and after the `end` of all that it opens.
-    fn find_end(&self, entry: &Entry, limit: usize) -> usize {
+    /// Returns the index of the first line after `entry`, and after the `{{ end }}` of each block that the entry opens.
+    fn find_end(&self, entry: &Entry, max_end_line: usize) -> usize {
         let mut end = entry.lines.end;
-        // A list may stand at the column of its key.
+        // YAML allows a list's dashes in the same column as its key.
         let mut may_be_list = !entry.is_item && self.split(entry).1.is_empty();
-        for (index, line) in self.numbered(end..limit) {
+        for (index, line) in self.numbered(end..max_end_line) {
             if matches!(line.content, Content::Blank | Content::Control) {
                 continue;
             }
@@ -220,34 +228,37 @@ impl Outline {
         self.close(entry.lines.start, end)
     }
 
-    /// Moves the end of some lines past the `end` of all that was opened since the line `start`.
-    pub(super) fn close(&self, start: usize, end: usize) -> usize {
+    /// Returns `end_line`, moved past the `{{ end }}` of each template block that was opened after `start_line`.
+    pub(super) fn close(&self, start_line: usize, end_line: usize) -> usize {
         let depth = |index: usize| self.lines.get(index).map_or(0, |line| line.depth);
-        let mut closed = end;
-        while depth(closed.saturating_sub(1)) > depth(start) {
+        let mut closed = end_line;
+        while depth(closed.saturating_sub(1)) > depth(start_line) {
             match self.lines.get(closed).map(|line| line.content) {
                 Some(Content::Blank | Content::Control) => closed += 1,
-                _ => return end,
+                _ => return end_line,
             }
         }
         closed
     }
 
-    /// Returns true if no condition around the second line is opened after the first.
-    pub(super) fn is_unconditional(&self, outer: usize, inner: usize) -> bool {
-        self.lines.get(outer).zip(self.lines.get(inner)).is_some_and(|(outer, inner)| inner.depth <= outer.depth)
+    /// Returns true if `inner_line` is not inside a template block, such as an `if`, that opens after `outer_line`.
+    pub(super) fn is_unconditional(&self, outer_line: usize, inner_line: usize) -> bool {
+        self.lines
+            .get(outer_line)
+            .zip(self.lines.get(inner_line))
+            .is_some_and(|(outer, inner)| inner.depth <= outer.depth)
     }
 }
 
-/// Reads the number after `indent` or `nindent`.
+/// Parses the number after `indent` or `nindent` in a template action.
 fn read_indent(action: &str) -> Option<usize> {
     action.rsplit_once("indent ")?.1.trim_start().split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// The values that the dot and the variables stand for.
+/// Tracks which Helm values the dot (`.`) and the variables of a template refer to.
 #[derive(Default)]
 struct Scopes {
-    /// The dot in each open action.
+    /// The path in the values that the dot refers to in each open block; `None` if it is unknown.
     open: Vec<Option<Pointer>>,
     variables: BTreeMap<String, Pointer>,
 }
@@ -271,7 +282,7 @@ impl Scopes {
         references
     }
 
-    /// Takes in an action, and returns true if it prints.
+    /// Updates the open blocks and the variables for a template action. Returns true if the action prints output.
     fn follow(&mut self, action: &str) -> bool {
         let keyword = action.split(|letter: char| !letter.is_ascii_alphabetic()).next().unwrap_or_default();
         let first = self.find_references(action).into_iter().next();
@@ -293,12 +304,13 @@ impl Scopes {
     }
 }
 
-/// Writes the expression that reads a value which a template names.
+/// Formats the template expression that reads the Helm value at `at`, such as `$.Values.redis.resources`.
 pub(super) fn write_reference(at: &Pointer) -> String {
     format!("$.Values{}", at.as_str().replace('/', "."))
 }
 
-/// Writes the expression that reads keys below another, any of which may be missing; `None` for the index of a list.
+/// Formats a template expression that reads `keys` below `expression`, and tolerates missing keys; `None` if a key is
+/// not alphabetic, such as a list index.
 pub(super) fn write_lookup(mut expression: String, keys: &[String]) -> Option<String> {
     for key in keys {
         if !key.chars().all(|letter| letter.is_ascii_alphabetic()) {

@@ -1,4 +1,4 @@
-//! Makes one change in a way that holds for every reader of the user's own chart, also for those that are not seen.
+//! Makes a change in the user's own chart so that it is safe for every release, including those outside the repository.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::kubernetes::{Pointer, plain, text};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
 const HELPERS: &str = "templates/_helpers.tpl";
-/// The key of the value that `--memory` adds.
+/// The key that is added to the chart's values for a new memory limit, such as that of `--memory`.
 const LIMIT_KEY: &str = "memoryLimit";
 
 pub(super) struct ChartEdit<'a> {
@@ -24,7 +24,8 @@ pub(super) struct ChartEdit<'a> {
     so_far: &'a Attempt,
     change: &'a Change<'a>,
     limit: Amount,
-    /// `None` also for other people's charts, of which only a release's values are edited.
+    /// The risk to other releases; always `None` for a third-party chart, since only a release's values are edited
+    /// then.
     hazard: Option<Hazard<'a>>,
 }
 
@@ -32,10 +33,10 @@ impl<'a> ChartEdit<'a> {
     pub(super) fn new(
         sources: &'a Sources<'a>,
         keys: &'a Keys<'a>,
-        so_far: &'a Attempt,
+        base_attempt: &'a Attempt,
         change: &'a Change<'a>,
     ) -> Self {
-        let mut edit = Self { sources, keys, so_far, change, limit: Amount::Unknown, hazard: None };
+        let mut edit = Self { sources, keys, so_far: base_attempt, change, limit: Amount::Unknown, hazard: None };
         if sources.owns_chart && keys.step.template.is_some() {
             edit.limit = edit.read_amount("limits");
             edit.hazard = Hazard::of(keys.step, change, &edit.limit);
@@ -43,8 +44,9 @@ impl<'a> ChartEdit<'a> {
         edit
     }
 
-    /// Reads the source of the memory under `limits` or `requests`, for all servers that the change reaches.
-    fn read_amount(&self, kind: &str) -> Amount {
+    /// Determines how the templates produce the memory under `limits` or `requests`, for all servers that the change
+    /// affects.
+    fn read_amount(&self, requests_or_limits: &str) -> Amount {
         let mut amounts = Vec::new();
         for resources in &self.keys.step.resources {
             if is_memory(&self.change.at) && !self.change.at.is_within(&resources.at) {
@@ -53,105 +55,113 @@ impl<'a> ChartEdit<'a> {
             let Some(file) = resources.template.as_deref().and_then(|path| self.sources.open(path)) else {
                 return Amount::Unknown;
             };
-            let at = resources.at.key(kind).key("memory");
+            let at = resources.at.key(requests_or_limits).key("memory");
             amounts.push(Amount::read(self.so_far.drafts.text(&file), &resources.object, &at));
         }
         Amount::agree(amounts)
     }
 
-    /// Adds the attempts that set a value. One that may harm other releases stays out of the chart's defaults.
-    pub(super) fn add_values(&self, options: &mut Vec<Attempt>, assignment: Assignment) {
+    /// Adds the attempts that set a Helm value. A value that may harm other releases is not written into the chart's
+    /// defaults.
+    pub(super) fn add_values(&self, attempts: &mut Vec<Attempt>, assignment: Assignment) {
         let selection = self.sources.selection;
-        let veto = match self.hazard {
-            // Kubernetes takes any release's limit for a missing request. One that is there is raised by its own fix.
+        let defaults_blocker = match self.hazard {
+            // Skip the request: Kubernetes defaults a missing request to each release's limit, and an existing request
+            // is raised by a separate fix.
             Some(Hazard::FirstLimit) if is_request(&self.change.at) => {
-                return options.push(self.so_far.clone());
+                return attempts.push(self.so_far.clone());
             }
             Some(Hazard::FirstLimit) if selection.memory.is_some() => None,
-            // The chart has a value for just this size, which its users set beside the limit.
+            // The chart has a dedicated value for this size, which its users set together with the limit.
             Some(Hazard::Size { value, .. }) if assignment.1 == value => None,
             _ if selection.allows_unsafe => None,
             hazard => hazard.map(Hazard::explain),
         };
         let is_size = matches!(self.hazard, Some(Hazard::Size { .. })) || self.keys.step.template.is_none();
-        let veto = self.sources.veto_fixed_size(self.keys.step).filter(|_| is_size).or(veto);
-        self.sources.add_values(options, self.so_far, self.keys.merged, &[assignment], veto.as_ref());
+        let defaults_blocker = self.sources.veto_fixed_size(self.keys.step).filter(|_| is_size).or(defaults_blocker);
+        self.sources.add_values(attempts, self.so_far, self.keys.merged, &[assignment], defaults_blocker.as_ref());
     }
 
-    /// Changes a template. `literal` is its text with the change as a literal.
-    pub(super) fn write_template(&self, file: &SourceFile, literal: &str) -> Attempt {
-        let Some(hazard) = self.hazard else { return self.write(file, literal) };
+    /// Returns the attempt that edits a template. `text_with_literal` is the template with the new value written as a
+    /// literal.
+    pub(super) fn write_template(&self, file: &SourceFile, text_with_literal: &str) -> Attempt {
+        let Some(hazard) = self.hazard else { return self.write(file, text_with_literal) };
         let selection = self.sources.selection;
         let attempt = match hazard {
-            Hazard::Size { .. } => self.derive_maxmemory(file, literal),
+            Hazard::Size { .. } => self.derive_maxmemory(file, text_with_literal),
             Hazard::FirstLimit if selection.memory.is_none() && self.read_amount("requests") == Amount::Literal => {
-                Some(self.write(file, literal))
+                Some(self.write(file, text_with_literal))
             }
             Hazard::FirstLimit if selection.memory.is_some() || selection.allows_unsafe => {
-                self.copy_limit(file, literal).or_else(|| self.add_limit_value(file, literal))
+                self.copy_limit(file, text_with_literal).or_else(|| self.add_limit_value(file, text_with_literal))
             }
             Hazard::Request if selection.allows_unsafe => {
-                self.copy_limit(file, literal).or_else(|| Some(self.write(file, literal)))
+                self.copy_limit(file, text_with_literal).or_else(|| Some(self.write(file, text_with_literal)))
             }
-            Hazard::Immutable if selection.allows_unsafe => Some(self.write(file, literal)),
+            Hazard::Immutable if selection.allows_unsafe => Some(self.write(file, text_with_literal)),
             _ => None,
         };
         attempt.unwrap_or_else(|| self.refuse(hazard))
     }
 
-    /// Changes a file that a template includes. It can hold no action.
-    pub(super) fn write_included(&self, path: &str) -> Option<Attempt> {
-        let file = self.sources.open(path)?;
+    /// Returns the attempt that edits a file which a template includes through `.Files`. Such a file can't contain
+    /// template actions.
+    pub(super) fn write_included(&self, path_in_chart: &str) -> Option<Attempt> {
+        let file = self.sources.open(path_in_chart)?;
         let (old, new) = self.change.texts()?;
         let edited = change_words(old, new, self.so_far.drafts.text(&file))?;
         Some(self.hazard.map_or_else(|| self.write(&file, &edited), |hazard| self.refuse(hazard)))
     }
 
-    fn derive_maxmemory(&self, file: &SourceFile, literal: &str) -> Option<Attempt> {
+    fn derive_maxmemory(&self, file: &SourceFile, text_with_literal: &str) -> Option<Attempt> {
         let Some(Hazard::Size { name: MAXMEMORY, value, derived }) = self.hazard else { return None };
         let Amount::Expression(limit) = &self.limit else { return None };
         let chart = &self.keys.step.chart;
         let call = call_helper(chart, limit, value, derived)?;
-        let attempt = self.write(file, &replace_added(self.so_far.drafts.text(file), literal, value, &call)?);
+        let attempt = self.write(file, &replace_added(self.so_far.drafts.text(file), text_with_literal, value, &call)?);
         let helpers = self.sources.open(HELPERS).filter(|helpers| helpers.lock.is_none());
-        let home = helpers.as_deref().unwrap_or(file);
-        let defined = define_helper(chart, attempt.drafts.text(home));
-        Some(Attempt { follows_limit: true, ..attempt.with_text(home, &defined) })
+        let helper_file = helpers.as_deref().unwrap_or(file);
+        let defined = define_helper(chart, attempt.drafts.text(helper_file));
+        Some(Attempt { follows_limit: true, ..attempt.with_text(helper_file, &defined) })
     }
 
-    /// Lets a request follow the value that holds the limit.
-    fn copy_limit(&self, file: &SourceFile, literal: &str) -> Option<Attempt> {
+    /// Returns the attempt that sets the memory request to the template expression of the limit.
+    fn copy_limit(&self, file: &SourceFile, text_with_literal: &str) -> Option<Attempt> {
         match &self.limit {
-            Amount::Expression(limit) if is_request(&self.change.at) => self.write_expression(file, literal, limit),
+            Amount::Expression(limit) if is_request(&self.change.at) => {
+                self.write_expression(file, text_with_literal, limit)
+            }
             _ => None,
         }
     }
 
-    /// Adds a value for a first limit to the chart's defaults, and lets the template read it.
-    fn add_limit_value(&self, file: &SourceFile, literal: &str) -> Option<Attempt> {
+    /// Adds a new memory limit as a value in the chart's defaults, and makes the template read that value.
+    fn add_limit_value(&self, file: &SourceFile, text_with_literal: &str) -> Option<Attempt> {
         let key = self.choose_limit_key()?;
         let assignment = (key.clone(), self.change.new.clone());
-        let mut attempt = self.write_expression(file, literal, &write_reference(&key))?;
+        let mut attempt = self.write_expression(file, text_with_literal, &write_reference(&key))?;
         if let Some(drafts) = self.sources.values.write_default(&attempt.drafts, &assignment) {
             attempt.drafts = drafts;
         } else {
             let value = write_lookup("$.Values".to_owned(), &key.segments().collect::<Vec<_>>())?;
-            attempt = self.write_expression(file, literal, &format!("{value} | default {}", self.change.new))?;
+            attempt =
+                self.write_expression(file, text_with_literal, &format!("{value} | default {}", self.change.new))?;
         }
         attempt.values.push(assignment);
         Some(attempt)
     }
 
-    /// Chooses a free key, in the section that is named like the container or else like the workload.
+    /// Chooses an unused key for the memory limit, in the section of the values named after the container or the
+    /// workload.
     fn choose_limit_key(&self) -> Option<Pointer> {
         if let Some((key, _)) = self.so_far.values.iter().find(|(key, _)| key.as_str().ends_with(LIMIT_KEY)) {
             return Some(key.clone());
         }
-        let Keys { step, merged } = *self.keys;
-        let container = step.container.as_ref().map_or("redis", |container| &container.name);
-        let names = [container, text(&step.new, "/metadata/name")];
+        let Keys { step: fix, merged } = *self.keys;
+        let container = fix.container.as_ref().map_or("redis", |container| &container.name);
+        let names = [container, text(&fix.new, "/metadata/name")];
         let mut sections =
-            names.map(|name| Pointer::root().key(to_camel_case(name.trim_start_matches(&format!("{}-", step.chart)))));
+            names.map(|name| Pointer::root().key(to_camel_case(name.trim_start_matches(&format!("{}-", fix.chart)))));
         sections.sort_by_key(|section| find(merged, section).is_none());
         let is_free = |section: &&Pointer| {
             find(merged, section).is_none_or(|map| map.is_object() && map.get(LIMIT_KEY).is_none())
@@ -159,11 +169,12 @@ impl<'a> ChartEdit<'a> {
         Some(sections.iter().find(is_free)?.key(LIMIT_KEY))
     }
 
-    fn write_expression(&self, file: &SourceFile, literal: &str, expression: &str) -> Option<Attempt> {
+    fn write_expression(&self, file: &SourceFile, text_with_literal: &str, expression: &str) -> Option<Attempt> {
         let action = format!("{{{{ {expression} }}}}");
-        Some(
-            self.write(file, &replace_added(self.so_far.drafts.text(file), literal, &plain(self.change.new), &action)?),
-        )
+        Some(self.write(
+            file,
+            &replace_added(self.so_far.drafts.text(file), text_with_literal, &plain(self.change.new), &action)?,
+        ))
     }
 
     fn write(&self, file: &SourceFile, text: &str) -> Attempt {

@@ -1,4 +1,4 @@
-//! Holds the edits that are proved so far, and proves more by rendering each release that reads an edited file.
+//! Verifies edits of Helm sources by rendering each release that reads an edited file, and keeps the verified edits.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,27 +17,27 @@ use crate::fix::selection::Selection;
 use crate::manifests::{HelmReleases, ManifestSet, ReleaseEdits};
 use crate::policy::Policies;
 
-/// The reason that edits are not accepted.
+/// The reason why candidate edits of a release's files are rejected.
 pub(super) enum Rejection {
-    /// They do no harm, but these findings stay.
+    /// The edits do no harm, but these findings remain.
     NoEffect(Vec<FindingId>),
-    /// They harm the release that they are for.
+    /// The edits harm the release that they are meant to fix.
     Own(Unwritable),
-    /// They harm another release.
+    /// The edits harm another release that reads the same files.
     Other(Unwritable),
 }
 
-/// The proved edits, and the releases as they render with them.
+/// The edits that are verified so far, and the releases as rendered with those edits.
 #[derive(Clone, Default)]
 pub(super) struct Progress {
     pub(super) drafts: Drafts,
-    /// By the number of the release; `None` for one that can't be rendered.
+    /// The rendered releases with their planned fixes, by release index; `None` for a release that fails to render.
     pub(super) states: BTreeMap<usize, Option<State>>,
-    /// The renderings that have changed.
+    /// The manifests of the releases that the edits have changed, by release index.
     pub(super) sets: BTreeMap<usize, Rc<ManifestSet>>,
     /// The bytes that the drafts add to the memory requests of the deployed releases.
     pub(super) added_memory: u64,
-    /// The releases whose random places are known.
+    /// The releases that were rendered a second time to find the fields that their charts fill with random values.
     rendered_twice: BTreeSet<usize>,
 }
 
@@ -47,11 +47,11 @@ pub(super) struct Prover<'a> {
     policies: &'a Policies,
     pub(super) selection: &'a Selection,
     values: Vec<OnceCell<ReleaseValues>>,
-    /// The releases without any edit, each with its random places; `None` for one that can't be rendered.
+    /// The releases rendered without any edit, each with its randomly generated fields; `None` if rendering fails.
     deployed: Vec<OnceCell<Option<(ManifestSet, RandomPlaces<'static>)>>>,
 }
 
-/// A release that the drafts do not harm, rendered with them.
+/// A release that was rendered with the edited files, and verified to be unharmed.
 struct CheckedRelease {
     index: usize,
     set: ManifestSet,
@@ -69,35 +69,37 @@ impl<'a> Prover<'a> {
         Self { releases, files, policies, selection, values, deployed }
     }
 
-    /// Judges a rendering of a release against the one without any edit.
+    /// Compares `set`, a rendering of a release with edits, to the rendering without any edit, as `check --before`
+    /// does.
     pub(super) fn judge(
         &self,
-        index: usize,
+        release_index: usize,
         set: &ManifestSet,
         list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
     ) -> Vec<EditVerdict> {
-        let render = || self.render(&Drafts::default(), &[index]).pop()?.ok();
+        let render = || self.render(&Drafts::default(), &[release_index]).pop()?.ok();
         let open = || {
             let first = render()?;
             let second = first.ids_of_kind("Secret").next().and_then(|_| render());
             let random = second.map(|second| RandomPlaces::between(&first, &second)).unwrap_or_default();
             Some((first, random))
         };
-        let Some(Some((deployed, random))) = self.deployed.get(index).map(|cell| cell.get_or_init(open)) else {
+        let Some(Some((deployed, random))) = self.deployed.get(release_index).map(|cell| cell.get_or_init(open)) else {
             return Vec::new();
         };
         judge_sets([deployed, set], random, self.policies, list_dangers)
     }
 
-    /// Finds the harm that a rendering does to a deployed release. A new finding that is next to be fixed is none.
-    fn find_danger(&self, index: usize, set: &ManifestSet, state: &State) -> Option<Danger> {
+    /// Finds a danger that a new rendering poses to the deployed release. A new finding does not count if its fix is
+    /// already planned.
+    fn find_danger(&self, release_index: usize, set: &ManifestSet, state: &State) -> Option<Danger> {
         if !self.selection.protects() {
             return None;
         }
         let next: Vec<Danger> =
-            state.list_planned().map(|one| Danger::NewFinding(FindingId::of(&one.fixable.finding))).collect();
+            state.list_planned().map(|applied| Danger::NewFinding(FindingId::of(&applied.fixable.finding))).collect();
         let selection = self.selection;
-        let mut verdicts = self.judge(index, set, |edited| edited.list_dangers(selection));
+        let mut verdicts = self.judge(release_index, set, |edited| edited.list_dangers(selection));
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !next.contains(danger));
         }
@@ -105,30 +107,32 @@ impl<'a> Prover<'a> {
         verdicts.into_iter().flat_map(|verdict| verdict.dangers).next()
     }
 
-    pub(super) fn values(&self, index: usize) -> Option<&ReleaseValues> {
-        let (release, values) = (self.releases.list().get(index)?, self.values.get(index)?);
+    pub(super) fn load_release_values(&self, release_index: usize) -> Option<&ReleaseValues> {
+        let (release, values) = (self.releases.list().get(release_index)?, self.values.get(release_index)?);
         Some(values.get_or_init(|| ReleaseValues::open(self.files, release, &self.releases.list_values(release))))
     }
 
-    /// Accepts drafts if they end the findings of one release, and harm no release. Returns the fixes that they make.
+    /// Accepts `drafts` into `progress` if they resolve `findings` in the target release and harm no release. Returns
+    /// the fixes that they implement, each with its release index.
     pub(super) fn prove(
         &self,
         progress: &mut Progress,
         drafts: &Drafts,
-        (own, findings): (usize, &[FindingId]),
+        (target_release, findings): (usize, &[FindingId]),
         tolerance: Option<&Tolerance>,
     ) -> Result<Vec<(usize, Rc<RenderedFix>)>, Rejection> {
-        let mut rendered =
-            self.render_and_check(progress, drafts, &[own], tolerance).map_err(|(_, why)| Rejection::Own(why))?;
-        let mut stay = findings.to_vec();
-        stay.retain(|finding| rendered.iter().any(|release| release.state.proof.before.has(finding)));
-        if !stay.is_empty() {
-            return Err(Rejection::NoEffect(stay));
+        let mut rendered = self
+            .render_and_check(progress, drafts, &[target_release], tolerance)
+            .map_err(|(_, reason)| Rejection::Own(reason))?;
+        let mut remaining = findings.to_vec();
+        remaining.retain(|finding| rendered.iter().any(|release| release.state.proof.before.has(finding)));
+        if !remaining.is_empty() {
+            return Err(Rejection::NoEffect(remaining));
         }
-        let others = self.find_readers(progress, drafts, own)?;
+        let others = self.find_readers(progress, drafts, target_release)?;
         rendered.extend(
             self.render_and_check(progress, drafts, &others, tolerance)
-                .map_err(|(index, why)| self.blame(index, why))?,
+                .map_err(|(index, reason)| self.blame(index, reason))?,
         );
         let mut fixed = Vec::new();
         for CheckedRelease { index, set, mut state } in rendered {
@@ -138,8 +142,8 @@ impl<'a> Prover<'a> {
                     progress.added_memory = progress.added_memory.saturating_add(added);
                 }
                 state.proof.inherit_random(&old.proof);
-                let gone = old.steps.into_iter().filter(|step| old.proof.before.has(&step.id));
-                fixed.extend(gone.filter(|step| !state.proof.before.has(&step.id)).map(|step| (index, step)));
+                let old_fixes = old.steps.into_iter().filter(|fix| old.proof.before.has(&fix.id));
+                fixed.extend(old_fixes.filter(|fix| !state.proof.before.has(&fix.id)).map(|fix| (index, fix)));
             }
             progress.states.insert(index, Some(state));
             progress.sets.insert(index, Rc::new(set));
@@ -148,24 +152,30 @@ impl<'a> Prover<'a> {
         Ok(fixed)
     }
 
-    fn blame(&self, index: usize, why: Unwritable) -> Rejection {
-        let title = self.releases.list().get(index).map(|release| {
+    fn blame(&self, release_index: usize, reason: Unwritable) -> Rejection {
+        let title = self.releases.list().get(release_index).map(|release| {
             if release.is_assumed {
                 release.title.clone()
             } else {
                 format!("{} of {}", release.title, release.anchor.file)
             }
         });
-        Rejection::Other(Unwritable::InOtherRelease { release: title.unwrap_or_default(), cause: why.into() })
+        Rejection::Other(Unwritable::InOtherRelease { release: title.unwrap_or_default(), cause: reason.into() })
     }
 
-    /// Lists the other releases that new drafts may change, and renders those as they are that were not rendered yet.
-    fn find_readers(&self, progress: &mut Progress, drafts: &Drafts, own: usize) -> Result<Vec<usize>, Rejection> {
+    /// Lists the other releases that `drafts` may change. Any of them that has no rendering yet is rendered without
+    /// `drafts`, as a baseline.
+    fn find_readers(
+        &self,
+        progress: &mut Progress,
+        drafts: &Drafts,
+        target_release: usize,
+    ) -> Result<Vec<usize>, Rejection> {
         let changed = drafts.0.iter().filter(|(file, text)| progress.drafts.0.get(*file) != Some(*text));
         let changed: Vec<&Path> = changed.map(|(file, _)| file.as_path()).collect();
         let mut readers = Vec::new();
-        for (index, release) in self.releases.list().iter().enumerate().filter(|(index, _)| *index != own) {
-            let Some(values) = self.values(index) else { continue };
+        for (index, release) in self.releases.list().iter().enumerate().filter(|(index, _)| *index != target_release) {
+            let Some(values) = self.load_release_values(index) else { continue };
             let reads_file = changed.iter().any(|file| release.reads(file));
             let reads_object = changed.iter().any(|file| values.reads(file))
                 && values.list_edited(drafts) != values.list_edited(&progress.drafts);
@@ -179,33 +189,38 @@ impl<'a> Prover<'a> {
         }
         let (readers, failed): (Vec<_>, Vec<_>) =
             readers.into_iter().partition(|index| progress.states.get(index).is_some_and(Option::is_some));
-        // Values that only may be deployed need not be whole.
-        match failed.into_iter().find(|index| self.releases.list().get(*index).is_some_and(|it| !it.is_assumed)) {
+        // A release that is only assumed to be deployed may have incomplete values, so its failure to render is no
+        // error.
+        match failed
+            .into_iter()
+            .find(|index| self.releases.list().get(*index).is_some_and(|release| !release.is_assumed))
+        {
             Some(index) => Err(self.blame(index, Unwritable::NotRendered)),
             None => Ok(readers),
         }
     }
 
-    fn render(&self, drafts: &Drafts, indices: &[usize]) -> Vec<Result<ManifestSet, String>> {
+    fn render(&self, drafts: &Drafts, release_indices: &[usize]) -> Vec<Result<ManifestSet, String>> {
         let mut jobs = Vec::new();
-        for index in indices {
-            let inline = self.values(*index).map(|values| values.list_edited(drafts)).unwrap_or_default();
+        for index in release_indices {
+            let inline = self.load_release_values(*index).map(|values| values.list_edited(drafts)).unwrap_or_default();
             jobs.push(ReleaseEdits { release: *index, files: &drafts.0, inline });
         }
         self.releases.render(&jobs)
     }
 
-    /// Renders releases with drafts. The error is the first release that they harm, with the reason.
+    /// Renders releases with `drafts`, and verifies each. The error is the index of the first harmed release, with the
+    /// reason.
     fn render_and_check(
         &self,
         progress: &mut Progress,
         drafts: &Drafts,
-        indices: &[usize],
+        release_indices: &[usize],
         tolerance: Option<&Tolerance>,
     ) -> Result<Vec<CheckedRelease>, (usize, Unwritable)> {
         let mut rendered = Vec::new();
-        for (index, set) in indices.iter().copied().zip(self.render(drafts, indices)) {
-            let mut set = set.map_err(|why| (index, Unwritable::ChartFails(why)))?;
+        for (index, set) in release_indices.iter().copied().zip(self.render(drafts, release_indices)) {
+            let mut set = set.map_err(|reason| (index, Unwritable::ChartFails(reason)))?;
             let state = State::of(&mut set, self.policies, self.selection);
             if let Some(Some(before)) = progress.states.get_mut(&index) {
                 before.allow_low_requests(&state);
@@ -214,7 +229,7 @@ impl<'a> Prover<'a> {
                 (Some(tolerance), Some(Some(before))) => before.proof.check_outcome(&state.proof.before, tolerance),
                 _ => self.check(progress, index, &state.proof.before),
             };
-            result.map_err(|why| (index, why.into()))?;
+            result.map_err(|reason| (index, reason.into()))?;
             if let Some(danger) = self.find_danger(index, &set, &state) {
                 return Err((index, Unwritable::Harmful(Box::new(danger))));
             }
@@ -223,13 +238,13 @@ impl<'a> Prover<'a> {
         Ok(rendered)
     }
 
-    fn check(&self, progress: &mut Progress, index: usize, after: &Rendering) -> Result<(), Disproof> {
-        let Some(Some(state)) = progress.states.get_mut(&index) else { return Ok(()) };
+    fn check(&self, progress: &mut Progress, release_index: usize, after: &Rendering) -> Result<(), Disproof> {
+        let Some(Some(state)) = progress.states.get_mut(&release_index) else { return Ok(()) };
         let result = state.proof.check(after, &[]);
-        // The chart may print random values, which only a second rendering of the same sources shows.
+        // The chart may generate random values, which can only be detected by rendering the same sources twice.
         if matches!(result, Err(Disproof::Place(..) | Disproof::Object(_)))
-            && progress.rendered_twice.insert(index)
-            && let Some(Ok(again)) = self.render(&progress.drafts, &[index]).pop()
+            && progress.rendered_twice.insert(release_index)
+            && let Some(Ok(again)) = self.render(&progress.drafts, &[release_index]).pop()
         {
             state.proof.allow_random(&Rendering::of(&again, self.policies));
             return state.proof.check(after, &[]);

@@ -1,4 +1,4 @@
-//! Edits that are right for one purpose only: its annotation, and its eviction policy.
+//! Handles the edits that depend on a server's purpose (cache, queue or store): its annotation and its eviction policy.
 
 use serde_json::Value;
 
@@ -15,14 +15,14 @@ const WORKLOAD_KEYS: [&str; 4] =
     ["annotations", "workloadAnnotations", "statefulsetAnnotations", "deploymentAnnotations"];
 
 impl Sources<'_> {
-    /// Returns true if a fix follows a purpose that other releases of the chart need not have.
-    pub(super) fn is_for_this_release_only(&self, step: &RenderedFix, drafts: &Drafts) -> bool {
+    /// Returns true if a fix depends on a purpose, such as `cache`, that other releases of the chart may not share.
+    pub(super) fn is_for_this_release_only(&self, fix: &RenderedFix, drafts: &Drafts) -> bool {
         let has_own_values = || self.values.given(drafts).as_object().is_some_and(|given| !given.is_empty());
-        match step.applied.fixable.purpose_source {
+        match fix.applied.fixable.purpose_source {
             Some(PurposeSource::Release) => true,
             Some(PurposeSource::Settings | PurposeSource::Policy) => has_own_values(),
             Some(PurposeSource::Annotation) => {
-                let template = step.template.as_deref().and_then(|path| self.open(path));
+                let template = fix.template.as_deref().and_then(|path| self.open(path));
                 let literal = format!("{PURPOSE}: cache");
                 has_own_values() && !template.is_some_and(|template| drafts.text(&template).contains(&literal))
             }
@@ -30,27 +30,28 @@ impl Sources<'_> {
         }
     }
 
-    /// Lists the values that may annotate the workload, and then those that annotate its Pods.
+    /// Lists the attempts that set the purpose annotation through the values: first on the workload, and then on its
+    /// Pods.
     pub(super) fn list_annotations(
         &self,
-        step: &RenderedFix,
-        start: &Attempt,
-        merged: &Value,
+        fix: &RenderedFix,
+        base_attempt: &Attempt,
+        merged_values: &Value,
         purpose: &str,
     ) -> Vec<Attempt> {
         let mut on_workload = Vec::new();
         let mut on_pods = Vec::new();
-        let controller = field(&step.old, "/metadata/labels", "app.kubernetes.io/controller")
-            .or_else(|| field(&step.old, "/metadata/labels", "app.kubernetes.io/component"));
-        let nodes = list_nodes(merged, &step.prefix);
+        let controller = field(&fix.old, "/metadata/labels", "app.kubernetes.io/controller")
+            .or_else(|| field(&fix.old, "/metadata/labels", "app.kubernetes.io/component"));
+        let nodes = list_nodes(merged_values, &fix.prefix);
         if let Some(controller) = controller {
             let ending = format!("/controllers/{controller}");
             on_workload.extend(
                 nodes.iter().filter(|(at, _)| at.as_str().ends_with(&ending)).map(|(at, _)| at.key("annotations")),
             );
         }
-        let is_value = |at: &Pointer| find(merged, at).is_some();
-        for section in list_sections(step) {
+        let is_value = |at: &Pointer| find(merged_values, at).is_some();
+        for section in list_sections(fix) {
             on_workload.extend(WORKLOAD_KEYS.iter().map(|key| section.key(key)).filter(is_value));
             on_pods.push(section.key("podAnnotations"));
         }
@@ -61,8 +62,14 @@ impl Sources<'_> {
         {
             for place in places {
                 let mut placed = Vec::new();
-                self.add_values(&mut placed, start, merged, &[(place.key(PURPOSE), purpose.into())], None);
-                // The last placement is the one that the fewest other releases read.
+                self.add_values(
+                    &mut placed,
+                    base_attempt,
+                    merged_values,
+                    &[(place.key(PURPOSE), purpose.into())],
+                    None,
+                );
+                // Prefer the last unblocked attempt, because the fewest other releases read the file that it edits.
                 let Some(mut attempt) = placed.into_iter().max_by_key(|attempt| attempt.obstacle.is_none()) else {
                     continue;
                 };
@@ -76,16 +83,16 @@ impl Sources<'_> {
     }
 }
 
-/// Returns the purpose that a fix writes as the annotation.
-pub(super) fn annotated_purpose(step: &RenderedFix) -> Option<&str> {
-    let before = field(&step.old, "/metadata/annotations", PURPOSE);
-    field(&step.new, "/metadata/annotations", PURPOSE).filter(|purpose| before != Some(purpose))
+/// Returns the new value of the purpose annotation; `None` if the fix does not change that annotation.
+pub(super) fn annotated_purpose(fix: &RenderedFix) -> Option<&str> {
+    let before = field(&fix.old, "/metadata/annotations", PURPOSE);
+    field(&fix.new, "/metadata/annotations", PURPOSE).filter(|purpose| before != Some(purpose))
 }
 
-/// Lists the parts of the values that may describe the server.
-fn list_sections(step: &RenderedFix) -> Vec<Pointer> {
-    match step.container.as_ref().and_then(|container| container.section) {
-        Some(section) => Vec::from_iter(below(&step.prefix, section.pod_annotations_key().split('.')).parent()),
-        None => vec![step.prefix.key("redis"), step.prefix.key("valkey"), step.prefix.clone()],
+/// Lists the sections of the Helm values that may configure the server.
+fn list_sections(fix: &RenderedFix) -> Vec<Pointer> {
+    match fix.container.as_ref().and_then(|container| container.section) {
+        Some(section) => Vec::from_iter(below(&fix.prefix, section.pod_annotations_key().split('.')).parent()),
+        None => vec![fix.prefix.key("redis"), fix.prefix.key("valkey"), fix.prefix.clone()],
     }
 }

@@ -29,11 +29,11 @@ use crate::policy::Policies;
 use crate::rules::Edit;
 use crate::workload::ValueEdit;
 
-/// Computes the edited values and templates, and writes none. Each rendering that they change is replaced in the project.
-/// `named` holds the canonical paths of the files that may be edited.
+/// Computes the edited values files and templates, without writing to disk, and replaces the affected renderings in
+/// `project`. `editable_paths` contains the canonical paths of the files that may be edited.
 pub(crate) fn fix_releases(
     project: &mut Project,
-    named: &BTreeSet<PathBuf>,
+    editable_paths: &BTreeSet<PathBuf>,
     policies: &Policies,
     selection: &Selection,
 ) -> Outcome {
@@ -48,7 +48,7 @@ pub(crate) fn fix_releases(
         return Outcome::default();
     }
     project.releases.add_assumed();
-    let files = SourceFiles::new(named);
+    let files = SourceFiles::new(editable_paths);
     let prover = Prover::new(&project.releases, &files, policies, selection);
     let (mut made, searches) = search_all(&prover, &mut progress, rendered.keys().copied().collect());
     let Some(edited) = files.finish(&progress.drafts) else { return Outcome::default() };
@@ -92,7 +92,8 @@ pub(crate) fn fix_releases(
     outcome
 }
 
-/// Returns the fixes by release, and the last search of each release.
+/// Searches for edits until no release gets another fix. Returns the fixes that were made, sorted by release, and the
+/// last search of each release.
 fn search_all(
     prover: &Prover,
     progress: &mut Progress,
@@ -109,7 +110,7 @@ fn search_all(
             if state.steps.is_empty() && state.suggested.is_empty() {
                 continue;
             }
-            let Some(values) = prover.values(index) else { continue };
+            let Some(values) = prover.load_release_values(index) else { continue };
             let owns_chart = prover.releases.has_own_chart(release) && !state.is_public_chart;
             let sources = Sources {
                 files: prover.files,
@@ -127,18 +128,18 @@ fn search_all(
             searches.insert(index, search);
         }
         if made.len() == count {
-            made.sort_by_key(|one| (one.release, one.step.applied.owner, one.step.id.clone()));
+            made.sort_by_key(|verified| (verified.release, verified.step.applied.owner, verified.step.id.clone()));
             return (made, searches);
         }
     }
 }
 
-fn describe(Made { step, attempt, .. }: &Made) -> Applied {
-    let mut applied = step.applied.clone();
-    applied.fixable.alternatives.clear(); // The values are written, so none is left to name.
+fn describe(Made { step: fix, attempt, .. }: &Made) -> Applied {
+    let mut applied = fix.applied.clone();
+    applied.fixable.alternatives.clear(); // The values are already written, so the summary need not suggest any.
     applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
-    // Values may deliver a directive in another place than the fix says.
-    if let [Edit::Directive { name, value, .. }] = step.edits()
+    // The values may deliver the directive in another place than the fix's description names.
+    if let [Edit::Directive { name, value, .. }] = fix.edits()
         && !attempt.values.is_empty()
     {
         applied.chosen.description = format!("set `{name} {value}`");
@@ -150,12 +151,12 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
         .and_then(|(first, _)| first.ancestors().find(|above| keys.clone().all(|at| at.is_within(above))));
     if let Some(key) = shared.as_ref().map(name_key).filter(|key| !key.is_empty()) {
         applied.chosen.description = match attempt.values.as_slice() {
-            // A chart may derive other numbers from this one.
+            // Report the number that was set, because the chart may derive the rendered numbers from it.
             [(_, number @ Value::Number(_))] => format!("set {key} to {number}"),
             _ => format!("{}, with {key}", applied.chosen.description),
         };
     }
-    if step.sets_maxmemory() {
+    if fix.sets_maxmemory() {
         if let Some(ignored) = &attempt.note {
             applied.note = Some(ignored.to_string());
         } else if attempt.follows_limit {
@@ -168,67 +169,76 @@ fn describe(Made { step, attempt, .. }: &Made) -> Applied {
     applied
 }
 
-/// Lists the open fixes of a release that rest on its chart's default size, while the user's own is ignored.
-fn list_unfounded(prover: &Prover, progress: &Progress, index: usize) -> Vec<(Arc<str>, FindingId)> {
-    let (Some(Some(state)), Some(values)) = (progress.states.get(&index), prover.values(index)) else {
+/// Lists a release's unapplied fixes that are based on the chart's default size, because the chart ignores the
+/// resources that the user set.
+fn list_unfounded(prover: &Prover, progress: &Progress, release_index: usize) -> Vec<(Arc<str>, FindingId)> {
+    let (Some(Some(state)), Some(values)) =
+        (progress.states.get(&release_index), prover.load_release_values(release_index))
+    else {
         return Vec::new();
     };
     let merged = &values.merged(&progress.drafts);
-    let steps = state.steps.iter().filter(|step| Keys { step, merged }.describe_ignored_resources().is_some());
-    steps.map(|step| (Arc::clone(&step.applied.file), step.id.clone())).collect()
+    let blocked_fixes =
+        state.steps.iter().filter(|fix| Keys { step: fix, merged }.describe_ignored_resources().is_some());
+    blocked_fixes.map(|fix| (Arc::clone(&fix.applied.file), fix.id.clone())).collect()
 }
 
-/// Lists the fixes and suggestions that are left because their rendering would harm the deployed release.
-fn list_held<'a>(search: &'a Search, progress: &'a Progress, index: usize) -> Vec<(&'a Applied, &'a Danger)> {
-    let Some(Some(state)) = progress.states.get(&index) else { return Vec::new() };
-    let mut held = Vec::new();
+/// Lists the fixes and suggestions that are withheld because deploying them would harm the running release.
+fn list_held<'a>(search: &'a Search, progress: &'a Progress, release_index: usize) -> Vec<(&'a Applied, &'a Danger)> {
+    let Some(Some(state)) = progress.states.get(&release_index) else { return Vec::new() };
+    let mut withheld = Vec::new();
     let refusals = search.refusals.iter().map(|(id, refusal)| (id, &refusal.why));
-    for (id, why) in refusals.chain(search.not_followed.iter().map(|(id, why)| (id, why))) {
-        if let Unwritable::Harmful(danger) = why {
-            let applied = state.list_planned().find(|one| FindingId::of(&one.fixable.finding) == *id);
-            held.extend(applied.map(|applied| (applied, &**danger)));
+    for (id, reason) in refusals.chain(search.not_followed.iter().map(|(id, reason)| (id, reason))) {
+        if let Unwritable::Harmful(danger) = reason {
+            let applied = state.list_planned().find(|applied| FindingId::of(&applied.fixable.finding) == *id);
+            withheld.extend(applied.map(|applied| (applied, &**danger)));
         }
     }
-    held
+    withheld
 }
 
-fn find_unwritten(release: &HelmRelease, search: &Search, progress: &Progress, index: usize) -> Option<Unwritten> {
-    let is_held = |why: &Unwritable| matches!(why, Unwritable::Harmful(_));
+fn find_unwritten(
+    release: &HelmRelease,
+    search: &Search,
+    progress: &Progress,
+    release_index: usize,
+) -> Option<Unwritten> {
+    let is_withheld = |reason: &Unwritable| matches!(reason, Unwritable::Harmful(_));
     let mut reasons: Vec<_> = search
         .not_followed
         .iter()
-        .filter(|(_, why)| !is_held(why))
-        .map(|(id, why)| (id.rule.clone(), why.to_string()))
+        .filter(|(_, reason)| !is_withheld(reason))
+        .map(|(id, reason)| (id.rule.clone(), reason.to_string()))
         .collect();
     let mut values = Value::Null;
-    for step in list_open(progress, index) {
-        let Some(refusal) = search.refusals.get(&step.id).filter(|refusal| !is_held(&refusal.why)) else { continue };
-        reasons.push((step.id.rule.clone(), refusal.why.to_string()));
+    for fix in list_open(progress, release_index) {
+        let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.why)) else { continue };
+        reasons.push((fix.id.rule.clone(), refusal.why.to_string()));
         for (at, value) in &refusal.values {
             let joined = join_additions(find(&values, at), value);
             set(&mut values, at, joined);
         }
     }
-    if let Some(Some(state)) = progress.states.get(&index) {
-        for step in state.steps.iter().filter(|step| !state.proof.before.has(&step.id)) {
-            add_later_directive(&mut values, step);
+    if let Some(Some(state)) = progress.states.get(&release_index) {
+        for fix in state.steps.iter().filter(|fix| !state.proof.before.has(&fix.id)) {
+            add_later_directive(&mut values, fix);
         }
     }
     let (title, file) = (release.title.clone(), Arc::clone(&release.anchor.file));
     (!reasons.is_empty()).then_some(Unwritten { title, file, reasons, values })
 }
 
-/// Joins two values of one key, each of which adds its own lines or items to the same start.
+/// Merges two values for the same key, each of which appends its own lines or items to a common prefix.
 fn join_additions(earlier: Option<&Value>, later: &Value) -> Value {
     match (earlier, later) {
         (Some(Value::String(earlier)), Value::String(later)) if later.contains('\n') => {
             let added =
-                later.lines().skip(earlier.lines().zip(later.lines()).take_while(|(one, other)| one == other).count());
+                later.lines().skip(earlier.lines().zip(later.lines()).take_while(|(old, new)| old == new).count());
             earlier.lines().chain(added).flat_map(|line| [line, "\n"]).collect::<String>().into()
         }
         (Some(Value::Array(earlier)), Value::Array(later)) => {
-            let shared = earlier.iter().zip(later).take_while(|(one, other)| one == other).count();
-            // Two buffers begin with the same option.
+            let shared = earlier.iter().zip(later).take_while(|(old, new)| old == new).count();
+            // Keep the option name of the added items, since two buffer limits begin with the same option.
             let is_option = |item: &Value| item.as_str().is_some_and(|word| word.starts_with("--"));
             let start = later.iter().take(shared + 1).rposition(is_option).unwrap_or(shared);
             earlier.iter().chain(later.iter().skip(start)).cloned().collect()
@@ -237,11 +247,12 @@ fn join_additions(earlier: Option<&Value>, later: &Value) -> Value {
     }
 }
 
-/// Adds a directive that is only due once the other values to paste are set.
-fn add_later_directive(values: &mut Value, step: &RenderedFix) -> Option<()> {
-    let [Edit::Directive { name, value, .. }] = step.edits() else { return None };
-    let keys = step.container.as_ref()?.section?.directives?;
-    let prefix: String = step.prefix.segments().map(|key| key + ".").collect();
+/// Adds a directive to the `values` that are printed for the user to paste. The directive only becomes necessary once
+/// those values are set.
+fn add_later_directive(values: &mut Value, fix: &RenderedFix) -> Option<()> {
+    let [Edit::Directive { name, value, .. }] = fix.edits() else { return None };
+    let keys = fix.container.as_ref()?.section?.directives?;
+    let prefix: String = fix.prefix.segments().map(|key| key + ".").collect();
     let (at, lines) = assign_edit(values, &ValueEdit::Directive(keys.to_edit(&prefix, name, value, &[])))?;
     find(values, &at).filter(|earlier| earlier.is_string())?;
     set(values, &at, lines).map(drop)

@@ -1,5 +1,5 @@
-//! Tries the edits for the chosen alternatives of one release. The fixes are tried together, so that one rendering usually
-//! proves them. A suggestion is tried alone, since it may change what the next one is.
+//! Tries candidate edits for the fixes and suggestions of one Helm release. The fixes are tried together, so that one
+//! rendering usually verifies them all. Each suggestion is tried alone, since it may change the next suggestion.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -14,17 +14,17 @@ use crate::fix::plan::Applied;
 use crate::fix::proof::Tolerance;
 use crate::rules::Stage;
 
-/// The most edits that are tried for one fix.
+/// The maximum number of candidate edits that are tried for one fix.
 const MAX_ATTEMPTS: usize = 6;
 
-/// A fix that was made, in this release or in another that reads the same file.
+/// A fix that a verified edit implements, in the target release or in another release that reads the same file.
 pub(super) struct Made {
     pub(super) release: usize,
     pub(super) step: Rc<RenderedFix>,
     pub(super) attempt: Attempt,
 }
 
-/// A fix that has an edit which was not written.
+/// A candidate edit that was not written: the reason, and the values that the user could set by hand.
 pub(super) struct Refusal {
     pub(super) why: Unwritable,
     pub(super) values: Vec<Assignment>,
@@ -36,36 +36,45 @@ pub(super) struct Search {
     pub(super) refusals: BTreeMap<FindingId, Refusal>,
     /// The suggestions in a known chart's values that were written.
     pub(super) followed: Vec<Applied>,
-    /// Those that were not, each with the reason.
+    /// The suggestions in a known chart's values that were not written, each with the reason.
     pub(super) not_followed: Vec<(FindingId, Unwritable)>,
-    /// The findings and words of both.
+    /// The finding and the description of each suggestion that was already tried.
     tried: Vec<(FindingId, String)>,
-    /// True if an edit harmed another release. It may do no harm once that is fixed.
+    /// True if an edit harmed another release. The edit may become harmless once that release is fixed.
     pub(super) waits_for_others: bool,
-    /// The number of the next attempt of each fix.
+    /// The index of the next candidate edit to try for each finding.
     next: BTreeMap<FindingId, usize>,
-    /// True once edits have done harm together: then each is tried alone.
+    /// True once a batch of edits has done harm. From then on, each edit is tried alone.
     goes_singly: bool,
 }
 
 impl Search {
-    /// Makes the fixes of a release, and then its suggestions. Each of those may call for further fixes.
-    pub(super) fn run(prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> Self {
-        let mut search = Self::make_fixes(prover, progress, release, sources);
-        while search.try_next(prover, progress, release, sources)
-            || search.follow_next(prover, progress, release, sources)
+    /// Applies the fixes of a release, and then its suggestions. A suggestion may make further fixes necessary.
+    pub(super) fn run(prover: &Prover, progress: &mut Progress, release_index: usize, sources: &Sources) -> Self {
+        let mut search = Self::make_fixes(prover, progress, release_index, sources);
+        while search.try_next(prover, progress, release_index, sources)
+            || search.follow_next(prover, progress, release_index, sources)
         {}
         search
     }
 
-    /// Tries the next suggestion. Returns false if there is none.
-    fn follow_next(&mut self, prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> bool {
-        let Some(Some(state)) = progress.states.get(&release) else { return false };
-        let mark = |one: &Applied| (FindingId::of(&one.fixable.finding), one.chosen.description.clone());
-        let Some(mut applied) = state.suggested.iter().find(|one| !self.tried.contains(&mark(one))).cloned() else {
+    /// Tries to write the next untried suggestion. Returns false if there is none.
+    fn follow_next(
+        &mut self,
+        prover: &Prover,
+        progress: &mut Progress,
+        release_index: usize,
+        sources: &Sources,
+    ) -> bool {
+        let Some(Some(state)) = progress.states.get(&release_index) else { return false };
+        let identify =
+            |applied: &Applied| (FindingId::of(&applied.fixable.finding), applied.chosen.description.clone());
+        let Some(mut applied) =
+            state.suggested.iter().find(|applied| !self.tried.contains(&identify(applied))).cloned()
+        else {
             return false;
         };
-        self.tried.push(mark(&applied));
+        self.tried.push(identify(&applied));
         let id = FindingId::of(&applied.fixable.finding);
         let tolerance =
             Tolerance { announced: &applied.fixable.possible_follow_up_rules, is_new: sources.selection.is_new() };
@@ -75,7 +84,8 @@ impl Search {
                 reason = attempt.obstacle.unwrap_or(reason);
                 continue;
             };
-            match prover.prove(progress, &attempt.drafts, (release, std::slice::from_ref(&id)), Some(&tolerance)) {
+            match prover.prove(progress, &attempt.drafts, (release_index, std::slice::from_ref(&id)), Some(&tolerance))
+            {
                 Ok(_) => {
                     (applied.changed_file, applied.chosen.description) =
                         (file, attempt.words.unwrap_or(applied.chosen.description));
@@ -84,7 +94,7 @@ impl Search {
                     self.reopen_postponed();
                     return true;
                 }
-                Err(Rejection::Own(why) | Rejection::Other(why)) => reason = why,
+                Err(Rejection::Own(rejection_reason) | Rejection::Other(rejection_reason)) => reason = rejection_reason,
                 Err(Rejection::NoEffect(_)) => {}
             }
         }
@@ -92,70 +102,73 @@ impl Search {
         true
     }
 
-    fn make_fixes(prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> Self {
-        let (start, mut first, mut refusals) = (progress.clone(), BTreeMap::<FindingId, usize>::new(), BTreeMap::new());
+    fn make_fixes(prover: &Prover, progress: &mut Progress, release_index: usize, sources: &Sources) -> Self {
+        let (start, mut first_attempt_indices, mut refusals) =
+            (progress.clone(), BTreeMap::<FindingId, usize>::new(), BTreeMap::new());
         loop {
-            let mut search = Self { next: first.clone(), refusals, ..Self::default() };
-            while search.try_next(prover, progress, release, sources) {}
-            let halves = search.find_halves(&start, progress, release);
-            let too_wide = search.find_too_wide(progress, release);
-            if halves.is_empty() && too_wide.is_empty() {
+            let mut search = Self { next: first_attempt_indices.clone(), refusals, ..Self::default() };
+            while search.try_next(prover, progress, release_index, sources) {}
+            let incomplete = search.find_halves(&start, progress, release_index);
+            let endangering = search.find_too_wide(progress, release_index);
+            if incomplete.is_empty() && endangering.is_empty() {
                 return search;
             }
-            for id in halves.iter().chain(&too_wide) {
+            for id in incomplete.iter().chain(&endangering) {
                 search
                     .refusals
                     .entry(id.clone())
                     .or_insert(Refusal { why: Unwritable::HalfOfLimit, values: Vec::new() });
-                *first.entry(id.clone()).or_insert(0) += if halves.contains(id) { MAX_ATTEMPTS } else { 1 };
+                *first_attempt_indices.entry(id.clone()).or_insert(0) +=
+                    if incomplete.contains(id) { MAX_ATTEMPTS } else { 1 };
             }
             (*progress, refusals) = (start.clone(), search.refusals);
         }
     }
 
-    /// Lists the release's new limits, if they also reach a server of another release that gets no maxmemory.
-    fn find_too_wide(&self, progress: &Progress, release: usize) -> Vec<FindingId> {
+    /// Lists the fixes that added memory limits to this release, if they also limit a server of another release that
+    /// gets no maxmemory.
+    fn find_too_wide(&self, progress: &Progress, release_index: usize) -> Vec<FindingId> {
         let limits = self.made.iter().filter(|made| made.step.stage() == Some(Stage::Limit));
-        let (own, others): (Vec<&Made>, Vec<&Made>) = limits.partition(|made| made.release == release);
+        let (own, others): (Vec<&Made>, Vec<&Made>) = limits.partition(|made| made.release == release_index);
         for other in others {
-            if list_open(progress, other.release).iter().any(|step| is_maxmemory_of(step, &other.step)) {
+            if list_open(progress, other.release).iter().any(|fix| is_maxmemory_of(fix, &other.step)) {
                 return own.iter().map(|made| made.step.id.clone()).collect();
             }
         }
         Vec::new()
     }
 
-    /// Lists the fixes of limits that were made without their maxmemory, and the reverse. Under a new limit, a server
-    /// without maxmemory is killed when it is full.
-    fn find_halves(&self, start: &Progress, progress: &Progress, release: usize) -> Vec<FindingId> {
-        let (before, left) = (list_open(start, release), list_open(progress, release));
-        let mut halves = Vec::new();
-        for limit in before.iter().filter(|step| step.stage() == Some(Stage::Limit)) {
+    /// Lists the fixes of each server that got a memory limit without its maxmemory, or the reverse. Under a new limit,
+    /// a server without maxmemory is OOM-killed when it is full.
+    fn find_halves(&self, initial_progress: &Progress, progress: &Progress, release_index: usize) -> Vec<FindingId> {
+        let (before, remaining) = (list_open(initial_progress, release_index), list_open(progress, release_index));
+        let mut incomplete = Vec::new();
+        for limit in before.iter().filter(|fix| fix.stage() == Some(Stage::Limit)) {
             let mut group: Vec<&FindingId> = vec![&limit.id];
-            group.extend(before.iter().filter(|step| is_maxmemory_of(step, limit)).map(|step| &step.id));
+            group.extend(before.iter().filter(|fix| is_maxmemory_of(fix, limit)).map(|fix| &fix.id));
             let is_made =
-                |id: &&FindingId| self.made.iter().any(|made| made.release == release && made.step.id == **id);
-            if group.iter().any(is_made) && left.iter().any(|step| group.contains(&&step.id)) {
-                halves.extend(group.into_iter().cloned());
+                |id: &&FindingId| self.made.iter().any(|made| made.release == release_index && made.step.id == **id);
+            if group.iter().any(is_made) && remaining.iter().any(|fix| group.contains(&&fix.id)) {
+                incomplete.extend(group.into_iter().cloned());
             }
         }
-        halves
+        incomplete
     }
 
-    /// Tries the next edits. Returns false if there are none.
-    fn try_next(&mut self, prover: &Prover, progress: &mut Progress, release: usize, sources: &Sources) -> bool {
+    /// Tries the next candidate edits for the remaining fixes. Returns false if there are none.
+    fn try_next(&mut self, prover: &Prover, progress: &mut Progress, release_index: usize, sources: &Sources) -> bool {
         let (mut drafts, mut tried) = (progress.drafts.clone(), Vec::<(FindingId, Attempt)>::new());
-        for step in list_open(progress, release) {
-            if tried.iter().any(|(id, _)| *id == step.id) || (self.goes_singly && !tried.is_empty()) {
+        for fix in list_open(progress, release_index) {
+            if tried.iter().any(|(id, _)| *id == fix.id) || (self.goes_singly && !tried.is_empty()) {
                 continue;
             }
-            while let Some(attempt) = self.number(&step.id).and_then(|number| sources.attempt(&step, &drafts, number)) {
-                let Some(why) = attempt.obstacle.clone() else {
+            while let Some(attempt) = self.number(&fix.id).and_then(|number| sources.attempt(&fix, &drafts, number)) {
+                let Some(reason) = attempt.obstacle.clone() else {
                     drafts = attempt.drafts.clone();
-                    tried.push((step.id.clone(), attempt));
+                    tried.push((fix.id.clone(), attempt));
                     break;
                 };
-                self.refuse(&step.id, why, attempt.values);
+                self.refuse(&fix.id, reason, attempt.values);
             }
         }
         let Some((_, first)) = tried.first() else { return false };
@@ -163,41 +176,41 @@ impl Search {
         let result = if drafts == progress.drafts {
             Err(Rejection::NoEffect(findings.clone()))
         } else {
-            prover.prove(progress, &drafts, (release, &findings), None)
+            prover.prove(progress, &drafts, (release_index, &findings), None)
         };
         self.waits_for_others |= matches!(result, Err(Rejection::Other(_)));
         match result {
             Ok(fixed) => {
-                for (release, step) in fixed {
-                    let alike = tried.iter().filter(|(id, _)| id.rule == step.id.rule);
-                    let alike = alike.max_by_key(|(id, _)| (*id == step.id, id.subject == step.id.subject));
-                    let attempt = alike.map_or(first, |(_, attempt)| attempt).clone();
-                    self.made.push(Made { release, step, attempt });
+                for (release, fix) in fixed {
+                    let matching = tried.iter().filter(|(id, _)| id.rule == fix.id.rule);
+                    let matching = matching.max_by_key(|(id, _)| (*id == fix.id, id.subject == fix.id.subject));
+                    let attempt = matching.map_or(first, |(_, attempt)| attempt).clone();
+                    self.made.push(Made { release, step: fix, attempt });
                 }
                 for id in &findings {
                     self.advance(id);
                 }
                 self.reopen_postponed();
             }
-            Err(Rejection::NoEffect(stay)) => stay.iter().for_each(|id| self.advance(id)),
+            Err(Rejection::NoEffect(remaining)) => remaining.iter().for_each(|id| self.advance(id)),
             Err(_) if tried.len() > 1 => self.goes_singly = true,
-            // Values that harm their own release are no advice.
-            Err(Rejection::Own(why)) => findings.iter().for_each(|id| self.refuse(id, why.clone(), Vec::new())),
-            Err(Rejection::Other(why)) => {
+            // Values that harm their own release are not recorded, so that they are not suggested to the user.
+            Err(Rejection::Own(reason)) => findings.iter().for_each(|id| self.refuse(id, reason.clone(), Vec::new())),
+            Err(Rejection::Other(reason)) => {
                 for id in &findings {
-                    self.refuse(id, why.clone(), first.values.clone());
+                    self.refuse(id, reason.clone(), first.values.clone());
                 }
             }
         }
         true
     }
 
-    /// Gives another try to the edits that waited for a change such as the one that was just made.
+    /// Allows another attempt for the edits that were postponed until another change was made.
     fn reopen_postponed(&mut self) {
         for (id, _) in self.refusals.extract_if(.., |_, refusal| refusal.why.is_postponement()) {
             self.next.remove(&id);
         }
-        for (id, _) in self.not_followed.extract_if(.., |(_, why)| why.is_postponement()) {
+        for (id, _) in self.not_followed.extract_if(.., |(_, reason)| reason.is_postponement()) {
             self.tried.retain(|(tried, _)| *tried != id);
         }
     }
@@ -210,25 +223,26 @@ impl Search {
         *self.next.entry(id.clone()).or_insert(0) += 1;
     }
 
-    fn refuse(&mut self, id: &FindingId, why: Unwritable, values: Vec<Assignment>) {
+    fn refuse(&mut self, id: &FindingId, reason: Unwritable, values: Vec<Assignment>) {
         self.advance(id);
-        let is_better = |known: &Refusal| match (&known.why, &why) {
+        let is_better = |known: &Refusal| match (&known.why, &reason) {
             (Unwritable::Harmful(_), _) => false,
             (_, Unwritable::Harmful(_)) => true,
             _ => known.values.is_empty() && !values.is_empty(),
         };
         if self.refusals.get(id).is_none_or(is_better) {
-            self.refusals.insert(id.clone(), Refusal { why, values });
+            self.refusals.insert(id.clone(), Refusal { why: reason, values });
         }
     }
 }
 
-fn is_maxmemory_of(step: &RenderedFix, limit: &RenderedFix) -> bool {
-    step.sets_maxmemory() && step.id.workload == limit.id.workload && step.id.subject == limit.id.subject
+fn is_maxmemory_of(fix: &RenderedFix, limit_fix: &RenderedFix) -> bool {
+    fix.sets_maxmemory() && fix.id.workload == limit_fix.id.workload && fix.id.subject == limit_fix.id.subject
 }
 
-/// Lists the fixes of the findings that a release has now. Others arise only from these.
-pub(super) fn list_open(progress: &Progress, release: usize) -> Vec<Rc<RenderedFix>> {
-    let Some(Some(state)) = progress.states.get(&release) else { return Vec::new() };
-    state.steps.iter().filter(|step| state.proof.before.has(&step.id)).cloned().collect()
+/// Lists the planned fixes whose findings the release has now. The other planned fixes only become necessary after
+/// these.
+pub(super) fn list_open(progress: &Progress, release_index: usize) -> Vec<Rc<RenderedFix>> {
+    let Some(Some(state)) = progress.states.get(&release_index) else { return Vec::new() };
+    state.steps.iter().filter(|fix| state.proof.before.has(&fix.id)).cloned().collect()
 }

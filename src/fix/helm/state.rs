@@ -1,4 +1,4 @@
-//! The rendering of one release, with the fixes that it needs.
+//! The rendered manifests of one Helm release, with the fixes that they need.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -20,17 +20,17 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Applicability, Edit, Stage};
 use crate::workload::{ChartRelease, Role, Section, Topology};
 
-/// The container that a fix is about.
+/// The rendered Redis container that a fix applies to.
 #[derive(Clone)]
 pub(super) struct Container {
     pub(super) name: String,
     pub(super) at: Pointer,
     pub(super) release: Option<ChartRelease>,
-    /// Its keys in the table of charts.
+    /// The container's values keys in Plimsoll's table of known charts.
     pub(super) section: Option<&'static Section>,
     pub(super) topology: Topology,
     pub(super) lacks_maxmemory: bool,
-    /// True if a chart of another version or publisher stands in for the release's.
+    /// True if the release was rendered with a substitute chart of another version or publisher.
     pub(super) has_stand_in: bool,
 }
 
@@ -48,15 +48,15 @@ pub(super) struct RenderedFix {
     pub(super) old: Arc<Value>,
     pub(super) new: Arc<Value>,
     pub(super) container: Option<Container>,
-    /// Those of the servers that the change reaches.
+    /// The `resources` of the servers that the change affects.
     pub(super) resources: Vec<Resources>,
     /// The name of the release's chart.
     pub(super) chart: String,
-    /// The object's template, by its path in the release's chart; `None` for that of a subchart.
+    /// The path of the object's template in the release's chart; `None` if the object comes from a subchart.
     pub(super) template: Option<String>,
-    /// The keys of the subchart that the object is from.
+    /// The path in the values of the subchart that renders the object; the root for the main chart.
     pub(super) prefix: Pointer,
-    /// The top keys of the values that may be meant for a server, and reach none.
+    /// The top-level keys of the values that seem meant for a Redis server, but affect none.
     pub(super) unread_keys: Vec<&'static str>,
 }
 
@@ -77,36 +77,34 @@ impl RenderedFix {
 #[derive(Clone)]
 pub(super) struct State {
     pub(super) proof: Proof,
-    /// The fixes in the order in which they build on one another.
+    /// The planned fixes, in order. A later fix may depend on an earlier fix.
     pub(super) steps: Vec<Rc<RenderedFix>>,
     /// The values of a known chart that `--suggested` would set.
     pub(super) suggested: Vec<Applied>,
-    /// True if the release's chart is a public one of the table. In a repository that is a vendored copy.
+    /// True if the release's chart is in Plimsoll's table of public charts. A copy in the repository is then vendored.
     pub(super) is_public_chart: bool,
     /// The sum of the memory requests, in bytes.
     pub(super) requested: u64,
 }
 
 impl State {
-    /// Lets a first limit stand above a request that is still to be raised in `after`. A chart's defaults take only the limit.
+    /// Tolerates the findings in `after` about a request below a newly added limit. Only the limit is written into a
+    /// chart's defaults, and the request is raised later.
     pub(super) fn allow_low_requests(&mut self, after: &Self) {
-        for request in after.steps.iter().filter(|step| step.stage() == Some(Stage::Request)) {
-            if self
-                .steps
-                .iter()
-                .any(|step| step.stage() == Some(Stage::Limit) && step.id.workload == request.id.workload)
+        for request in after.steps.iter().filter(|fix| fix.stage() == Some(Stage::Request)) {
+            if self.steps.iter().any(|fix| fix.stage() == Some(Stage::Limit) && fix.id.workload == request.id.workload)
             {
                 self.proof.allow_finding(&request.id);
             }
         }
     }
 
-    /// Lists its fixes, and its suggestions in values.
+    /// Lists the release's planned fixes, and then its suggestions for the chart's values.
     pub(super) fn list_planned(&self) -> impl Iterator<Item = &Applied> {
-        self.steps.iter().map(|step| &step.applied).chain(&self.suggested)
+        self.steps.iter().map(|fix| &fix.applied).chain(&self.suggested)
     }
 
-    /// Plans the fixes of a rendering, and leaves it as it was.
+    /// Plans the fixes for a rendered release. `set` is unchanged when this returns.
     pub(super) fn of(set: &mut ManifestSet, policies: &Policies, selection: &Selection) -> Self {
         let before = Rendering::of(set, policies);
         let (containers, is_public_chart) = list_containers(set, policies);
@@ -139,25 +137,26 @@ impl State {
         drop(workloads);
         plan.take_back(set);
         let mut suggested = plan.in_values;
-        suggested.retain(|one| !is_left_to_fixes(one, &containers));
+        suggested.retain(|suggestion| !is_left_to_fixes(suggestion, &containers));
         Self { proof, steps, suggested, is_public_chart, requested: plan.requested }
     }
 }
 
-/// Returns the path of an object's template in the release's chart; `None` for that of a subchart.
+/// Returns the path of an object's template in the release's chart; `None` if the object comes from a subchart.
 fn find_own_template(set: &ManifestSet, document: DocumentId) -> Option<String> {
     let source = set.document(document)?.find_template().filter(|source| list_subcharts(source).is_empty())?;
     Some(source.split_once('/')?.1.to_owned())
 }
 
-/// Lists the `resources` of the fix's container, of an operator's resource, or of all servers that read a ConfigMap.
+/// Lists the `resources` that a change affects: those of the fix's container, of an operator's custom resource, or of
+/// all servers that read the changed ConfigMap.
 fn list_resources(
     set: &ManifestSet,
     workloads: &[ManifestWorkload],
     change: &ObjectChange,
     container: Option<&Container>,
 ) -> Vec<Resources> {
-    let mut all = Vec::new();
+    let mut resources = Vec::new();
     for workload in workloads {
         let Some(id) = set.find_id(workload, workload.name()) else { continue };
         let is_changed = id == change.document;
@@ -175,13 +174,13 @@ fn list_resources(
             }
         };
         for at in places {
-            all.push(Resources { template: find_own_template(set, id), object: Arc::clone(object), at });
+            resources.push(Resources { template: find_own_template(set, id), object: Arc::clone(object), at });
         }
     }
-    all
+    resources
 }
 
-/// Returns the containers by workload and name, and whether the release's own chart is in the table.
+/// Returns the Redis containers by workload and name, and true if the release's main chart is a known public chart.
 fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(DocumentId, String), Container>, bool) {
     let (mut containers, mut is_public_chart) = (BTreeMap::new(), false);
     for workload in set.workloads_under(Some(policies)).iter().filter(|workload| workload.component().is_none()) {
@@ -206,7 +205,8 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
     (containers, is_public_chart)
 }
 
-/// The fixes themselves write a first limit with its maxmemory, and know which sizes of a stand-in hold.
+/// Returns true for a suggestion about memory sizes that the automatic fixes handle instead. They write a new limit
+/// together with its maxmemory, and check which sizes of a substitute chart are reliable.
 fn is_left_to_fixes(suggested: &Applied, containers: &BTreeMap<(DocumentId, String), Container>) -> bool {
     let finding = &suggested.fixable.finding;
     let is_safe = finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe);

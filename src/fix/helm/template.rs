@@ -1,4 +1,4 @@
-//! Follows a place of a rendered object into its template: to the values that it is made from, or to a literal.
+//! Traces a field of a rendered object back through its Helm template, to the values or the literal that produce it.
 
 use std::ops::Range;
 
@@ -12,17 +12,18 @@ use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::yaml::print_block;
 
-/// A way to make a change.
+/// A place in a chart's sources where a change to a rendered object can be made.
 pub(super) enum Trace {
-    /// In this place of the values.
+    /// The Helm value at this path.
     Values(Pointer),
-    /// In the file of the chart that the template includes.
+    /// The file at this path in the chart, which the template includes.
     File(String),
-    /// By this new text of the template.
+    /// The template itself. The string is its complete new text, with the change as a literal.
     Literal(String),
 }
 
-/// Lists the ways to make a change, values first. `object` is the rendered object with the change.
+/// Lists the places where `change` can be made, with edits of the template last. `object` is the rendered object with
+/// the change applied.
 pub(super) fn trace(template: &str, object: &Value, change: &Change) -> Vec<Trace> {
     let Some(outline) = Outline::read(template) else { return Vec::new() };
     let mut tracer = Tracer { outline: &outline, object, change, traces: Vec::new() };
@@ -42,7 +43,7 @@ struct Tracer<'a> {
 }
 
 impl Tracer<'_> {
-    /// Follows keys below an entry. `rendered` is the entry's value in the changed object.
+    /// Traces the path `keys` below a template entry. `rendered` is the entry's value in the changed object.
     fn follow(&mut self, entry: &Entry, rendered: &Value, keys: &[String]) {
         match self.outline.inside(entry) {
             Some(lines) if !keys.is_empty() => self.follow_members(Some(entry), &lines, rendered, keys),
@@ -85,33 +86,37 @@ impl Tracer<'_> {
         self.outline.numbered(lines.clone()).any(|(_, line)| matches!(line.content, Content::Control | Content::Output))
     }
 
-    /// Adds the values that make members of the map or list in these lines.
+    /// Adds as targets the Helm values that generate entries of the map or list in `lines`.
     fn add_references(&mut self, lines: &Range<usize>, keys: &[String]) {
         let is_list = keys.is_empty();
         let members = if is_list { Vec::new() } else { self.outline.keys(lines) };
         for (index, line) in self.outline.numbered(lines.clone()) {
             let text = self.outline.text(index..index + 1);
             let is_loop = is_list && line.content == Content::Control && self.find_action(text, "range").is_some();
-            if (is_loop || line.content == Content::Output) && !members.iter().any(|it| it.lines.contains(&index)) {
+            if (is_loop || line.content == Content::Output)
+                && !members.iter().any(|member| member.lines.contains(&index))
+            {
                 self.add_sources(text, keys);
             }
         }
     }
 
-    /// Adds the values and files that the actions of a text print.
-    fn add_sources(&mut self, text: &str, keys: &[String]) {
-        self.traces.extend(self.outline.find_references(text).iter().map(|at| Trace::Values(below(at, keys))));
-        let file = self.find_action(text, ".Files.").and_then(|rest| rest.split('"').nth(1)).map(str::to_owned);
+    /// Adds as targets the Helm values and chart files that the template actions in `masked_text` print.
+    fn add_sources(&mut self, masked_text: &str, keys: &[String]) {
+        self.traces.extend(self.outline.find_references(masked_text).iter().map(|at| Trace::Values(below(at, keys))));
+        let file = self.find_action(masked_text, ".Files.").and_then(|rest| rest.split('"').nth(1)).map(str::to_owned);
         self.traces.extend(file.map(Trace::File));
     }
 
-    /// Returns the rest of the first action that holds a word.
-    fn find_action(&self, text: &str, word: &str) -> Option<&str> {
-        let mut actions = list_actions(text).into_iter().filter_map(|number| self.outline.masked.actions.get(number));
-        actions.find_map(|action| Some(action.split_once(word)?.1))
+    /// Finds the first template action in `masked_text` that contains `needle`, and returns its text after `needle`.
+    fn find_action(&self, masked_text: &str, needle: &str) -> Option<&str> {
+        let mut actions =
+            list_actions(masked_text).into_iter().filter_map(|number| self.outline.masked.actions.get(number));
+        actions.find_map(|action| Some(action.split_once(needle)?.1))
     }
 
-    /// Adds a key that the template does not have. Arguments go beside the image, and anything else to the end.
+    /// Proposes a template edit that adds a missing key. `args` goes after `image` or `command`, and any other key at
+    /// the end.
     fn add_key(&mut self, parent: &Entry, lines: &Range<usize>, keys: &[String]) -> Option<()> {
         let mut members = self.outline.keys(lines);
         if self.change.old.is_some() || (members.is_empty() && !lines.is_empty()) {
@@ -119,7 +124,8 @@ impl Tracer<'_> {
         }
         members.retain(|member| self.outline.is_unconditional(parent.lines.start, member.lines.start));
         let is_args = keys.first().is_some_and(|key| key == "args");
-        let neighbour = members.iter().rfind(|it| is_args && matches!(self.outline.split(it).0, "image" | "command"));
+        let neighbour =
+            members.iter().rfind(|member| is_args && matches!(self.outline.split(member).0, "image" | "command"));
         let column = self.outline.keys(lines).first().map_or(parent.column + 2, |member| member.column);
         let mut added = Value::Null;
         set(&mut added, &below(&Pointer::root(), keys), self.change.new.clone())?;
@@ -131,8 +137,8 @@ impl Tracer<'_> {
         Some(())
     }
 
-    /// Returns the condition under which values give a container a command or arguments that it does not have now. New
-    /// arguments may not suit those.
+    /// Returns the template condition under which other values would give the container a `command` or `args` that it
+    /// lacks now. The new arguments may not suit such a command.
     fn find_other_start(&self, container: &Entry, lines: &Range<usize>) -> Option<String> {
         let mut values = Vec::new();
         let has_command = find(self.object, &self.change.at.parent()?.key("command")).is_some();
@@ -159,7 +165,8 @@ impl Tracer<'_> {
         Some(())
     }
 
-    /// Adds options or directives to an entry. The last one wins, so they go before those that values may add.
+    /// Proposes template edits that add options or directives to `entry`. Redis uses the last occurrence, so the first
+    /// proposal puts them before any that the values may add.
     fn append(&mut self, entry: &Entry, column: usize, text: &str) {
         let first = entry.lines.start + 1;
         let mut block = first;
@@ -170,9 +177,10 @@ impl Tracer<'_> {
             let written = self.outline.text(index..index + 1);
             let is_optional_size = block < index && written.contains(MAXMEMORY);
             let is_open = line.content == Content::Output || self.find_action(written, "range").is_some();
-            // Before the first option, values may name the configuration file.
-            let has_room = !text.contains("--") || self.outline.text(first..block).contains("--");
-            if is_optional_size || (is_open && has_room) {
+            // Don't insert an option before the first existing option, because the values may put the config file's
+            // path there.
+            let may_insert_here = !text.contains("--") || self.outline.text(first..block).contains("--");
+            if is_optional_size || (is_open && may_insert_here) {
                 self.insert(block, column, text);
                 break;
             }
@@ -180,7 +188,7 @@ impl Tracer<'_> {
         self.insert(entry.lines.end, column, text);
     }
 
-    /// Returns the columns by which the template indents a list under its key.
+    /// Returns the number of columns by which the template indents a list under its key.
     fn dash_indent(&self) -> usize {
         let lines: Vec<_> = self.outline.lines.iter().filter(|line| line.content == Content::Text).collect();
         let mut pairs = lines.iter().zip(lines.iter().skip(1));
@@ -189,50 +197,51 @@ impl Tracer<'_> {
             .map_or(2, |(key, item)| item.indent.saturating_sub(key.column))
     }
 
-    /// Changes a block of text that has actions on lines of their own.
+    /// Proposes edits for a block of text that contains template actions on lines of their own.
     fn edit_text(&mut self, entry: &Entry) {
         let lines = entry.lines.start + 1..entry.lines.end;
         self.add_references(&lines, &[]);
-        let Some(words) = self.change.texts().and_then(|(old, new)| Words::compare(old, new)) else { return };
+        let Some(word_diff) = self.change.texts().and_then(|(old, new)| Words::compare(old, new)) else { return };
         let first = self
             .outline
             .numbered(lines.clone())
             .find(|(_, line)| matches!(line.content, Content::Text | Content::Output));
         let is_folded = self.outline.split(entry).1.starts_with('>');
-        match (words.appended().filter(|added| is_folded || added.starts_with('\n')), first) {
+        match (word_diff.appended().filter(|added| is_folded || added.starts_with('\n')), first) {
             (Some(added), Some((_, first))) => self.append(entry, first.indent, added.trim_start()),
             _ => {
-                if let Some(text) = words.replace_in(self.outline.text(lines.clone())) {
+                if let Some(text) = word_diff.replace_in(self.outline.text(lines.clone())) {
                     self.splice(lines, &text);
                 }
             }
         }
     }
 
-    /// Changes an entry that is YAML once its actions are masked.
+    /// Proposes an edit for an entry that is valid YAML once its template actions are masked.
     fn edit_entry(&mut self, entry: &Entry, keys: &[String]) -> Option<()> {
         let (head, rest) = self.outline.text(entry.lines.clone()).split_at_checked(entry.column)?;
-        // An item is read as a key with its value.
-        let (mark, stand_in) = if entry.is_item { ("-", "_:") } else { ("", "") };
-        let start = format!("{}{stand_in}", " ".repeat(entry.column));
-        let text = format!("{start}{}", rest.strip_prefix(mark)?);
+        // A list item is parsed as a map entry with the placeholder key `_`.
+        let (dash, placeholder_key) = if entry.is_item { ("-", "_:") } else { ("", "") };
+        let start = format!("{}{placeholder_key}", " ".repeat(entry.column));
+        let text = format!("{start}{}", rest.strip_prefix(dash)?);
         let tree = parse(&text)?;
         let mut at = Pointer::root().key(tree.as_object()?.keys().next()?);
         for depth in 0..=keys.len() {
-            if let Some(actions) = find(&tree, &at).and_then(Value::as_str).filter(|it| is_only_actions(it)) {
+            if let Some(actions) = find(&tree, &at).and_then(Value::as_str).filter(|scalar| is_only_actions(scalar)) {
                 self.add_sources(actions, keys.get(depth..)?);
                 return None;
             }
             at = below(&at, keys.get(depth));
         }
         let written = find(&tree, &at);
-        // A single word with an action in it, such as `{{ .Values.size }}Mi`, is not the template's to replace.
+        // A single word that contains an action, such as `{{ .Values.size }}Mi`, comes from the values and is not
+        // replaced.
         let is_computed = written.and_then(Value::as_str).is_some_and(|text| !list_actions(text).is_empty());
         if (is_computed && self.change.texts().is_none()) || written.is_some() != self.change.old.is_some() {
             return None;
         }
         let edited = edit_yaml(&text, &Pointer::root(), &[(at, self.change.apply(written)?)])?;
-        self.splice(entry.lines.clone(), &[head, mark, edited.strip_prefix(&start)?].concat());
+        self.splice(entry.lines.clone(), &[head, dash, edited.strip_prefix(&start)?].concat());
         Some(())
     }
 

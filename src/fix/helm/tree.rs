@@ -1,13 +1,13 @@
-//! Trees of values, and the changes that a fix makes to a rendered object.
+//! Helpers for trees of Helm values, and the changes that a fix makes to a rendered object.
 
 use serde_json::{Map, Value};
 
 use crate::kubernetes::{Pointer, list_differences};
 
-/// A value for a place in a chart's values.
+/// A path in a chart's values, with the value to set there.
 pub(super) type Assignment = (Pointer, Value);
 
-/// A new value at one place of a rendered object.
+/// A change to one field of a rendered object.
 pub(super) struct Change<'a> {
     pub(super) at: Pointer,
     pub(super) old: Option<&'a Value>,
@@ -20,28 +20,29 @@ impl<'a> Change<'a> {
         places.filter_map(|at| Some(Self { old: find(old, &at), new: find(new, &at)?, at })).collect()
     }
 
-    /// Returns the items that it adds to the end of a list.
+    /// Returns the items that the change appends to a list; `None` for any other change.
     pub(super) fn added_items(&self) -> Option<&'a [Value]> {
         self.new.as_array()?.strip_prefix(self.old?.as_array()?.as_slice())
     }
 
-    /// Returns the old and the new text, if it changes a text of several words.
+    /// Returns the old and the new string, if the change is to a string of several words.
     pub(super) fn texts(&self) -> Option<(&'a str, &'a str)> {
         let (old, new) = (self.old?.as_str()?, self.new.as_str()?);
         new.contains(char::is_whitespace).then_some((old, new))
     }
 
-    /// Makes the change in a value that the rendered one is made from, and that may be only a part of it.
-    pub(super) fn apply(&self, written: Option<&Value>) -> Option<Value> {
-        if written == self.old {
+    /// Applies the change to `source_value`, from which the rendered value is generated. The source may be only a part
+    /// of the rendered value.
+    pub(super) fn apply(&self, source_value: Option<&Value>) -> Option<Value> {
+        if source_value == self.old {
             return Some(self.new.clone());
         }
         if let Some(added) = self.added_items() {
-            let items = written.map_or(Some(&[] as &[Value]), |list| list.as_array().map(Vec::as_slice))?;
+            let items = source_value.map_or(Some(&[] as &[Value]), |list| list.as_array().map(Vec::as_slice))?;
             return Some([items, added].concat().into());
         }
         if let Some((old, new)) = self.texts() {
-            return change_words(old, new, written.map_or(Some(""), Value::as_str)?).map(Value::from);
+            return change_words(old, new, source_value.map_or(Some(""), Value::as_str)?).map(Value::from);
         }
         Some(self.new.clone())
     }
@@ -49,7 +50,7 @@ impl<'a> Change<'a> {
 
 /// The words in which two texts differ.
 pub(super) struct Words<'a> {
-    /// The text from the last common word to the end of the difference: in the old text, and in the new one.
+    /// The old and the new text from the last common word before the difference to the end of the difference.
     pub(super) context: [&'a str; 2],
     pub(super) removed: Vec<&'a str>,
     pub(super) inserted: Vec<&'a str>,
@@ -58,15 +59,23 @@ pub(super) struct Words<'a> {
 
 impl<'a> Words<'a> {
     pub(super) fn compare(old: &'a str, new: &'a str) -> Option<Self> {
-        let [olds, news] = [old, new].map(|text| text.split_whitespace().collect::<Vec<_>>());
-        let start = olds.iter().zip(&news).take_while(|(one, other)| one == other).count();
-        let (old_rest, new_rest) = (olds.get(start..)?, news.get(start..)?);
-        let end = old_rest.iter().rev().zip(new_rest.iter().rev()).take_while(|(one, other)| one == other).count();
+        let [old_words, new_words] = [old, new].map(|text| text.split_whitespace().collect::<Vec<_>>());
+        let start = old_words.iter().zip(&new_words).take_while(|(old_word, new_word)| old_word == new_word).count();
+        let (old_rest, new_rest) = (old_words.get(start..)?, new_words.get(start..)?);
+        let end = old_rest
+            .iter()
+            .rev()
+            .zip(new_rest.iter().rev())
+            .take_while(|(old_word, new_word)| old_word == new_word)
+            .count();
         let from = start.saturating_sub(1);
         Some(Self {
-            context: [span(old, olds.get(from..olds.len() - end)?), span(new, news.get(from..news.len() - end)?)],
-            removed: olds.get(start..olds.len() - end)?.to_vec(),
-            inserted: news.get(start..news.len() - end)?.to_vec(),
+            context: [
+                span(old, old_words.get(from..old_words.len() - end)?),
+                span(new, new_words.get(from..new_words.len() - end)?),
+            ],
+            removed: old_words.get(start..old_words.len() - end)?.to_vec(),
+            inserted: new_words.get(start..new_words.len() - end)?.to_vec(),
             is_appended: old_rest.is_empty(),
         })
     }
@@ -76,7 +85,7 @@ impl<'a> Words<'a> {
         self.context[1].strip_prefix(self.context[0]).filter(|_| self.is_appended)
     }
 
-    /// Changes the last place in a text that has the same context.
+    /// Returns `text` with the last occurrence of the old `context` replaced by the new `context`.
     pub(super) fn replace_in(&self, text: &str) -> Option<String> {
         let [old, new] = self.context;
         let (before, after) = text.rsplit_once(old).filter(|_| !old.is_empty())?;
@@ -84,14 +93,14 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Returns the piece of a text from the first to the last of these words of it.
+/// Returns the slice of `text` from the first to the last of `words`, which must be slices of `text`.
 fn span<'a>(text: &'a str, words: &[&str]) -> &'a str {
     let offset = |word: &str| word.as_ptr().addr() - text.as_ptr().addr();
     let range = words.first().zip(words.last()).map(|(first, last)| offset(first)..offset(last) + last.len());
     range.and_then(|range| text.get(range)).unwrap_or_default()
 }
 
-/// Changes `text` as `old` is changed to `new`.
+/// Applies the difference in words between `old` and `new` to `text`.
 pub(super) fn change_words(old: &str, new: &str, text: &str) -> Option<String> {
     let words = Words::compare(old, new)?;
     let Some(appended) = words.appended() else { return words.replace_in(text) };
@@ -99,12 +108,13 @@ pub(super) fn change_words(old: &str, new: &str, text: &str) -> Option<String> {
     Some([content, if content.is_empty() { appended.trim_start() } else { appended }, end].concat())
 }
 
-/// Finds a value that is not null.
+/// Returns the value at `at`; `None` if it is missing or null.
 pub(super) fn find<'a>(tree: &'a Value, at: &Pointer) -> Option<&'a Value> {
     at.find(tree).filter(|value| !value.is_null())
 }
 
-/// Sets a value, with the maps above it; `None` if something else is in the way.
+/// Sets the value at `at`, and creates missing parent maps; `None` if the path runs into a scalar or a missing list
+/// item.
 pub(super) fn set(tree: &mut Value, at: &Pointer, new: Value) -> Option<()> {
     let mut node = tree;
     for key in at.segments() {
@@ -122,18 +132,18 @@ pub(super) fn set(tree: &mut Value, at: &Pointer, new: Value) -> Option<()> {
 }
 
 /// Merges values as Helm does: maps key by key, and lists as a whole.
-pub(super) fn merge(base: &mut Value, over: &Value) {
-    match (base, over) {
-        (Value::Object(base), Value::Object(over)) => {
-            for (key, value) in over {
+pub(super) fn merge(base: &mut Value, overrides: &Value) {
+    match (base, overrides) {
+        (Value::Object(base), Value::Object(overrides)) => {
+            for (key, value) in overrides {
                 merge(base.entry(key).or_insert(Value::Null), value);
             }
         }
-        (base, over) => base.clone_from(over),
+        (base, overrides) => base.clone_from(overrides),
     }
 }
 
-/// Lists all values below a place, outer ones first.
+/// Lists the value at `at` and all values nested in it, breadth first.
 pub(super) fn list_nodes<'a>(tree: &'a Value, at: &Pointer) -> Vec<(Pointer, &'a Value)> {
     let mut nodes: Vec<_> = find(tree, at).map(|root| (at.clone(), root)).into_iter().collect();
     let mut next = 0;
@@ -148,7 +158,7 @@ pub(super) fn list_nodes<'a>(tree: &'a Value, at: &Pointer) -> Vec<(Pointer, &'a
     nodes
 }
 
-/// Returns the place of these keys below another.
+/// Returns `at` extended by `keys`.
 pub(super) fn below(at: &Pointer, keys: impl IntoIterator<Item = impl std::fmt::Display>) -> Pointer {
     keys.into_iter().fold(at.clone(), |at, key| at.key(key))
 }

@@ -1,4 +1,4 @@
-//! The reasons that an edit of a Helm release is not written.
+//! The reasons why an edit of a Helm release is not written.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -55,7 +55,7 @@ pub(super) enum Unwritable {
         "the field is immutable, so the next upgrade of every installed release would fail; pass --unsafe if there is none"
     )]
     Immutable,
-    /// Holds Helm's own message.
+    /// Rendering the chart with the edit fails. The string is Helm's error message.
     #[error("the chart would fail: {0}")]
     ChartFails(String),
     #[error("nothing can be proved, since it can't be rendered")]

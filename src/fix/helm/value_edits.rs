@@ -1,4 +1,4 @@
-//! Makes the changes that advice names in the values of a known chart, keeping what those hold already.
+//! Applies the edits that a finding's advice names to the values of a known chart, and preserves their other content.
 
 use serde_json::Value;
 
@@ -7,7 +7,7 @@ use crate::fix::words::{add_line, replace_value};
 use crate::kubernetes::{Pointer, Quantity, plain};
 use crate::workload::{DirectiveEdit, DirectiveForm, ValueEdit};
 
-/// Returns the values with the edits; `None` if a key holds another type than the chart takes.
+/// Returns `values` with `edits` applied; `None` if a key has a different type than the chart expects.
 pub(crate) fn apply_value_edits(values: &Value, edits: &[ValueEdit]) -> Option<Value> {
     let mut values = values.clone();
     for edit in edits {
@@ -17,7 +17,7 @@ pub(crate) fn apply_value_edits(values: &Value, edits: &[ValueEdit]) -> Option<V
     Some(values)
 }
 
-/// Returns the place of an edit, and the value that it has afterwards.
+/// Returns the path that `edit` changes in `values`, and the new value at that path.
 pub(super) fn assign_edit(values: &Value, edit: &ValueEdit) -> Option<Assignment> {
     let at = below(&Pointer::root(), edit.key().split('.'));
     let written = find(values, &at);
@@ -32,17 +32,18 @@ pub(super) fn assign_edit(values: &Value, edit: &ValueEdit) -> Option<Assignment
     Some((at, new))
 }
 
-/// Changes a directive in the only text of the user's values that sets it. Another key would leave two settings.
-pub(super) fn replace_own_line(given: &Value, edits: &[ValueEdit]) -> Option<Assignment> {
+/// Changes a directive in place if exactly one string in the user's values sets it. Using another key would set the
+/// directive twice.
+pub(super) fn replace_own_line(release_values: &Value, edits: &[ValueEdit]) -> Option<Assignment> {
     let [ValueEdit::Directive(edit)] = edits else { return None };
     let start = format!("{} ", edit.name);
-    let mut found = Vec::new();
-    for (at, node) in list_nodes(given, &Pointer::root()) {
+    let mut assignments = Vec::new();
+    for (at, node) in list_nodes(release_values, &Pointer::root()) {
         if let Some(text) = node.as_str().filter(|text| text.lines().any(|line| line.starts_with(&start))) {
-            found.push((at, set_line(text, edit).into()));
+            assignments.push((at, set_line(text, edit).into()));
         }
     }
-    if found.len() == 1 { found.pop() } else { None }
+    if assignments.len() == 1 { assignments.pop() } else { None }
 }
 
 fn set_directive(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value> {
@@ -68,9 +69,10 @@ fn set_directive(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value>
     Some(items.into())
 }
 
-/// The text ends with a line break, so that it is written as a block scalar.
+/// Replaces a directive's value in a redis.conf text, or adds its line. The text ends with a line break, so that it is
+/// written as a block scalar.
 fn set_line(text: &str, DirectiveEdit { name, value, .. }: &DirectiveEdit) -> String {
-    let old = text.lines().rev().find_map(|own| own.trim().strip_prefix(name.as_str())?.strip_prefix(' '));
+    let old = text.lines().rev().find_map(|line| line.trim().strip_prefix(name.as_str())?.strip_prefix(' '));
     let replaced = old.and_then(|old| replace_value(text, None, name, (old.trim(), value)));
     replaced.unwrap_or_else(|| add_line(text, &format!("{name} {value}")))
 }
@@ -87,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_users_own_line_is_replaced_if_there_is_only_one() {
+    fn replaces_the_users_directive_line_only_if_it_is_unique() {
         let edits = [directive(Directives::Options("flags"), "maxmemory", "1mb")];
         let (at, text) = replace_own_line(&json!({"a": {"b": "port 1\nmaxmemory 2mb\n"}}), &edits).unwrap();
         assert_eq!((at.as_str(), text.as_str()), ("/a/b", Some("port 1\nmaxmemory 1mb\n")));
@@ -95,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn edits_keep_what_the_values_hold() {
+    fn preserves_existing_values_when_applying_edits() {
         let values = json!({"size": "8Gi", "flags": ["--save", "60", "1", "--port", "1"]});
         let edits = [
             ValueEdit::AtLeast { key: "size".to_owned(), size: "2Gi".to_owned() },

@@ -1,4 +1,4 @@
-//! The values of one release, and the documents of the user's files that they are written in.
+//! The values of one Helm release, and the YAML documents in the user's files that define them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,10 +16,10 @@ use crate::kubernetes::{Pointer, list_differences, plain};
 use crate::manifests::{HelmRelease, ValuesKind, ValuesSource};
 use crate::yaml::{Location, split_parts};
 
-/// The values in one document.
+/// The Helm values in one YAML document of the user's files.
 struct Site {
     file: Rc<SourceFile>,
-    /// The number of the document in its file; `None` for a whole values file.
+    /// The index of the document in its file; `None` for a whole values file.
     document: Option<usize>,
     at: Pointer,
     /// The values as they are on disk.
@@ -36,13 +36,13 @@ impl Site {
         Some(site)
     }
 
-    fn range(&self, text: &str) -> Option<Range<usize>> {
-        let Some(document) = self.document else { return Some(0..text.len()) };
-        split_parts(text.as_bytes()).get(document).map(|part| part.start..part.end)
+    fn range(&self, file_text: &str) -> Option<Range<usize>> {
+        let Some(document) = self.document else { return Some(0..file_text.len()) };
+        split_parts(file_text.as_bytes()).get(document).map(|part| part.start..part.end)
     }
 
-    fn read(&self, text: &str) -> Option<Value> {
-        read_values(text.get(self.range(text)?)?, &self.at)
+    fn read(&self, file_text: &str) -> Option<Value> {
+        read_values(file_text.get(self.range(file_text)?)?, &self.at)
     }
 
     fn current(&self, drafts: &Drafts) -> Value {
@@ -61,12 +61,12 @@ impl Site {
     }
 }
 
-/// Values that Helm is given together.
+/// One source of a release's values, such as a values file or the inline values of a HelmRelease.
 struct Layer {
     kind: ValuesKind,
-    /// The values as they were rendered: with placeholders filled in, and with patches.
+    /// The values that Helm received, with placeholders substituted and Kustomize patches applied.
     value: Value,
-    /// The document, then the Kustomize patches that change it.
+    /// The document that defines the values, followed by the Kustomize patches that change it.
     sites: Vec<Site>,
 }
 
@@ -99,7 +99,8 @@ impl Layer {
         layer
     }
 
-    /// Adds the document at a location, if it is an object with values at `at`, or is the file of a ConfigMap generator.
+    /// Adds the document at `location`, if it is a Kubernetes object with values at `at`, or a file of a
+    /// `configMapGenerator`.
     fn add_site(&mut self, files: &SourceFiles, location: &Location, at: &Pointer) {
         let Some(root) = Site::open(files, &location.file, Some(location.span.start.line), Pointer::root()) else {
             return;
@@ -111,23 +112,26 @@ impl Layer {
         } else {
             Some(root).filter(|root| root.written == self.value && !self.value.is_null())
         };
-        let is_known =
-            |new: &Site| self.sites.iter().any(|it| it.file.real == new.file.real && it.document == new.document);
+        let is_known = |new: &Site| {
+            self.sites.iter().any(|known| known.file.real == new.file.real && known.document == new.document)
+        };
         if let Some(site) = site.filter(|site| !is_known(site)) {
             self.sites.push(site);
         }
     }
 
-    /// Returns true if a patch removes values of the document. It may then remove new ones too.
+    /// Returns true if a Kustomize patch removes values from this layer's document. The patch may then remove new
+    /// values too.
     fn is_cut(&self) -> bool {
         let Some(site) = self.sites.first() else { return false };
         list_differences(&site.written, &self.value).iter().any(|at| find(&self.value, at).is_none())
     }
 
-    /// Returns the values with the edits of their documents. A patch or a filled-in placeholder hides an edit.
+    /// Returns the layer's values with the edits in `drafts`. An edit is ignored if a patch or a substituted
+    /// placeholder overrides it.
     fn current(&self, drafts: &Drafts) -> Value {
         let mut value = self.value.clone();
-        for (index, site) in self.sites.iter().enumerate().filter(|(_, it)| drafts.0.contains_key(&it.file.real)) {
+        for (index, site) in self.sites.iter().enumerate().filter(|(_, site)| drafts.0.contains_key(&site.file.real)) {
             let edited = site.current(drafts);
             for at in list_differences(&site.written, &edited) {
                 let is_hidden = self.sites.iter().skip(index + 1).any(|patch| find(&patch.written, &at).is_some())
@@ -141,7 +145,7 @@ impl Layer {
     }
 }
 
-/// Returns the place where a HelmRelease or an Application without values takes them.
+/// Returns the path at which to add values to a HelmRelease or an Application that has none yet.
 fn find_new_place(files: &SourceFiles, release: &HelmRelease) -> Option<Pointer> {
     let Location { file, span } = &release.locate_base();
     let object = Site::open(files, file, Some(span.start.line), Pointer::root())?.written;
@@ -155,25 +159,25 @@ fn find_new_place(files: &SourceFiles, release: &HelmRelease) -> Option<Pointer>
     if find(&object, &spec.key("sourceHydrator")).is_some() {
         source = spec.join("sourceHydrator/drySource");
     } else if let Some(sources) = find(&object, &spec.key("sources")).and_then(Value::as_array) {
-        let mut own = sources.iter().enumerate().filter(|(_, source)| match release.remote_name() {
+        let mut matching = sources.iter().enumerate().filter(|(_, source)| match release.remote_name() {
             Some(name) => source["chart"] == name,
             None => source["path"].is_string(),
         });
-        let (index, _) = own.next().filter(|_| own.next().is_none())?;
+        let (index, _) = matching.next().filter(|_| matching.next().is_none())?;
         source = spec.key("sources").key(index);
     }
-    // `valuesObject` would replace a text of values.
+    // Argo CD ignores the string `helm.values` if `valuesObject` is set, so don't add that beside it.
     find(&object, &source.join("helm/values")).is_none().then(|| source.join("helm/valuesObject"))
 }
 
-/// The choice among the documents that could take a value.
+/// The strategy for choosing the document that a new Helm value is written to.
 #[derive(Clone, Copy)]
 pub(super) enum Placement {
-    /// The one that has most of the value's key already.
+    /// Use the document that already has the longest prefix of the value's path.
     Nearest,
-    /// The one that overrides all others.
+    /// Use the document that overrides all others.
     Last,
-    /// The nearest, in which the aliases of the value keep their old one.
+    /// Like `Nearest`, but YAML aliases of the changed value keep their old value.
     Apart,
 }
 
@@ -191,17 +195,17 @@ impl ReleaseValues {
         self.layers.iter().flat_map(|layer| &layer.sites).any(|site| site.file.real == file)
     }
 
-    /// Returns the values that the chart gets.
+    /// Returns the values that the chart is rendered with, including its defaults.
     pub(super) fn merged(&self, drafts: &Drafts) -> Value {
         merge_layers(self.layers.iter(), drafts)
     }
 
-    /// Returns the values that the release sets itself.
+    /// Returns the values that the release sets, without the chart's defaults.
     pub(super) fn given(&self, drafts: &Drafts) -> Value {
         merge_layers(self.layers.iter().filter(|layer| layer.kind != ValuesKind::Defaults), drafts)
     }
 
-    /// Returns the edited values that are written in objects, by the number of their source.
+    /// Returns the edited inline values, such as those in a HelmRelease, by the index of their source.
     pub(super) fn list_edited(&self, drafts: &Drafts) -> BTreeMap<usize, Value> {
         let mut edited = BTreeMap::new();
         for layer in &self.layers {
@@ -214,14 +218,14 @@ impl ReleaseValues {
         edited
     }
 
-    /// Writes a value into the chart's `values.yaml`; `None` if there is none that takes it.
+    /// Writes a value into the chart's `values.yaml`; `None` if that file is missing or can't be edited.
     pub(super) fn write_default(&self, drafts: &Drafts, assignment: &Assignment) -> Option<Drafts> {
         let defaults = self.layers.iter().find(|layer| layer.kind == ValuesKind::Defaults)?;
         defaults.sites.first()?.write(drafts, std::slice::from_ref(assignment), Placement::Nearest).ok()
     }
 
-    /// Writes values into the drafts, and returns the name of a file that took them. The chart's own defaults take them
-    /// only if `owns_chart`.
+    /// Returns the drafts with `leaves` written, and the name of one changed file. The chart's `values.yaml` is only
+    /// edited if `owns_chart`.
     pub(super) fn write(
         &self,
         drafts: &Drafts,
@@ -230,14 +234,15 @@ impl ReleaseValues {
     ) -> Result<(Drafts, Option<Arc<str>>), Unwritable> {
         let layers =
             self.layers.iter().filter(|layer| (owns_chart || layer.kind != ValuesKind::Defaults) && !layer.is_cut());
-        let sites: Vec<(&Site, Value)> = layers.flat_map(|it| &it.sites).map(|it| (it, it.current(drafts))).collect();
+        let sites: Vec<(&Site, Value)> =
+            layers.flat_map(|layer| &layer.sites).map(|site| (site, site.current(drafts))).collect();
         let mut by_site: BTreeMap<usize, Vec<Assignment>> = BTreeMap::new();
         for (at, value) in leaves {
             let mut set_layers = self.layers.iter().filter(|layer| layer.kind == ValuesKind::Set);
             if set_layers.any(|layer| find(&layer.value, at).is_some()) {
                 return Err(Unwritable::Overridden(name_key(at)));
             }
-            // A document below one that holds the value has no say.
+            // Skip the documents before the last one that sets this value, because that one would override them.
             let first = sites.iter().rposition(|(_, values)| find(values, at).is_some()).unwrap_or(0);
             let chosen = sites.iter().enumerate().skip(first).max_by_key(|(_, (site, values))| {
                 let known = at.ancestors().filter(|above| find(values, above).is_some()).count();
@@ -263,18 +268,19 @@ fn merge_layers<'a>(layers: impl Iterator<Item = &'a Layer>, drafts: &Drafts) ->
     merged
 }
 
-/// Reduces assignments to the values that differ from `merged`. Helm replaces a list as a whole, so that is one value.
-pub(super) fn list_leaves(merged: &Value, assignments: &[Assignment]) -> Option<Vec<Assignment>> {
-    let mut wanted = merged.clone();
+/// Reduces assignments to the leaf values that differ from `merged_values`. A list counts as one leaf, because Helm
+/// replaces it as a whole.
+pub(super) fn list_leaves(merged_values: &Value, assignments: &[Assignment]) -> Option<Vec<Assignment>> {
+    let mut wanted = merged_values.clone();
     for (at, value) in assignments {
         set(&mut wanted, at, value.clone())?;
     }
     let mut leaves: Vec<Assignment> = Vec::new();
-    for at in list_differences(merged, &wanted) {
+    for at in list_differences(merged_values, &wanted) {
         let list = at.ancestors().filter(|above| find(&wanted, above).is_some_and(Value::is_array)).last();
         let at = list.unwrap_or(at);
         let Some(value) = find(&wanted, &at) else { continue };
-        let is_same = find(merged, &at).is_some_and(|old| old.is_number() && plain(old) == plain(value));
+        let is_same = find(merged_values, &at).is_some_and(|old| old.is_number() && plain(old) == plain(value));
         if !is_same && !leaves.iter().any(|(known, _)| *known == at) {
             leaves.push((at, value.clone()));
         }
@@ -282,12 +288,12 @@ pub(super) fn list_leaves(merged: &Value, assignments: &[Assignment]) -> Option<
     Some(leaves)
 }
 
-/// Names a value as `--set` does.
+/// Formats a path in the values as a dotted key, as `helm --set` takes it.
 pub(super) fn name_key(at: &Pointer) -> String {
     at.segments().collect::<Vec<_>>().join(".")
 }
 
-/// Returns the removal of each `resourcesPreset` beside new resources, since those replace it.
+/// Returns assignments that remove the `resourcesPreset` beside each newly set `resources`, which replaces the preset.
 fn list_replaced_presets(written: &Value, assignments: &[Assignment]) -> Vec<Assignment> {
     let mut removals = Vec::new();
     for resources in
