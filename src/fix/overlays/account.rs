@@ -1,4 +1,4 @@
-//! Turns proved edits into files, and into the fixes that the summary lists.
+//! Converts the verified edits of Kustomize overlays into edited files, and into the fixes that the summary lists.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::manifests::{Piece, read_file};
 use crate::rules::Edit;
 use crate::yaml;
 
-/// Returns `None` if a file can no longer be read, or its encoding can't hold the edit.
+/// Returns the edited files; `None` if a file can no longer be read, or its encoding can't represent the edit.
 pub(super) fn list_files(edits: &Edits) -> Option<Vec<EditedFile>> {
     edits.drafts.iter().map(|(file, text)| make_file(file, edits.names.get(file)?, text)).collect()
 }
@@ -27,7 +27,8 @@ fn make_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
     Some(EditedFile { name: Arc::clone(name), old_bytes, new_bytes, old_text, new_text: text.to_owned() })
 }
 
-/// Lists the fixes with their files. One that several overlays share is listed once, under the name of its base.
+/// Lists the applied fixes with their files. A fix that several overlays share is listed once, under the workload's
+/// name in the base.
 pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks) -> Vec<Applied> {
     let mut listed: Vec<Applied> = Vec::new();
     let mut positions = BTreeMap::new();
@@ -36,7 +37,7 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
         for mut applied in fixes.applied.into_values() {
             let owner = fixes.changed.iter().find(|changed| changed.id == applied.owner);
             let owner = owner.map_or(&applied.fixable.finding.workload, |owner| &owner.name).clone();
-            // An overlay that this one builds on has the fix.
+            // If this overlay has no change for the fix, it inherits the fix from an overlay that it builds on.
             let Some(place) = find_place(&placed, &owner, &applied) else { continue };
             let base = pieces.find_base(&owner);
             applied.changed_file = Arc::clone(&place.file);
@@ -73,10 +74,10 @@ pub(super) fn list_applied(subjects: Vec<Subject>, edits: &Edits, locks: &Locks)
     listed
 }
 
-/// Finds the change that a fix consists of.
+/// Finds the written change that implements the fix `applied` of the workload `owner`.
 fn find_place<'a>(placed: &[&'a Placed], owner: &ObjectRef, applied: &Applied) -> Option<&'a Placed> {
     let of_owner = placed.iter().filter(|placed| placed.object == *owner);
-    let found = match applied.chosen.edits.first().filter(|_| applied.chosen.fields.is_empty()) {
+    let change = match applied.chosen.edits.first().filter(|_| applied.chosen.fields.is_empty()) {
         Some(Edit::Set { object, at, .. }) => {
             let object = object.as_ref().unwrap_or(owner);
             placed.iter().rfind(|placed| placed.object == *object && overlaps(&placed.at, at))
@@ -91,5 +92,5 @@ fn find_place<'a>(placed: &[&'a Placed], owner: &ObjectRef, applied: &Applied) -
         }
         None => of_owner.clone().next_back(),
     };
-    found.copied()
+    change.copied()
 }

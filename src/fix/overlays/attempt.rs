@@ -1,7 +1,8 @@
-//! One try to bring the planned fixes of all overlays into their files.
+//! One attempt to write the planned fixes of all Kustomize overlays into their files.
 //!
-//! Values are first changed where they are written. An edit is withdrawn if overlays disagree on it, or if a build shows
-//! that it has no effect or reaches too far. Each overlay then gets a new patch for what it still lacks.
+//! Values are first changed where the user wrote them. Such an edit is dropped if overlays need different values there,
+//! or if a build shows that it has no effect or changes too much. Each overlay then gets a new patch for the fixes that
+//! it still lacks.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -25,7 +26,7 @@ use crate::policy::Policies;
 
 /// A change of a rendered object, and the file that it is written in.
 pub(super) struct Placed {
-    /// The position of the overlay among the subjects.
+    /// The index of the overlay in `OverlayFixAttempt::subjects`.
     pub(super) subject: usize,
     pub(super) object: ObjectRef,
     pub(super) at: Pointer,
@@ -34,29 +35,29 @@ pub(super) struct Placed {
     pub(super) file: Arc<str>,
     /// True if the file is a new patch.
     pub(super) is_new: bool,
-    /// True if a patch repeats the whole text or list.
+    /// True if the patch repeats a whole string or list, and so overrides later changes to it in the base.
     pub(super) repeats_source: bool,
 }
 
-/// The proved edits.
+/// The edits to the files of Kustomize overlays, with the changes that they implement.
 #[derive(Default)]
 pub(super) struct Edits {
-    /// The edits of `helmCharts` that the drafts start from.
+    /// The texts of the files after the `helmCharts` values were edited. Further edits start from these texts.
     base: Drafts,
     pub(super) drafts: Drafts,
-    /// The names of the drafts' files.
+    /// The display name of each edited file, by path.
     pub(super) names: BTreeMap<PathBuf, Arc<str>>,
     pub(super) placed: Vec<Placed>,
 }
 
-/// An overlay whose build is not as planned.
+/// The failure to fix an overlay: an edit can't be written, or the build differs from the plan.
 pub(super) struct Failure {
     pub(super) subject: usize,
     pub(super) object: Option<Box<ObjectRef>>,
     pub(super) why: String,
 }
 
-/// A change that one overlay wants to make in place.
+/// A change that one overlay needs, as an edit of an existing base or patch.
 struct Proposal {
     subject: usize,
     object: ObjectRef,
@@ -68,7 +69,7 @@ pub(super) struct Attempt<'a> {
     pub(super) project: &'a Project,
     pub(super) policies: &'a Policies,
     pub(super) locks: Locks<'a>,
-    /// An overlay comes after those that it builds on.
+    /// The overlays to fix. Each overlay comes after the overlays that it builds on.
     pub(super) subjects: &'a [Subject],
 }
 
@@ -79,16 +80,17 @@ impl Attempt<'_> {
             self.add_patches(&mut edits, index, subject)?;
         }
         for (index, (subject, build)) in self.subjects.iter().zip(self.build_all(&edits.drafts)).enumerate() {
-            let fail = |object: Option<&ObjectRef>, why: String| Failure {
+            let fail = |object: Option<&ObjectRef>, reason: String| Failure {
                 subject: index,
                 object: object.cloned().map(Box::new),
-                why: format!("the edit is not made: in {}, {why}", subject.overlay.name()),
+                why: format!("the edit is not made: in {}, {reason}", subject.overlay.name()),
             };
-            let build = build.map_err(|why| fail(None, format!("it would break the build: {why}")))?;
+            let build = build.map_err(|reason| fail(None, format!("it would break the build: {reason}")))?;
             if let Err(disproof) = subject.fixes.proof.check(&build, &subject.fixes.gone) {
                 return Err(fail(Some(name_object(&disproof)), disproof.to_string()));
             }
-            if let Some(changed) = subject.fixes.changed.iter().find(|one| !one.list_missing(&build).is_empty()) {
+            if let Some(changed) = subject.fixes.changed.iter().find(|changed| !changed.list_missing(&build).is_empty())
+            {
                 return Err(fail(Some(&changed.name), format!("it would not reach {}", changed.name)));
             }
         }
@@ -100,21 +102,21 @@ impl Attempt<'_> {
     }
 
     fn edit_in_place(&self) -> Edits {
-        let mut proposals = self.propose();
+        let mut in_place_edits = self.propose();
         loop {
             let mut edits = Edits { base: self.project.overlays.drafts.clone(), ..Edits::default() };
-            proposals.retain(|proposal| edits.write(&proposal.write));
-            let count = proposals.len();
+            in_place_edits.retain(|edit| edits.write(&edit.write));
+            let count = in_place_edits.len();
             for (index, (subject, build)) in self.subjects.iter().zip(self.build_all(&edits.drafts)).enumerate() {
-                let before = proposals.len();
-                withdraw(&mut proposals, (index, subject), build.ok().as_deref());
-                // The other builds have seen edits that are gone.
-                if proposals.len() < before {
+                let before = in_place_edits.len();
+                withdraw(&mut in_place_edits, (index, subject), build.ok().as_deref());
+                // Start again, because the remaining builds were made with edits that have just been dropped.
+                if in_place_edits.len() < before {
                     break;
                 }
             }
-            if proposals.len() == count {
-                for Proposal { subject, object, difference, write } in proposals {
+            if in_place_edits.len() == count {
+                for Proposal { subject, object, difference, write } in in_place_edits {
                     let (at, file) = (difference.pointer(), write.address.name);
                     edits.placed.push(Placed {
                         subject,
@@ -131,37 +133,44 @@ impl Attempt<'_> {
         }
     }
 
-    /// Lists the changes that have a place, without those that want different values there.
+    /// Lists the changes that can be made in existing files, except those for which overlays need different values in
+    /// the same place.
     fn propose(&self) -> Vec<Proposal> {
-        let mut proposals = Vec::new();
+        let mut in_place_edits = Vec::new();
         for (index, subject) in self.subjects.iter().enumerate() {
             for changed in &subject.fixes.changed {
                 for difference in changed.differences.iter().cloned().flat_map(Difference::split) {
                     if let Some(write) = find_place(&subject.pieces, &self.locks, &changed.old, &difference) {
-                        proposals.push(Proposal { subject: index, object: changed.name.clone(), difference, write });
+                        in_place_edits.push(Proposal {
+                            subject: index,
+                            object: changed.name.clone(),
+                            difference,
+                            write,
+                        });
                     }
                 }
             }
         }
-        let writes: Vec<Write> = proposals.iter().map(|proposal| proposal.write.clone()).collect();
-        proposals.retain(|Proposal { write, .. }| {
+        let writes: Vec<Write> = in_place_edits.iter().map(|edit| edit.write.clone()).collect();
+        in_place_edits.retain(|Proposal { write, .. }| {
             writes.iter().all(|other| !is_same_place(&other.address, &write.address) || other.value == write.value)
         });
-        proposals
+        in_place_edits
     }
 
     fn add_patches(&self, edits: &mut Edits, index: usize, subject: &Subject) -> Result<(), Failure> {
         if subject.fixes.changed.is_empty() {
             return Ok(());
         }
-        // The last check reports a build that fails.
+        // A failed build is ignored here, because the final verification of all overlays reports it.
         let Ok(build) = subject.build(self.project, self.policies, &edits.drafts) else { return Ok(()) };
         for changed in &subject.fixes.changed {
             let missing = changed.list_missing(&build);
             if missing.is_empty() {
                 continue;
             }
-            let fail = |why: String| Failure { subject: index, object: Some(changed.name.clone().into()), why };
+            let fail =
+                |reason: String| Failure { subject: index, object: Some(changed.name.clone().into()), why: reason };
             if subject.belongs_in_values(changed, &missing) {
                 return Err(fail("a chart makes it, and a patch would override that chart's values".to_owned()));
             }
@@ -171,8 +180,8 @@ impl Attempt<'_> {
             let list = subject.overlay.find_patch_list();
             let list =
                 list.ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
-            if let Some(why) = self.locks.explain(&list.address) {
-                return Err(fail(why));
+            if let Some(reason) = self.locks.explain(&list.address) {
+                return Err(fail(reason));
             }
             let patch = NewPatch::new(&subject.name_target(&changed.name, &list.affixes), &missing);
             let file = edits.add_patch(&list, &patch);
@@ -196,7 +205,7 @@ impl Attempt<'_> {
 }
 
 impl Edits {
-    /// Returns false if the text can't take the value.
+    /// Writes a value into the draft of its file. Returns false if the file can't be read or edited there.
     fn write(&mut self, write: &Write) -> bool {
         let Address { file, name, hops } = &write.address;
         let text = self.drafts.get(file).or(self.base.get(file)).cloned().or_else(|| read_text(file));
@@ -206,7 +215,8 @@ impl Edits {
         true
     }
 
-    /// Lists a patch, and returns the name of the file that holds it.
+    /// Adds a patch to a list of `patches`, inline or as a new file. Returns the name of the file that contains the
+    /// patch.
     fn add_patch(&mut self, list: &PatchList, patch: &NewPatch) -> Option<Arc<str>> {
         let (address, text) = (list.address.below(&["patches", APPEND]), patch.print());
         if list.is_inline {
@@ -214,57 +224,58 @@ impl Edits {
             return self.write(&Write { address, value }).then(|| Arc::clone(&list.address.name));
         }
         let numbered = (2..100).map(|number| format!("{}-{number}.yaml", patch.stem));
-        let own = std::iter::once(format!("{}.yaml", patch.stem)).chain(numbered).find(|own| {
-            let file = address.file.with_file_name(own);
+        let file_name = std::iter::once(format!("{}.yaml", patch.stem)).chain(numbered).find(|file_name| {
+            let file = address.file.with_file_name(file_name);
             fs::symlink_metadata(&file).is_err() && !self.drafts.contains_key(&file)
         })?;
-        let file = address.file.with_file_name(&own);
-        let name: Arc<str> = Path::new(&*address.name).with_file_name(&own).display().to_string().into();
-        let has_returns = read_text(&address.file)?.contains("\r\n");
-        if !self.write(&Write { address, value: json!({"path": own, "target": patch.target}) }) {
+        let file = address.file.with_file_name(&file_name);
+        let name: Arc<str> = Path::new(&*address.name).with_file_name(&file_name).display().to_string().into();
+        let uses_crlf = read_text(&address.file)?.contains("\r\n");
+        if !self.write(&Write { address, value: json!({"path": file_name, "target": patch.target}) }) {
             return None;
         }
-        self.drafts.insert(file.clone(), if has_returns { text.replace('\n', "\r\n") } else { text });
+        self.drafts.insert(file.clone(), if uses_crlf { text.replace('\n', "\r\n") } else { text });
         self.names.insert(file, Arc::clone(&name));
         Some(name)
     }
 }
 
-/// Removes the proposals that one build speaks against. `build` is `None` if it failed.
-fn withdraw(proposals: &mut Vec<Proposal>, (index, subject): (usize, &Subject), build: Option<&Rendering>) {
-    let is_read = |proposal: &Proposal| subject.reads(&proposal.write.address.file);
-    let Some(build) = build else { return proposals.retain(|proposal| !is_read(proposal)) };
+/// Removes the in-place edits that seem to break one overlay's build, or have no effect on it. `build` is `None` if the
+/// build failed.
+fn withdraw(in_place_edits: &mut Vec<Proposal>, (index, subject): (usize, &Subject), build: Option<&Rendering>) {
+    let is_read = |edit: &Proposal| subject.reads(&edit.write.address.file);
+    let Some(build) = build else { return in_place_edits.retain(|edit| !is_read(edit)) };
     let (object, at) = match subject.fixes.proof.check(build, &[]) {
         Err(Disproof::Place(object, at)) => (*object, at),
         Err(Disproof::Object(object)) => (object, Pointer::root()),
-        // Findings may come and go until the patches are added.
+        // Errors about findings are ignored, because findings may still change when the patches are added.
         _ => {
-            return proposals.retain(|Proposal { subject, object, difference, .. }| {
+            return in_place_edits.retain(|Proposal { subject, object, difference, .. }| {
                 let built = build.object(object).and_then(|object| difference.pointer().find(object));
                 *subject != index || built.is_some_and(|built| *built != difference.old)
             });
         }
     };
     let sources = subject.fixes.proof.before.object(&object).map(|old| subject.pieces.list_sources(old));
-    let is_near = |proposal: &Proposal| is_read(proposal) && overlaps(&proposal.difference.pointer(), &at);
-    let is_source = |proposal: &Proposal| {
-        is_near(proposal) && sources.iter().flatten().any(|piece| is_inside(&proposal.write.address, &piece.address))
+    let is_near = |edit: &Proposal| is_read(edit) && overlaps(&edit.difference.pointer(), &at);
+    let is_source = |edit: &Proposal| {
+        is_near(edit) && sources.iter().flatten().any(|piece| is_inside(&edit.write.address, &piece.address))
     };
     let suspicions: [&dyn Fn(&Proposal) -> bool; 3] = [&is_source, &is_near, &is_read];
-    if let Some(is_suspect) = suspicions.into_iter().find(|is_suspect| proposals.iter().any(is_suspect)) {
-        proposals.retain(|proposal| !is_suspect(proposal));
+    if let Some(is_suspect) = suspicions.into_iter().find(|is_suspect| in_place_edits.iter().any(is_suspect)) {
+        in_place_edits.retain(|edit| !is_suspect(edit));
     }
 }
 
-/// One file may have several names.
-fn is_same_place(one: &Address, other: &Address) -> bool {
-    one.file == other.file && one.hops == other.hops
+/// Returns true if both addresses are the same place. Display names are ignored, because a file may have several.
+fn is_same_place(address: &Address, other: &Address) -> bool {
+    address.file == other.file && address.hops == other.hops
 }
 
-fn is_inside(place: &Address, piece: &Address) -> bool {
-    let mut hops = place.hops.iter().zip(&piece.hops);
-    place.file == piece.file
-        && hops.all(|(place, piece)| place.document == piece.document && place.keys.starts_with(&piece.keys))
+fn is_inside(inner: &Address, outer: &Address) -> bool {
+    let mut hops = inner.hops.iter().zip(&outer.hops);
+    inner.file == outer.file
+        && hops.all(|(inner, outer)| inner.document == outer.document && inner.keys.starts_with(&outer.keys))
 }
 
 fn name_object(disproof: &Disproof) -> &ObjectRef {

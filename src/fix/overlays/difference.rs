@@ -1,4 +1,5 @@
-//! The differences between two states of an object, with list items named as a merge patch names them.
+//! Lists the differences between two versions of an object. List items are identified by name, as in a strategic merge
+//! patch.
 
 use serde_json::Value;
 
@@ -18,9 +19,9 @@ pub(super) enum PathKey {
 #[derive(Debug, Clone)]
 pub(super) struct Difference {
     pub(super) path: Vec<PathKey>,
-    /// Null if there was no value.
+    /// The old value; `Value::Null` if there was none.
     pub(super) old: Value,
-    /// Null if the value is removed.
+    /// The new value; `Value::Null` if the field is removed.
     pub(super) new: Value,
 }
 
@@ -46,13 +47,14 @@ impl Difference {
         !self.path.iter().any(|step| INDEPENDENT.iter().any(|field| step.is(field)))
     }
 
-    /// Returns the items that are added to a list which keeps its own.
+    /// Returns the items that are appended to a non-empty list; `None` for any other change.
     pub(super) fn appended(&self) -> Option<&[Value]> {
         let old = self.old.as_array().filter(|old| !old.is_empty())?;
         self.new.as_array()?.strip_prefix(old.as_slice())
     }
 
-    /// Returns true if a patch for it has to repeat a text or a list, and so hides later changes to that.
+    /// Returns true if a patch for this difference must repeat a whole string or list, and so overrides later changes
+    /// to it in the base.
     pub(super) fn repeats_source(&self) -> bool {
         match &self.old {
             Value::String(text) => text.trim().contains(char::is_whitespace),
@@ -61,7 +63,8 @@ impl Difference {
         }
     }
 
-    /// Splits new `resources` into their single values, since overlays may agree on some only.
+    /// Splits a newly added `resources` map into one difference per value, since overlays may agree on only some of the
+    /// values.
     pub(super) fn split(self) -> Vec<Self> {
         let is_new = self.old.is_null() && self.path.iter().any(|step| step.is("resources"));
         let Some(members) = self.new.as_object().filter(|_| is_new) else { return vec![self] };
@@ -78,10 +81,10 @@ pub(super) fn to_pointer(path: &[PathKey]) -> Pointer {
     path.iter().fold(Pointer::root(), |at, step| at.key(step.key()))
 }
 
-/// Returns true if one place lies in the other, whatever the order of lists.
-pub(super) fn overlaps(one: &Pointer, other: &Pointer) -> bool {
+/// Returns true if one path is a prefix of the other, ignoring list indices.
+pub(super) fn overlaps(first: &Pointer, second: &Pointer) -> bool {
     let is_field = |key: &String| key.parse::<usize>().is_err();
-    one.segments().filter(is_field).zip(other.segments().filter(is_field)).all(|(one, other)| one == other)
+    first.segments().filter(is_field).zip(second.segments().filter(is_field)).all(|(first, second)| first == second)
 }
 
 pub(super) fn compare(old: &Value, new: &Value) -> Vec<Difference> {

@@ -1,7 +1,7 @@
-//! Keeps the memory request of an overlay that sets only a limit.
+//! Preserves the effective memory request of a Kustomize overlay that sets only a limit.
 //!
-//! Kubernetes takes that limit for the request. Once the base gets a first limit with its request, the overlay has to
-//! write its own out.
+//! Kubernetes uses that limit as the request. Once a fix adds a limit and a request to the base, the overlay would
+//! inherit the base's request, so it must set its own explicitly.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -13,10 +13,10 @@ use crate::kubernetes::Pointer;
 use crate::manifests::{DocumentId, Hop, ManifestSet, Pieces};
 use crate::policy::Policies;
 
-/// A server by the file and the document of its base, and the name of its container.
+/// Identifies a server across overlays by the file and the document of its base, and by its container name.
 pub(super) type ServerId = (PathBuf, Vec<Hop>, String);
 
-/// A Redis container of a rendering.
+/// A Redis container in the rendered output of a Kustomize overlay.
 pub(super) struct Server {
     pub(super) id: ServerId,
     pub(super) document: DocumentId,
@@ -43,9 +43,11 @@ impl Server {
         self.resources.join("limits/memory").find(object).is_some()
     }
 
-    /// Returns its workload with the limit as the request; `None` if it has a request, or its base gets none.
-    pub(super) fn write_request(&self, set: &ManifestSet, limited: &BTreeSet<ServerId>) -> Option<Arc<Value>> {
-        let mut object = Value::clone(set.document(self.document).filter(|_| limited.contains(&self.id))?.value());
+    /// Returns the server's workload with its memory request set to its limit; `None` if it already has a request, or
+    /// if the server is not in `newly_limited`.
+    pub(super) fn write_request(&self, set: &ManifestSet, newly_limited: &BTreeSet<ServerId>) -> Option<Arc<Value>> {
+        let mut object =
+            Value::clone(set.document(self.document).filter(|_| newly_limited.contains(&self.id))?.value());
         let resources = object.pointer_mut(self.resources.as_str())?;
         let limit = resources.pointer("/limits/memory").filter(|_| resources["requests"]["memory"].is_null())?.clone();
         let requests = resources.as_object_mut()?.entry("requests").or_insert_with(|| serde_json::json!({}));

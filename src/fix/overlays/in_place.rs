@@ -1,7 +1,7 @@
-//! Chooses the place in the user's files that takes a changed value of a rendered object.
+//! Chooses where in the user's Kustomize files to write a changed value of a rendered object.
 //!
-//! That is the patch or base that writes the value. A value that depends on the memory limit goes no deeper than the patch
-//! that sets the limit.
+//! The value goes into the patch or base that sets it now. A value that depends on the memory limit is never written
+//! into a layer below the patch that sets the limit.
 
 use serde_json::Value;
 
@@ -10,31 +10,32 @@ use super::locks::Locks;
 use crate::kubernetes::{Pointer, plain, text};
 use crate::manifests::{Address, Form, Piece, Pieces};
 
-/// A value for a place in a file.
+/// A value to write, with its address in a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Write {
     pub(super) address: Address,
     pub(super) value: Value,
 }
 
-/// A place in one piece.
+/// The location and the current value of a field within one Kustomize base or patch.
 struct Reached<'a> {
     keys: Vec<String>,
-    /// Null if nothing is written there.
+    /// The value in the base or patch; `Value::Null` if the field is not set there.
     written: &'a Value,
 }
 
-/// Returns `None` if the change needs a new patch. `object` is the rendered one, without the change.
+/// Returns the edit of an existing base or patch that makes a change; `None` if the change needs a new patch. `object`
+/// is the rendered object before the change.
 pub(super) fn find_place(pieces: &Pieces, locks: &Locks, object: &Value, difference: &Difference) -> Option<Write> {
-    let is_open = |write: &Write| locks.explain(&write.address).is_none();
-    // A patch of the object can take the value if its own place is locked.
-    let mut spare = None;
+    let is_editable = |write: &Write| locks.explain(&write.address).is_none();
+    // If the file that sets the value must not be edited, an existing patch of the object can take the value instead.
+    let mut fallback = None;
     for piece in pieces.list_sources(object) {
         if let Some(write) = write_item(piece, difference) {
-            return Some(write).filter(is_open);
+            return Some(write).filter(is_editable);
         }
         let reached = reach(piece, &difference.path);
-        let is_home = match &reached {
+        let must_write_here = match &reached {
             Some(reached) if !reached.written.is_null() || piece.form != Form::MergePatch => true,
             _ => piece.form == Form::Resource || difference.may_depend_on_limit() && sets_limit(piece, difference),
         };
@@ -44,23 +45,24 @@ pub(super) fn find_place(pieces: &Pieces, locks: &Locks, object: &Value, differe
             write.or_else(|| write_variable(pieces, written, difference))
         });
         match write {
-            Some(write) if is_home => return Some(write).filter(is_open).or(spare),
-            None if is_home => return None,
-            write => spare = write.filter(is_open).or(spare),
+            Some(write) if must_write_here => return Some(write).filter(is_editable).or(fallback),
+            None if must_write_here => return None,
+            write => fallback = write.filter(is_editable).or(fallback),
         }
     }
     let mut texts = pieces.of_form(Form::Text).filter(|piece| *piece.value == difference.old);
     let write = texts.next().map(|piece| Write { address: piece.address.clone(), value: difference.new.clone() });
-    write.filter(is_open).or(spare)
+    write.filter(is_editable).or(fallback)
 }
 
-/// Follows a path of the rendered object in a piece; `None` if it has no such list item, or is about another place.
+/// Resolves a path of the rendered object in a base or patch; `None` if that lacks the list item, or patches another
+/// path.
 fn reach<'a>(piece: &'a Piece, path: &[PathKey]) -> Option<Reached<'a>> {
     let (mut keys, mut written, mut rest) = (Vec::new(), &*piece.value, path);
     if piece.form == Form::Operation {
-        let own: Vec<String> = read_path(piece)?;
-        let (start, end) = path.split_at_checked(own.len())?;
-        if !start.iter().map(PathKey::key).eq(own) {
+        let operation_path: Vec<String> = read_path(piece)?;
+        let (start, end) = path.split_at_checked(operation_path.len())?;
+        if !start.iter().map(PathKey::key).eq(operation_path) {
             return None;
         }
         (keys, written, rest) = (vec!["value".to_owned()], &written["value"], end);
@@ -79,13 +81,13 @@ fn reach<'a>(piece: &'a Piece, path: &[PathKey]) -> Option<Reached<'a>> {
     Some(Reached { keys, written })
 }
 
-/// Returns the keys of an operation that writes a value.
+/// Returns the path segments of a JSON Patch `add` or `replace` operation; `None` for other operations.
 fn read_path(operation: &Piece) -> Option<Vec<String>> {
     let writes = matches!(text(&operation.value, "/op"), "add" | "replace");
     writes.then(|| Pointer::new(text(&operation.value, "/path")).segments().collect())
 }
 
-/// Changes an operation that writes the one item of a list that differs.
+/// Returns the edit of a JSON Patch operation, if exactly one list item changes and that operation writes the item.
 fn write_item(piece: &Piece, difference: &Difference) -> Option<Write> {
     let (old, new) = (difference.old.as_array()?, difference.new.as_array()?);
     let mut changed = old.iter().zip(new).filter(|(old, new)| old != new);
@@ -96,10 +98,11 @@ fn write_item(piece: &Piece, difference: &Difference) -> Option<Write> {
         .then(|| Write { address: piece.address.below(&["value"]), value: value.clone() })
 }
 
-/// Returns true if a patch sets the memory limit of the container that a change is in, or of any if it is in none.
+/// Returns true if a patch sets the memory limit of the changed container, or of any container if the change is outside
+/// all containers.
 fn sets_limit(piece: &Piece, difference: &Difference) -> bool {
     let is_in_container =
-        difference.path.windows(2).position(|pair| pair.first().is_some_and(|it| it.is("containers")));
+        difference.path.windows(2).position(|pair| pair.first().is_some_and(|key| key.is("containers")));
     let scope = is_in_container.and_then(|at| difference.path.get(..at + 2)).unwrap_or_default();
     if piece.form != Form::Operation {
         return reach(piece, scope).is_some_and(|reached| has_limit(reached.written));
@@ -117,7 +120,8 @@ fn has_limit(value: &Value) -> bool {
     }
 }
 
-/// Makes a change to a value as it is written. The parts that Kustomize or Flux fill in stay as they are.
+/// Applies the change from the rendered `old` to `new` to the value as `written` in the file. The parts that Kustomize
+/// or Flux substitute are preserved.
 fn transfer(written: &Value, old: &Value, new: &Value) -> Option<Value> {
     match (written, old, new) {
         (_, _, Value::Null) => None,
@@ -140,7 +144,7 @@ fn transfer(written: &Value, old: &Value, new: &Value) -> Option<Value> {
     }
 }
 
-/// Changes a script or a configuration with variables, if none of them follows the change.
+/// Applies a change to a script or configuration that contains variables; `None` if a variable comes after the change.
 fn transfer_words(written: &str, old: &str, new: &str) -> Option<String> {
     let shared: usize =
         old.chars().zip(new.chars()).take_while(|(old, new)| old == new).map(|(old, _)| old.len_utf8()).sum();
@@ -148,7 +152,7 @@ fn transfer_words(written: &str, old: &str, new: &str) -> Option<String> {
     Some(format!("{start}{}", new.get(shared..)?))
 }
 
-/// Changes the variable of Flux that a whole value comes from.
+/// Returns the edit of the Flux substitution variable, if `written` consists only of a `${…}` reference to it.
 fn write_variable(pieces: &Pieces, written: &Value, difference: &Difference) -> Option<Write> {
     let name = written.as_str()?.strip_prefix("${")?.strip_suffix('}')?.split([':', '=']).next()?;
     let variables = pieces.of_form(Form::Variables).next()?;
