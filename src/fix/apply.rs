@@ -1,4 +1,4 @@
-//! Makes the edits of a chosen alternative in the objects.
+//! Applies the edits of a chosen fix or suggestion to the objects in memory.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::manifests::DocumentId;
 use crate::patch::suggested::apply_edit;
 use crate::rules::Edit;
 
-/// Lists the objects that edits create.
+/// Lists the new Kubernetes objects that `edits` create.
 pub(super) fn list_new_objects(edits: &[Edit]) -> Vec<&Value> {
     let mut objects = Vec::new();
     for edit in edits {
@@ -25,14 +25,15 @@ pub(super) fn list_new_objects(edits: &[Edit]) -> Vec<&Value> {
     objects
 }
 
-/// Returns each object that an alternative changes, or else its workload as it is; `None` if an edit has no place.
-pub(super) fn apply(round: &mut Round, due: &Due) -> Option<Vec<Edited>> {
-    if due.chosen.trust <= FixTrust::Unsafe {
-        return Some(vec![apply_as_admission(round, due)?]);
+/// Returns the objects that the chosen alternative changes, or the unchanged workload if it changes none; `None` if an
+/// edit can't be applied.
+pub(super) fn apply(round: &mut Round, selected: &Due) -> Option<Vec<Edited>> {
+    if selected.chosen.trust <= FixTrust::Unsafe {
+        return Some(vec![apply_as_admission(round, selected)?]);
     }
-    let earlier = round.drafts.clone();
-    let documents = draft_edits(round, due);
-    let drafts = std::mem::replace(&mut round.drafts, earlier);
+    let previous_drafts = round.drafts.clone();
+    let documents = draft_edits(round, selected);
+    let drafts = std::mem::replace(&mut round.drafts, previous_drafts);
     let mut edited = Vec::new();
     for document in documents? {
         let object = Arc::clone(drafts.get(&document).or(round.object(document))?);
@@ -41,38 +42,43 @@ pub(super) fn apply(round: &mut Round, due: &Due) -> Option<Vec<Edited>> {
     Some(edited)
 }
 
-/// A fix is written as the webhook writes it, so that the file then changes nothing in a server that the webhook has patched.
-fn apply_as_admission(round: &Round, due: &Due) -> Option<Edited> {
-    if !due.chosen.fields.is_empty() {
-        let object = Arc::new(due.chosen.apply_to_operator_resource(round.object(due.owner)?)?);
-        return Some(Edited { document: due.owner, object, description: None });
+/// Applies a fix exactly as the webhook would, so that deploying the fixed file does not change a server that the
+/// webhook has already patched.
+fn apply_as_admission(round: &Round, selected: &Due) -> Option<Edited> {
+    if !selected.chosen.fields.is_empty() {
+        let object = Arc::new(selected.chosen.apply_to_operator_resource(round.object(selected.owner)?)?);
+        return Some(Edited { document: selected.owner, object, description: None });
     }
-    if let Some(directive) = Directive::of(due) {
-        return write_directive(round, due, directive);
+    if let Some(directive) = Directive::of(selected) {
+        return write_directive(round, selected, directive);
     }
-    let document = match due.chosen.edits.first()? {
-        Edit::Set { object: Some(other), .. } => round.set.find_id(due.workload, other)?,
-        _ => due.owner,
+    let document = match selected.chosen.edits.first()? {
+        Edit::Set { object: Some(other), .. } => round.set.find_id(selected.workload, other)?,
+        _ => selected.owner,
     };
-    Some(Edited { document, object: Arc::new(due.patch(round.object(document)?)?), description: None })
+    Some(Edited { document, object: Arc::new(selected.patch(round.object(document)?)?), description: None })
 }
 
-fn draft_edits(round: &mut Round, due: &Due) -> Option<Vec<DocumentId>> {
+fn draft_edits(round: &mut Round, selected: &Due) -> Option<Vec<DocumentId>> {
     let mut documents = Vec::new();
-    if !due.chosen.fields.is_empty() {
-        round.drafts.insert(due.owner, Arc::new(due.chosen.apply_to_operator_resource(round.object(due.owner)?)?));
+    if !selected.chosen.fields.is_empty() {
+        round.drafts.insert(
+            selected.owner,
+            Arc::new(selected.chosen.apply_to_operator_resource(round.object(selected.owner)?)?),
+        );
     }
-    for edit in &due.chosen.edits {
+    for edit in &selected.chosen.edits {
         let Edited { document, object, .. } = match edit {
             Edit::Set { at, .. } if *at == Pointer::root() => continue,
             Edit::Set { object: other, .. } => {
-                let document = other.as_ref().map_or(Some(due.owner), |name| round.set.find_id(due.workload, name))?;
+                let document =
+                    other.as_ref().map_or(Some(selected.owner), |name| round.set.find_id(selected.workload, name))?;
                 let mut object = Value::clone(round.object(document)?);
-                apply_edit(&mut object, &due.workload.workload, edit)?;
+                apply_edit(&mut object, &selected.workload.workload, edit)?;
                 Edited { document, object: Arc::new(object), description: None }
             }
             Edit::Directive { .. } => {
-                let mut single = due.clone();
+                let mut single = selected.clone();
                 single.chosen.edits = vec![edit.clone()];
                 let edited = write_directive(round, &single, Directive::of(&single)?)?;
                 if edited.description.is_none() && round.object(edited.document) == Some(&edited.object) {
@@ -86,5 +92,5 @@ fn draft_edits(round: &mut Round, due: &Due) -> Option<Vec<DocumentId>> {
             documents.push(document);
         }
     }
-    Some(if documents.is_empty() { vec![due.owner] } else { documents })
+    Some(if documents.is_empty() { vec![selected.owner] } else { documents })
 }

@@ -1,4 +1,4 @@
-//! The reasons that a file is left as it is.
+//! The reasons why `plimsoll fix` refuses to edit a file.
 
 use std::io;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::kubernetes::ObjectRef;
 use crate::yaml::{Diagnostic, EditError};
 
-/// The cause of a refusal. Its text follows the name of the file.
+/// The reason why a file is not edited. The message is printed after the file's name.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Cause {
     #[error("it changed after it was read; run `plimsoll fix` again")]
@@ -42,7 +42,7 @@ pub(super) enum Cause {
 }
 
 impl Cause {
-    /// Makes the message that refuses a file.
+    /// Returns the "not fixed" diagnostic for `file`, with advice if there is any.
     pub(super) fn refuse(&self, file: &str) -> Diagnostic {
         let refusal = Diagnostic::of_file(file, format!("not fixed: {self}"));
         let help = match self {

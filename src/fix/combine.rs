@@ -1,4 +1,4 @@
-//! Combines the edits of Helm releases with those of manifests. One file may hold both, in different documents.
+//! Combines the edits of Helm releases with the edits of manifests. A file may contain both, in different documents.
 
 use std::fs;
 use std::sync::Arc;
@@ -15,17 +15,19 @@ impl Outcome {
         self.applied.extend(releases.applied);
         self.by_hand
             .retain(|fix| !releases.unfounded.contains(&(Arc::clone(&fix.file), FindingId::of(&fix.fixable.finding))));
-        self.left.retain(|left| !releases.left.iter().any(|held| held.is_same_finding(left)));
+        self.left.retain(|unfixed| !releases.left.iter().any(|in_release| in_release.is_same_finding(unfixed)));
         self.left.extend(releases.left);
         self.unwritten.extend(releases.unwritten);
         self.added_memory = self.added_memory.saturating_add(releases.added_memory);
         for file in releases.files {
-            let real = fs::canonicalize(&*file.name).ok();
-            let Some(same) = self.files.iter_mut().find(|other| fs::canonicalize(&*other.name).ok() == real) else {
+            let canonical_path = fs::canonicalize(&*file.name).ok();
+            let Some(same_file) =
+                self.files.iter_mut().find(|other| fs::canonicalize(&*other.name).ok() == canonical_path)
+            else {
                 self.files.push(file);
                 continue;
             };
-            if combine(same, &file).is_none() {
+            if combine(same_file, &file).is_none() {
                 self.refused.push(Cause::TwoFixes.refuse(&file.name));
             }
         }
@@ -33,14 +35,15 @@ impl Outcome {
     }
 }
 
-/// Takes the documents that `other` changes into `file`; `None` if both change one.
+/// Copies the YAML documents that `other` changes into `file`; `None` if both change the same document.
 fn combine(file: &mut EditedFile, other: &EditedFile) -> Option<()> {
-    let [olds, owns, others] = [&file.old_text, &file.new_text, &other.new_text].map(|it| split_parts(it.as_bytes()));
-    if file.old_text != other.old_text || olds.len() != owns.len() || olds.len() != others.len() {
+    let [old_parts, own_parts, other_parts] =
+        [&file.old_text, &file.new_text, &other.new_text].map(|text| split_parts(text.as_bytes()));
+    if file.old_text != other.old_text || old_parts.len() != own_parts.len() || old_parts.len() != other_parts.len() {
         return None;
     }
     let mut text = file.new_text.clone();
-    for ((old, own), new) in olds.iter().zip(&owns).zip(&others).rev() {
+    for ((old, own), new) in old_parts.iter().zip(&own_parts).zip(&other_parts).rev() {
         let (old, new) = (file.old_text.get(old.start..old.end)?, other.new_text.get(new.start..new.end)?);
         if old != new {
             text.get(own.start..own.end).filter(|own| *own == old)?;

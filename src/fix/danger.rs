@@ -1,4 +1,4 @@
-//! Puts the result of `fix` before the engine of `check --before`, and names what it would do to a server that runs.
+//! Judges the result of `fix` as `check --before` would, and lists the dangers to servers that are already running.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,20 +21,20 @@ use crate::workload::{Container, Workload};
 /// A reason not to write a change for a server that is deployed.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Danger {
-    /// A rule on changes finds harm. `is_refused` if the API server takes no such update.
+    /// A rule of `check --before` reports harm. `is_refused` is true if the API server would reject the update.
     Harm {
         id: FindingId,
         message: String,
         step: String,
         is_refused: bool,
     },
-    /// The change brings a finding that fails `check`, or makes one worse.
+    /// The change introduces a finding that fails `check`, or makes such a finding worse.
     NewFinding(FindingId),
-    /// The data may not fit under a new ceiling.
+    /// The server's data may not fit under a new memory limit or maxmemory.
     Unmeasured,
-    /// The restart loses keys, and the server is no known cache. `effect` has the gate's words.
+    /// The restart loses keys, and the server is not known to be a cache. `effect` describes the loss.
     LosesData {
-        /// Set for a queue or a store.
+        /// The server's purpose if it is a queue or a store; otherwise `None`.
         purpose: Option<Purpose>,
         effect: String,
     },
@@ -42,19 +42,19 @@ pub(super) enum Danger {
     DeclaresCache,
     LosesCluster,
     SharesFolder,
-    /// The restart undoes the step that a held suggestion begins with.
+    /// The restart would undo `CONFIG SET appendonly yes`, which the user must run before a withheld suggestion.
     UndoesStep,
-    /// The restart brings only CPU values or a default.
+    /// The change would restart the server only to set CPU values or a default value.
     Needless,
-    /// The restart empties a cache, and its maxmemory would take another.
+    /// The restart empties a cache that still needs a maxmemory, and adding that later would empty it again.
     LacksMaxmemory,
-    /// An eviction policy comes without a maxmemory.
+    /// The change sets an eviction policy without a maxmemory, so the policy would have no effect.
     IdlePolicy,
-    /// Sentinels would restart together with these servers.
+    /// The Sentinels would restart at the same time as the servers of this workload.
     WithServers(ObjectRef),
 }
 
-/// The effect of applying a workload's fixes, the gravest last.
+/// The effect of deploying a workload's fixes on its running servers. A more severe effect compares as greater.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Effect {
     data: Option<DataOutcome>,
@@ -68,20 +68,20 @@ impl Effect {
     }
 }
 
-/// The judgement of one changed workload.
+/// The effect and the dangers of deploying one edited workload.
 pub(super) struct EditVerdict {
     pub(super) owner: DocumentId,
     pub(super) workload: ObjectRef,
-    /// The objects whose changes reach it.
+    /// The changed objects that affect the workload.
     pub(super) documents: Vec<DocumentId>,
     pub(super) effect: Effect,
     pub(super) dangers: Vec<Danger>,
-    /// Its model, if it restarts.
+    /// The workload's model if the edit restarts its Pods; otherwise `None`.
     restarted: Option<Box<Workload>>,
 }
 
 impl Danger {
-    /// Returns true if any change that restarts the server brings it.
+    /// Returns true if the danger comes from the restart itself, whichever change triggers it.
     pub(super) fn is_of_restart(&self) -> bool {
         !matches!(
             self,
@@ -89,12 +89,12 @@ impl Danger {
         )
     }
 
-    /// Returns true if the change only waits for another one.
+    /// Returns true if the change is only postponed until another change is made.
     pub(super) fn is_postponement(&self) -> bool {
         matches!(self, Self::Needless | Self::LacksMaxmemory | Self::IdlePolicy)
     }
 
-    /// Returns true if `--new` may write the change, once the user has done what the message says.
+    /// Returns true if `fix --new` may write the change once the user has taken the manual step in the message.
     pub(super) fn has_step(&self) -> bool {
         !matches!(self, Self::NewFinding(_) | Self::WithServers(_))
     }
@@ -151,7 +151,7 @@ impl fmt::Display for Danger {
     }
 }
 
-/// A workload before and after the edits, with the gate's result.
+/// A workload before and after the edits, with the result of `check --before` for them.
 pub(super) struct EditedWorkload<'a> {
     pub(super) owner: DocumentId,
     old: &'a ManifestWorkload<'a>,
@@ -160,36 +160,44 @@ pub(super) struct EditedWorkload<'a> {
     policies: &'a Policies,
 }
 
-/// Judges each workload that differs between two states of one set. `list_dangers` is the costly part.
+/// Judges each workload that differs between the `old` and the `new` manifests. Most of the cost is in `list_dangers`.
 pub(super) fn judge_sets(
     [old, new]: [&ManifestSet; 2],
-    random: &RandomPlaces,
+    random_places: &RandomPlaces,
     policies: &Policies,
     list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
 ) -> Vec<EditVerdict> {
     let policies = &policies.showing(ShownAdvice::None);
-    let identify = |one: &ManifestWorkload| (one.file().to_owned(), one.name().clone(), one.workload.object.clone());
-    let (olds, news) = (old.workloads_under(Some(policies)), new.workloads_under(Some(policies)));
-    let olds: BTreeMap<_, _> = olds.iter().map(|one| (identify(one), one)).collect();
-    let verdicts = map_in_parallel(&news, |is| {
-        let was = olds.get(&identify(is))?;
-        let edit = judge_edit(was, is, random, policies)?;
-        let edited = EditedWorkload { owner: new.find_id(is, is.name())?, old: was, new: is, edit, policies };
+    let identify = |workload: &ManifestWorkload| {
+        (workload.file().to_owned(), workload.name().clone(), workload.workload.object.clone())
+    };
+    let (old_workloads, new_workloads) = (old.workloads_under(Some(policies)), new.workloads_under(Some(policies)));
+    let old_workloads: BTreeMap<_, _> = old_workloads.iter().map(|workload| (identify(workload), workload)).collect();
+    let verdicts = map_in_parallel(&new_workloads, |new_workload| {
+        let old_workload = old_workloads.get(&identify(new_workload))?;
+        let edit = judge_edit(old_workload, new_workload, random_places, policies)?;
+        let edited = EditedWorkload {
+            owner: new.find_id(new_workload, new_workload.name())?,
+            old: old_workload,
+            new: new_workload,
+            edit,
+            policies,
+        };
         let EditedWorkload { owner, edit, .. } = &edited;
         Some(EditVerdict {
             owner: *owner,
-            workload: is.workload.object.clone(),
+            workload: new_workload.workload.object.clone(),
             effect: Effect { data: edit.change.data, measure: edited.find_measure(), words: edit.change.predict() },
-            restarted: edit.change.restarts.then(|| is.workload.clone()),
+            restarted: edit.change.restarts.then(|| new_workload.workload.clone()),
             dangers: list_dangers(&edited),
-            documents: edit.objects.iter().filter_map(|name| new.find_id(is, name)).collect(),
+            documents: edit.objects.iter().filter_map(|name| new.find_id(new_workload, name)).collect(),
         })
     });
     verdicts.into_iter().flatten().collect()
 }
 
-/// Adds a danger to each workload of Sentinels that restarts together with its servers. A workload that has another danger
-/// does not count, since its changes are about to be planned again.
+/// Adds a danger to each Sentinel workload that restarts together with its servers. Workloads that already have a
+/// danger are ignored, because their changes are about to be planned again.
 pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selection) {
     if selection.holds_as_in_0_6 {
         return;
@@ -198,13 +206,13 @@ pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selec
     for (index, verdict) in verdicts.iter().enumerate().filter(|(_, verdict)| verdict.dangers.is_empty()) {
         restarted.extend(verdict.restarted.as_deref().map(|workload| (index, workload)));
     }
-    let mut joint = Vec::new();
+    let mut joint_restarts = Vec::new();
     for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
         if let Some((_, servers)) = restarted.iter().find(|(_, servers)| may_watch(sentinels, servers)) {
-            joint.push((*index, Danger::WithServers(servers.object.clone())));
+            joint_restarts.push((*index, Danger::WithServers(servers.object.clone())));
         }
     }
-    for (index, danger) in joint {
+    for (index, danger) in joint_restarts {
         if let Some(verdict) = verdicts.get_mut(index) {
             verdict.dangers.push(danger);
         }
@@ -212,32 +220,36 @@ pub(super) fn add_joint_restarts(verdicts: &mut [EditVerdict], selection: &Selec
 }
 
 impl EditedWorkload<'_> {
-    /// Lists the dangers. New findings count only without any other, since the result is then about to change.
+    /// Lists all dangers of the edit. New findings are listed only if there is no other danger, because any other
+    /// danger leads to a new plan.
     pub(super) fn list_dangers(&self, selection: &Selection) -> Vec<Danger> {
         let mut dangers = self.list_harms(selection);
         dangers.extend(self.find_danger_of_restart(selection));
         if dangers.is_empty() { self.list_new_findings(selection) } else { dangers }
     }
 
-    /// Lists the dangers that one edit can bring by itself.
+    /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
     pub(super) fn list_harms(&self, selection: &Selection) -> Vec<Danger> {
         let mut dangers = Vec::new();
         for DetailedFinding { judged, .. } in self.edit.harms.iter().filter(|harm| harm.judged.suppressed_by.is_none())
         {
             let finding = &judged.finding;
-            // The gate is milder where the files don't show how they are applied.
+            // A rejected update counts at any severity: the severity is lower if the files don't show how they are
+            // deployed.
             let is_refused =
-                rules::entry(&finding.rule).is_some_and(|it| it.traits.change_harm == Some(ChangeHarm::Refused));
+                rules::entry(&finding.rule).is_some_and(|entry| entry.traits.change_harm == Some(ChangeHarm::Refused));
             if is_refused || finding.severity >= Severity::Medium {
                 let step = finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
                 let (id, message) = (FindingId::of(finding), finding.message.clone());
                 dangers.push(Danger::Harm { id, message, step, is_refused });
             }
         }
-        if self.servers().any(|(was, is)| self.is_unmeasured(was, is, selection)) {
+        if self.servers().any(|(old_server, new_server)| self.is_unmeasured(old_server, new_server, selection)) {
             dangers.push(Danger::Unmeasured);
         }
-        if !selection.holds_as_in_0_6 && self.servers().any(|(was, is)| gets_idle_policy(was, is)) {
+        if !selection.holds_as_in_0_6
+            && self.servers().any(|(old_server, new_server)| gets_idle_policy(old_server, new_server))
+        {
             dangers.push(Danger::IdlePolicy);
         }
         let was_known_cache = self.old.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys());
@@ -268,10 +280,10 @@ impl EditedWorkload<'_> {
         let empties = change.data > Some(DataOutcome::Unknown);
         let is_in_doubt =
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
-        let keeping = purpose.as_ref().filter(|purpose| purpose.keeps_keys()).map(|purpose| purpose.value);
+        let key_keeping_purpose = purpose.as_ref().filter(|purpose| purpose.keeps_keys()).map(|purpose| purpose.value);
         let may_be_emptied = selection.holds_as_in_0_6 || purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys);
-        if (keeping.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
-            return Some(Danger::LosesData { purpose: keeping, effect: change.predict() });
+        if (key_keeping_purpose.is_some() && (empties || is_in_doubt)) || (empties && !may_be_emptied) {
+            return Some(Danger::LosesData { purpose: key_keeping_purpose, effect: change.predict() });
         }
         if has_pending_step(self.new, self.policies, selection) {
             return Some(Danger::UndoesStep);
@@ -282,24 +294,28 @@ impl EditedWorkload<'_> {
         if empties && self.waits_for_maxmemory(selection) {
             return Some(Danger::LacksMaxmemory);
         }
-        // An idle policy is held back by itself, and waits for the maxmemory instead of any restart.
-        let has_idle_policy = self.servers().any(|(was, is)| gets_idle_policy(was, is));
+        // An eviction policy without a maxmemory is withheld separately: it waits for the maxmemory, not for any
+        // restart.
+        let has_idle_policy = self.servers().any(|(old_server, new_server)| gets_idle_policy(old_server, new_server));
         (!has_idle_policy && is_needless(self.old, self.new)).then_some(Danger::Needless)
     }
 
-    /// Pairs each server with its edited self.
+    /// Returns each server container before and after the edits.
     fn servers(&self) -> impl Iterator<Item = (&Container, &Container)> {
         self.old.workload.servers().zip(self.new.workload.servers())
     }
 
-    /// An eviction policy alone makes no cache: stores and queues have one by mistake.
+    /// Returns true if the server's purpose allows it to lose keys. An eviction policy alone does not prove that,
+    /// because stores and queues often have one by mistake.
     fn is_known_cache(&self) -> bool {
         self.new.purpose(self.policies).is_some_and(|purpose| purpose.may_lose_keys())
     }
 
     fn find_measure(&self) -> Option<Measure> {
         let may_evict = self.is_known_cache();
-        self.servers().find_map(|(was, is)| Some(Measure::new(Ceiling::find(was, is, may_evict)?, self.old, was)))
+        self.servers().find_map(|(old_server, new_server)| {
+            Some(Measure::new(Ceiling::find(old_server, new_server, may_evict)?, self.old, old_server))
+        })
     }
 
     fn is_unmeasured(&self, old: &Container, new: &Container, selection: &Selection) -> bool {
@@ -315,23 +331,26 @@ impl EditedWorkload<'_> {
         }
     }
 
-    /// Returns true if a server is still without the maxmemory that a selected rule asks for.
+    /// Returns true if a server still lacks the maxmemory that a selected rule requires.
     fn waits_for_maxmemory(&self, selection: &Selection) -> bool {
         if !self.new.workload.servers().any(lacks_maxmemory) {
             return false;
         }
-        self.new.decide(self.policies).iter().any(|weighed| {
-            let finding = &weighed.judged.finding;
+        self.new.decide(self.policies).iter().any(|detailed| {
+            let finding = &detailed.judged.finding;
             let directive = rules::entry(&finding.rule).and_then(|entry| entry.info.adds_directive);
-            directive == Some(MAXMEMORY) && selection.fails(weighed) && selection.has_rule(finding)
+            directive == Some(MAXMEMORY) && selection.fails(detailed) && selection.has_rule(finding)
         })
     }
 }
 
-/// Returns true if the user is told to change the running server in a way that lasts only until it restarts.
+/// Returns true if a suggestion asks the user to turn on the append-only file at run time, which a restart undoes.
 fn has_pending_step(workload: &ManifestWorkload, policies: &Policies, selection: &Selection) -> bool {
-    let found = workload.find_fixable(policies, FixTrust::Suggested);
-    let mut firsts =
-        found.iter().filter(|one| selection.wants_suggestion(one)).filter_map(|one| one.suggestions().next());
-    firsts.any(|first| first.trust == FixTrust::Suggested && first.precautions.contains(&Precaution::TurnOnAof))
+    let fixable_findings = workload.find_fixable(policies, FixTrust::Suggested);
+    let mut first_suggestions = fixable_findings
+        .iter()
+        .filter(|fixable| selection.wants_suggestion(fixable))
+        .filter_map(|fixable| fixable.suggestions().next());
+    first_suggestions
+        .any(|first| first.trust == FixTrust::Suggested && first.precautions.contains(&Precaution::TurnOnAof))
 }

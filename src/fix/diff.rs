@@ -1,4 +1,4 @@
-//! The changes to a file as a unified diff, without passwords.
+//! Prints the changes to a file as a unified diff, with passwords redacted.
 
 use std::io;
 use std::ops::Range;
@@ -30,8 +30,9 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     let [old, new] = [&file.old_text, &file.new_text].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let hunks = group_diff_ops(capture_diff_slices(Algorithm::Myers, &old, &new), CONTEXT);
     let operations = hunks.iter().flatten();
-    // A generated ConfigMap may take any file, such as a redis.conf.
-    let is_yaml = Path::new(&*file.name).extension().is_none_or(|ending| ENDINGS.iter().any(|known| ending == *known));
+    // A `configMapGenerator` may read any file, such as a redis.conf, so the edited file is not always YAML.
+    let is_yaml =
+        Path::new(&*file.name).extension().is_none_or(|extension| ENDINGS.iter().any(|known| extension == *known));
     let redact = if is_yaml { redact } else { redact_file };
     let old_ranges: Vec<_> = operations.clone().map(DiffOp::old_range).collect();
     let added = operations.filter(|operation| !matches!(operation, DiffOp::Equal { .. }));
@@ -42,7 +43,8 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     ];
     let [old_shown, new_shown, with_probes] =
         texts.each_ref().map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
-    // Probes and comments are hidden on mere suspicion. Left out of the context, they don't spoil the diff.
+    // Probes and comments are redacted if they merely might contain a password. Such lines are omitted from the
+    // context, so that the diff still applies.
     let is_suspect = |index: usize| {
         let Some(line) = old.get(index).filter(|line| with_probes.get(index) == Some(*line)) else { return false };
         old_shown.get(index) != Some(line) || redact_comment(line) != *line
@@ -65,50 +67,51 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     Ok(())
 }
 
-/// Ends the context of each change before the old lines that are to be left out. `git apply` needs one line after a change.
-fn cut_context(hunk: &[DiffOp], is_left_out: impl Fn(usize) -> bool) -> Vec<Vec<DiffOp>> {
-    let (mut hunks, mut open) = (Vec::new(), Vec::new());
+/// Splits a hunk so that its context omits the old lines for which `should_omit_line` is true. The first line after a
+/// change always stays, because `git apply` needs it.
+fn cut_context(hunk: &[DiffOp], should_omit_line: impl Fn(usize) -> bool) -> Vec<Vec<DiffOp>> {
+    let (mut hunks, mut current_hunk) = (Vec::new(), Vec::new());
     for (position, operation) in hunk.iter().enumerate() {
         let DiffOp::Equal { old_index, new_index, len } = *operation else {
-            open.push(*operation);
+            current_hunk.push(*operation);
             continue;
         };
-        let part = |skip, len| DiffOp::Equal { old_index: old_index + skip, new_index: new_index + skip, len };
-        let mut left_out = (position.min(1)..len).filter(|offset| is_left_out(old_index + offset));
-        let Some(first) = left_out.next() else {
-            open.push(*operation);
+        let equal_range = |skip, len| DiffOp::Equal { old_index: old_index + skip, new_index: new_index + skip, len };
+        let mut omitted = (position.min(1)..len).filter(|offset| should_omit_line(old_index + offset));
+        let Some(first) = omitted.next() else {
+            current_hunk.push(*operation);
             continue;
         };
         if position > 0 {
-            open.push(part(0, first));
-            hunks.push(std::mem::take(&mut open));
+            current_hunk.push(equal_range(0, first));
+            hunks.push(std::mem::take(&mut current_hunk));
         }
-        let end = left_out.next_back().unwrap_or(first) + 1;
-        open.extend((position + 1 < hunk.len()).then(|| part(end, len - end)));
+        let end = omitted.next_back().unwrap_or(first) + 1;
+        current_hunk.extend((position + 1 < hunk.len()).then(|| equal_range(end, len - end)));
     }
-    hunks.extend((!open.is_empty()).then_some(open));
+    hunks.extend((!current_hunk.is_empty()).then_some(current_hunk));
     hunks
 }
 
 fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()> {
-    let (sign, style) = match tag {
+    let (marker, style) = match tag {
         ChangeTag::Equal => (' ', Style::new()),
         ChangeTag::Delete => ('-', REMOVED),
         ChangeTag::Insert => ('+', ADDED),
     };
     let text = redact_comment(line.strip_suffix('\n').unwrap_or(line));
-    // A pipe gets tabs and carriage returns, which `patch` needs.
+    // Output to a pipe keeps its tabs and carriage returns, because `patch` needs them.
     let text = if page.width.is_some() { printable(&text.trim_end().replace('\t', "    ")) } else { text };
-    writeln!(page.out, "{style}{sign}{text}{style:#}")?;
+    writeln!(page.out, "{style}{marker}{text}{style:#}")?;
     if line.ends_with('\n') { Ok(()) } else { writeln!(page.out, "\\ No newline at end of file") }
 }
 
-/// Redacts the documents that have one of these lines, which count from 0 and ascend. All lines keep their numbers.
-fn redact(text: &str, shown: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
+/// Redacts the YAML documents that overlap `shown_lines` (zero-based, ascending). Line numbers are preserved.
+fn redact(text: &str, shown_lines: &[Range<usize>], hide: fn(&Value) -> Value) -> String {
     let (mut redacted, mut copied) = (String::with_capacity(text.len()), 0);
     for part in split_parts(text.as_bytes()) {
         let written = text.get(part.start..part.end).unwrap_or_default();
-        let next = shown.get(shown.partition_point(|lines| lines.end < part.line));
+        let next = shown_lines.get(shown_lines.partition_point(|lines| lines.end < part.line));
         if next.is_none_or(|lines| lines.start >= part.line + written.matches('\n').count()) {
             continue;
         }
@@ -122,14 +125,14 @@ fn redact(text: &str, shown: &[Range<usize>], hide: fn(&Value) -> Value) -> Stri
     redacted + text.get(copied..).unwrap_or_default()
 }
 
-/// Redacts a text as the file of a ConfigMap.
+/// Redacts a file that is not YAML, such as a redis.conf, as if it were a value in a ConfigMap.
 fn redact_file(text: &str, _: &[Range<usize>], _: fn(&Value) -> Value) -> String {
     let shown = Redacted::object(&Value::from(text)).into_value();
     let shown = shown.as_str().filter(|shown| shown.lines().count() == text.lines().count());
     shown.map_or_else(|| hide_lines(text), str::to_owned)
 }
 
-/// Hides what can't be parsed, except for separators and comments.
+/// Hides the lines of a text that can't be parsed, except for document separators and comments.
 fn hide_lines(text: &str) -> String {
     if text.contains("{{") && !text.contains("kind: Secret") && !text.contains("PRIVATE KEY") {
         return redact_template(text);
@@ -138,16 +141,17 @@ fn hide_lines(text: &str) -> String {
     text.split('\n').map(|line| if is_harmless(line) { line } else { HIDDEN }).collect::<Vec<_>>().join("\n")
 }
 
-/// Redacts a template, which is no YAML. A line that names a secret also hides the lines that may hold its value.
+/// Redacts a Helm template, which is not valid YAML. After a line that names a secret, the lines that may contain its
+/// value are hidden too.
 fn redact_template(text: &str) -> String {
     let mut shown = Vec::new();
     // The indentation of the last line that names a secret, and whether the next value may be that secret.
     let (mut secret_indent, mut hides_next) = (usize::MAX, false);
     for line in text.split('\n') {
-        let (indent, words) = line.split_at(line.len() - line.trim_start().len());
-        let is_content = !words.is_empty() && !words.starts_with("{{");
-        let is_hidden = !words.is_empty() && (hides_next || indent.len() > secret_indent);
-        if is_secret_name_line(words) {
+        let (indent, content) = line.split_at(line.len() - line.trim_start().len());
+        let is_content = !content.is_empty() && !content.starts_with("{{");
+        let is_hidden = !content.is_empty() && (hides_next || indent.len() > secret_indent);
+        if is_secret_name_line(content) {
             shown.push(line.to_owned());
         } else {
             shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_text(line) });
@@ -173,7 +177,8 @@ fn hide_passwords(document: &Value) -> Value {
     shown
 }
 
-/// Leaves the commands of probes as they are. The result only finds their lines, and is never printed.
+/// Hides passwords, but keeps the commands of probes. The result is only used to locate those commands, and is never
+/// printed.
 fn hide_outside_probes(document: &Value) -> Value {
     let mut shown = hide_passwords(document);
     for at in list_differences(document, &shown).iter().filter(|at| at.as_str().contains("Probe/exec")) {
@@ -215,8 +220,8 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
     }
 }
 
-fn hide_patch(patch: &Value, is_of_secret: bool) -> Value {
-    let text = patch.as_str().filter(|_| !is_of_secret);
+fn hide_patch(patch: &Value, targets_secret: bool) -> Value {
+    let text = patch.as_str().filter(|_| !targets_secret);
     text.map_or(Value::Null, |text| {
         mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(text)).into()
     })

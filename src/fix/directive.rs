@@ -1,7 +1,8 @@
 //! Chooses where a directive is written in a manifest.
 //!
-//! Admission appends, since it must be able to take its value out again. Here a value is changed where the user wrote it,
-//! and a line goes into the user's ConfigMap. Each such edit is tried on the model first.
+//! The webhook appends a directive, because it must be able to remove its value again. `plimsoll fix` instead changes
+//! the value where the user wrote it, or adds a line to the user's ConfigMap. Each such edit is first verified on the
+//! model.
 
 use std::sync::Arc;
 
@@ -15,10 +16,10 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, is_unbounded};
 use crate::workload::{Container, Delivery, Fact, Setting, Surroundings, Workload};
 
-/// The most edits that are tried for one directive: each reads the workload again.
+/// The maximum number of edits that are tried for one directive. Each attempt parses the workload again.
 const MAX_ATTEMPTS: usize = 16;
 
-/// A directive that a fix gives to a server.
+/// A directive that a fix sets for one server container.
 #[derive(Clone, Copy)]
 pub(super) struct Directive<'a> {
     pub(super) container: &'a str,
@@ -27,9 +28,9 @@ pub(super) struct Directive<'a> {
 }
 
 impl<'a> Directive<'a> {
-    /// Returns `None` for a fix that does anything else.
-    pub(super) fn of(due: &'a Due) -> Option<Self> {
-        match due.chosen.edits.as_slice() {
+    /// Returns the directive that the chosen alternative sets; `None` unless that is its only edit.
+    pub(super) fn of(selected: &'a Due) -> Option<Self> {
+        match selected.chosen.edits.as_slice() {
             [Edit::Directive { container, name, value, .. }] => Some(Self { container, name, value }),
             _ => None,
         }
@@ -37,36 +38,37 @@ impl<'a> Directive<'a> {
 }
 
 /// Writes a directive where it takes effect; `None` if there is no such place.
-pub(super) fn write_directive(round: &Round, due: &Due, directive: Directive) -> Option<Edited> {
+pub(super) fn write_directive(round: &Round, selected: &Due, directive: Directive) -> Option<Edited> {
     let Directive { container, name, value } = directive;
-    let server = due.workload.workload.containers.iter().find(|server| server.name == container)?;
+    let server = selected.workload.workload.containers.iter().find(|server| server.name == container)?;
     let config = server.config.as_ref()?;
-    let attempt = Attempt { round, due, directive };
+    let attempt = Attempt { round, due: selected, directive };
     if let Some(edited) = attempt.find_done() {
         return Some(edited);
     }
-    // Post-renderers have given such a server its first maxmemory as an option. Moving it would restart the server.
+    // `fix` as a Helm post-renderer has so far appended the first maxmemory of such a server as an argument. Moving the
+    // value elsewhere would restart the server.
     let appends =
-        config.rests_on_shortcuts && name == MAXMEMORY && is_unbounded(server) && !due.chosen.needs_config_map;
+        config.rests_on_shortcuts && name == MAXMEMORY && is_unbounded(server) && !selected.chosen.needs_config_map;
     if !appends
         && let Some(edited) = config.directive(name).value().and_then(|setting| attempt.replace(server, setting))
     {
         return Some(edited);
     }
-    let is_for_file = matches!(*server.delivery_of(name), Delivery::Overlay(_)) || due.chosen.needs_config_map;
+    let is_for_file = matches!(*server.delivery_of(name), Delivery::Overlay(_)) || selected.chosen.needs_config_map;
     if let Some(file) = config.files.last().filter(|file| is_for_file && file.object.kind == "ConfigMap")
         && let Some(text) = attempt.find(file).and_then(Value::as_str)
         && let Some(edited) = attempt.write(file, add_line(text, &format!("{name} {value}")))
     {
         return Some(Edited { description: Some(format!("add `{name} {value}` to {}", name_place(file))), ..edited });
     }
-    if due.chosen.needs_config_map {
+    if selected.chosen.needs_config_map {
         return None;
     }
-    let before = round.object(due.owner)?;
-    let mut object = due.patch(before)?;
+    let before = round.object(selected.owner)?;
+    let mut object = selected.patch(before)?;
     keep_final_blanks(before, &mut object, &server.at.key("env"));
-    Some(Edited { document: due.owner, object: Arc::new(object), description: None })
+    Some(Edited { document: selected.owner, object: Arc::new(object), description: None })
 }
 
 struct Attempt<'a> {
@@ -84,7 +86,7 @@ impl Attempt<'_> {
         place.at.find(self.round.object(self.document(&place.object)?)?)
     }
 
-    /// Returns a ConfigMap that has the directive already, by the fix of another server that reads it.
+    /// Returns the ConfigMap that already has the directive, because the fix for another server that reads it set it.
     fn find_done(&self) -> Option<Edited> {
         let Directive { name, value, .. } = self.directive;
         config_maps(self.due.workload).find_map(|config_map| {
@@ -101,7 +103,7 @@ impl Attempt<'_> {
         find_value(model, container, name).value().is_some_and(|set| means_the_same(set, value))
     }
 
-    /// Replaces the value that is in force.
+    /// Replaces the directive's effective value at the place where the user wrote it.
     fn replace(&self, server: &Container, setting: &Setting<String>) -> Option<Edited> {
         let Directive { name, value, .. } = self.directive;
         let candidates = self.list_places(server, &setting.origin).into_iter().filter_map(|place| {
@@ -120,13 +122,14 @@ impl Attempt<'_> {
         })
     }
 
-    /// Lists the texts that may hold a value: its origin, the word after that, and what a script may take it from.
+    /// Lists the places that may contain the directive's value: `origin`, the next argument, and each text that a start
+    /// script may take the value from.
     fn list_places(&self, server: &Container, origin: &Place) -> Vec<Place> {
         let workload = &self.due.workload.workload;
         let mut places = vec![origin.clone()];
         let index = origin.at.segments().last().and_then(|last| last.parse::<usize>().ok());
-        if let Some((words, index)) = origin.at.parent().zip(index) {
-            places.push(Place::new(origin.object.clone(), words.key(index + 1)));
+        if let Some((arguments, index)) = origin.at.parent().zip(index) {
+            places.push(Place::new(origin.object.clone(), arguments.key(index + 1)));
         }
         let init_containers = workload.template.join("spec/initContainers");
         let own = ["env", "command", "args"].map(|field| workload.place(server.at.key(field)));
@@ -140,7 +143,8 @@ impl Attempt<'_> {
         places
     }
 
-    /// Writes a text; `None` unless the server then has the directive, and no other server gets what it did not ask for.
+    /// Returns the object with `text` written at `place`; `None` if the directive does not take effect, or if another
+    /// server gets a value that its own fix does not request.
     fn write(&self, place: &Place, text: String) -> Option<Edited> {
         let document = self.document(&place.object)?;
         let mut object = Value::clone(self.round.object(document)?);
@@ -154,7 +158,8 @@ impl Attempt<'_> {
         is_harmless.then_some(edited)
     }
 
-    /// Reads a workload as the round found it, but with an edited object: itself, or a ConfigMap.
+    /// Parses a workload as it was at the start of this round of fixes, but with one edited object: the workload itself
+    /// or a ConfigMap.
     fn read(&self, workload: &ManifestWorkload, edited: &Edited) -> Option<Arc<Workload>> {
         let is_edited = self.round.set.find_id(workload, workload.name()) == Some(edited.document);
         let object = if is_edited { &edited.object } else { workload.object() };
@@ -163,8 +168,8 @@ impl Attempt<'_> {
         surroundings.with_aliases(self.round.policies.image_aliases()).read_workload(object)
     }
 
-    /// Returns true if each server of a workload keeps its value of the directive in `model`, or gets the one that its own
-    /// fix asks for.
+    /// Returns true if, in `model`, each server of `workload` either keeps its value of the directive or gets the value
+    /// that its own fix requests.
     fn agrees(&self, workload: &ManifestWorkload, model: &Workload) -> bool {
         let name = self.directive.name;
         workload.workload.servers().all(|server| {
@@ -172,8 +177,9 @@ impl Attempt<'_> {
                 (Fact::Unset, Fact::Unset) => true,
                 (Fact::Set(old), Fact::Set(new)) if old == new => true,
                 (_, Fact::Set(new)) => {
-                    let own = self.round.due.iter().filter(|due| std::ptr::eq(due.workload, workload));
-                    own.flat_map(|due| &due.chosen.edits).any(|edit| {
+                    let own_alternatives =
+                        self.round.due.iter().filter(|selected| std::ptr::eq(selected.workload, workload));
+                    own_alternatives.flat_map(|selected| &selected.chosen.edits).any(|edit| {
                         matches!(edit, Edit::Directive { container, name: asked, value, .. }
     if *container == server.name && asked == name && means_the_same(value, &new))
                     })
@@ -184,9 +190,9 @@ impl Attempt<'_> {
     }
 }
 
-fn find_value(workload: &Workload, container: &str, name: &str) -> Fact<String> {
-    let server = workload.containers.iter().find(|server| server.name == container);
-    match server.and_then(|server| server.config.as_ref()).map(|config| config.directive(name)) {
+fn find_value(workload: &Workload, container_name: &str, directive_name: &str) -> Fact<String> {
+    let server = workload.containers.iter().find(|server| server.name == container_name);
+    match server.and_then(|server| server.config.as_ref()).map(|config| config.directive(directive_name)) {
         Some(Fact::Set(setting)) => Fact::Set(setting.value),
         Some(Fact::Unknown(needs)) => Fact::Unknown(needs),
         Some(Fact::Unset) | None => Fact::Unset,
@@ -204,7 +210,7 @@ fn list_scalars(places: &mut Vec<Place>, place: Place, value: &Value) {
     }
 }
 
-/// Names a place: `redis.conf of ConfigMap shop/cache`, `args`.
+/// Formats a place for a message, for example `redis.conf of ConfigMap shop/cache` or `args`.
 fn name_place(place: &Place) -> String {
     if place.object.kind == "ConfigMap" {
         return format!("{} of {}", place.at.segments().last().unwrap_or_default(), place.object);
@@ -213,7 +219,8 @@ fn name_place(place: &Place) -> String {
     field.unwrap_or_else(|| "the Pod template".to_owned())
 }
 
-/// Restores the line break that ended a variable before an option was appended, so that a block scalar stays one.
+/// Restores the trailing line break of each variable to which an option was appended, so that a YAML block scalar
+/// remains a block scalar.
 fn keep_final_blanks(before: &Value, object: &mut Value, env: &Pointer) {
     for (index, entry) in list(before, env.as_str()).iter().enumerate() {
         let old = entry.get("value").and_then(Value::as_str).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Writes changed objects into the text of their file, and proves the result by parsing it again.
+//! Writes changed objects into the text of their file, and verifies the result by parsing it again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,11 +11,11 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::Document;
 use crate::yaml::{self, Change, Diagnostic, EditError, Part, Position, Span, read_part, split_parts};
 
-/// An object as it was read, and its document, which holds it as it is to be.
+/// An object as it was read (`old`), and the `document` that contains its fixed version.
 pub(super) struct Changed<'a> {
     pub(super) old: &'a Value,
     pub(super) document: &'a Document,
-    /// The new objects that go after it.
+    /// The new objects to insert after this document.
     pub(super) added: Vec<&'a Value>,
 }
 
@@ -28,30 +28,34 @@ pub(crate) struct EditedFile {
     pub(crate) new_text: String,
 }
 
-/// Edits the documents of a file that hold changed objects. All other bytes are copied.
-pub(super) fn edit_file(name: &Arc<str>, bytes: Vec<u8>, changed: &[Changed]) -> Result<EditedFile, Box<Diagnostic>> {
-    let (text, encoding) = yaml::decode(bytes.clone()).map_err(|_| Cause::ChangedMeanwhile.refuse(name))?;
+/// Edits the YAML documents of a file that contain changed objects. All other bytes are copied unchanged.
+pub(super) fn edit_file(
+    file_name: &Arc<str>,
+    bytes: Vec<u8>,
+    changed: &[Changed],
+) -> Result<EditedFile, Box<Diagnostic>> {
+    let (text, encoding) = yaml::decode(bytes.clone()).map_err(|_| Cause::ChangedMeanwhile.refuse(file_name))?;
     let mut pending: Pending = BTreeMap::new();
-    for one in changed {
-        let (line, path) = one.document.address();
-        pending.entry(line).or_default().entry(identify(&path, one.old)).or_default().push(one);
+    for change in changed {
+        let (line, path) = change.document.address();
+        pending.entry(line).or_default().entry(identify(&path, change.old)).or_default().push(change);
     }
     let (mut edited, mut copied) = (String::with_capacity(text.len() + 256), 0);
     for part in split_parts(text.as_bytes()) {
         let Some(objects) = pending.get_mut(&part.line) else { continue };
         for piece in split_json_values(&text, part) {
             edited.push_str(text.get(copied..piece.start).unwrap_or_default());
-            edited.push_str(&edit_part(name, &text, piece, objects)?);
+            edited.push_str(&edit_part(file_name, &text, piece, objects)?);
             copied = piece.end;
         }
     }
     edited.push_str(text.get(copied..).unwrap_or_default());
-    if pending.values().flat_map(BTreeMap::values).any(|left| !left.is_empty()) {
-        return Err(Cause::ChangedMeanwhile.refuse(name).into());
+    if pending.values().flat_map(BTreeMap::values).any(|remaining| !remaining.is_empty()) {
+        return Err(Cause::ChangedMeanwhile.refuse(file_name).into());
     }
     let new_bytes = yaml::encode(&edited, encoding);
-    let new_bytes = new_bytes.ok_or_else(|| Cause::Encoding.refuse(name))?;
-    Ok(EditedFile { name: Arc::clone(name), old_bytes: bytes, new_bytes, old_text: text, new_text: edited })
+    let new_bytes = new_bytes.ok_or_else(|| Cause::Encoding.refuse(file_name))?;
+    Ok(EditedFile { name: Arc::clone(file_name), old_bytes: bytes, new_bytes, old_text: text, new_text: edited })
 }
 
 /// The changed objects by the first line of their document.
@@ -64,7 +68,7 @@ fn identify(path: &yaml::Path, object: &Value) -> (yaml::Path, String, String) {
     (path.clone(), kind, name)
 }
 
-/// Cuts a document into its JSON values, if several follow one another, as `jq -c` prints them.
+/// Splits a document into its JSON values if it has several in a row, as in the output of `jq -c`.
 pub(super) fn split_json_values(text: &str, part: Part) -> Vec<Part> {
     let written = text.get(part.start..part.end).unwrap_or_default();
     if !written.trim_start().starts_with(['{', '[']) {
@@ -85,36 +89,39 @@ pub(super) fn split_json_values(text: &str, part: Part) -> Vec<Part> {
     pieces
 }
 
-/// Returns the text of a document with those of `objects` that it holds, and takes them out of `objects`.
-fn edit_part(name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> Result<String, Box<Diagnostic>> {
+/// Returns the text of one document with the matching changes from `objects` applied, and removes those from `objects`.
+fn edit_part(file_name: &Arc<str>, text: &str, part: Part, objects: &mut Objects) -> Result<String, Box<Diagnostic>> {
     let written = text.get(part.start..part.end).unwrap_or_default();
-    let mut items = read_part(name, text.as_bytes(), part).items;
-    let mut olds = Vec::new();
+    let mut items = read_part(file_name, text.as_bytes(), part).items;
+    let mut old_values = Vec::new();
     let mut added = Vec::new();
     for (index, item) in items.iter_mut().enumerate() {
-        let Some(alike) = objects.get_mut(&identify(&item.path, &item.value)) else { continue };
-        let Some(found) = alike.iter().position(|one| as_written(one.old, &item.value) == item.value) else { continue };
-        let changed = alike.remove(found);
+        let Some(candidates) = objects.get_mut(&identify(&item.path, &item.value)) else { continue };
+        let Some(position) = candidates.iter().position(|change| as_written(change.old, &item.value) == item.value)
+        else {
+            continue;
+        };
+        let changed = candidates.remove(position);
         for object in &changed.added {
-            let mut beside = as_written(object, &item.value);
-            beside["apiVersion"] = object["apiVersion"].clone();
-            added.push(beside);
+            let mut new_object = as_written(object, &item.value);
+            new_object["apiVersion"] = object["apiVersion"].clone();
+            added.push(new_object);
         }
         let new = as_written(changed.document.value(), &item.value);
-        olds.push((index, std::mem::replace(&mut item.value, new)));
+        old_values.push((index, std::mem::replace(&mut item.value, new)));
     }
-    let mut changes = Vec::with_capacity(olds.len());
-    for (index, old) in &olds {
+    let mut changes = Vec::with_capacity(old_values.len());
+    for (index, old) in &old_values {
         changes.extend(items.get(*index).map(|item| Change { keys: item.path.keys(), old, new: &item.value }));
     }
     if changes.is_empty() {
         return Ok(written.to_owned());
     }
-    let edited = yaml::edit_document(written, &changes).map_err(|error| explain(name, text, part, error))?;
+    let edited = yaml::edit_document(written, &changes).map_err(|error| explain(file_name, text, part, error))?;
     let parts = split_parts(edited.as_bytes()).into_iter();
-    let read: Vec<_> = parts.flat_map(|part| read_part(name, edited.as_bytes(), part).items).collect();
+    let read: Vec<_> = parts.flat_map(|part| read_part(file_name, edited.as_bytes(), part).items).collect();
     if read != items {
-        return Err(explain(name, text, part, EditError::Layout).into());
+        return Err(explain(file_name, text, part, EditError::Layout).into());
     }
     Ok(append_documents(edited, &added))
 }
@@ -128,7 +135,7 @@ fn append_documents(mut text: String, objects: &[Value]) -> String {
     text
 }
 
-/// Takes back what reading did to an object: a default namespace, and a newer `apiVersion`.
+/// Undoes the normalisation that reading applied to an object: a default namespace and a newer `apiVersion`.
 fn as_written(object: &Value, written: &Value) -> Value {
     let mut object = object.clone();
     if let Some((version, old)) = object.get_mut("apiVersion").zip(written.get("apiVersion")) {
@@ -143,7 +150,7 @@ fn as_written(object: &Value, written: &Value) -> Value {
     object
 }
 
-fn explain(name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnostic {
+fn explain(file_name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnostic {
     let has_merge = text.get(part.start..part.end).is_some_and(|written| written.contains("<<:"));
     let (byte, cause) = match error {
         EditError::Shared { byte, .. } => (byte, Cause::Edit(error)),
@@ -151,5 +158,5 @@ fn explain(name: &Arc<str>, text: &str, part: Part, error: EditError) -> Diagnos
         EditError::Layout => (0, Cause::Edit(error)),
     };
     let position = Position::START.after(text.get(..part.start + byte).unwrap_or_default());
-    cause.refuse(name).with_location(name, Span::at(position))
+    cause.refuse(file_name).with_location(file_name, Span::at(position))
 }

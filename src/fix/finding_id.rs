@@ -3,7 +3,7 @@
 use crate::kubernetes::ObjectRef;
 use crate::rules::Finding;
 
-/// A finding across renderings.
+/// Identifies a finding by workload, rule and subject, so that it can be recognised in another rendering.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct FindingId {
     pub(super) workload: ObjectRef,

@@ -1,4 +1,5 @@
-//! Measures the memory that fixes ask the scheduler for, and tells a large step from a safe one.
+//! Measures how much more memory the fixes request from the scheduler, and detects changes that are too large to be
+//! safe.
 
 use std::fmt;
 
@@ -10,32 +11,35 @@ use crate::manifests::ManifestWorkload;
 use crate::rules::Edit;
 use crate::workload::Container;
 
-/// A request that grows by this factor and by [`LARGE_BYTES`] may fit no node. `docs/fix.md` has the data behind both.
+/// A request that grows by this factor and by [`LARGE_BYTES`] may fit on no node. `docs/fix.md` has the data behind
+/// both thresholds.
 const LARGE_FACTOR: u64 = 3;
 const LARGE_BYTES: u64 = 256 << 20;
-/// A smaller request is usually a hint for the scheduler, and says nothing about the data.
+/// The smallest memory request that may become a limit. A smaller request is usually only a hint for the scheduler, and
+/// is no evidence of the data's size.
 const SMALLEST_CEILING: u64 = 256 << 20;
 
-/// A change of a container's memory that a person has to choose. Amounts are in bytes.
+/// A change of a container's memory that is too risky to make without the user's consent. Amounts are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum LargeStep {
     /// The request would rise to the limit.
     ToLimit { request: u64, limit: u64 },
-    /// The request would rise to the first limit, which the server's own maxmemory needs.
+    /// The request would rise to a newly added limit, which is sized for the server's existing maxmemory.
     ToFirstLimit { request: u64, limit: u64 },
     /// The request would become the limit of a server that has no maxmemory.
     Ceiling { request: u64 },
 }
 
 impl LargeStep {
-    /// Returns the large step that a fix takes, unless the size of `--memory` covers it.
-    pub(super) fn find(due: &Due, memory: Option<u64>) -> Option<Self> {
-        let (workload, old) = (due.workload, due.workload.resource());
-        let new = apply_memory(due)?;
+    /// Returns the large memory change that a fix makes; `None` if there is none, or if the size from `--memory` covers
+    /// it.
+    pub(super) fn find(selected: &Due, memory_option_bytes: Option<u64>) -> Option<Self> {
+        let (workload, old) = (selected.workload, selected.workload.resource());
+        let new = apply_memory(selected)?;
         for place in list_differences(old, &new).iter().filter(|place| is_memory(place)) {
             let resources = place.parent()?.parent()?;
             let container = workload.workload.containers.iter().find(|container| resources.is_within(&container.at));
-            // An operator's resource has no container at that place.
+            // In an operator's custom resource, `resources` is not inside a container, so use the first server.
             let container = container.or_else(|| workload.workload.servers().next());
             let defaults = container.map(|container| &container.memory);
             let request =
@@ -46,10 +50,10 @@ impl LargeStep {
                 limit >= request.saturating_mul(LARGE_FACTOR) && limit.saturating_sub(request) >= LARGE_BYTES;
             let first_limit = read_bytes(&new, &resources, "limits");
             if first_limit == read_bytes(old, &resources, "limits") {
-                if is_large && memory.is_none_or(|bytes| bytes < limit) {
+                if is_large && memory_option_bytes.is_none_or(|bytes| bytes < limit) {
                     return Some(Self::ToLimit { request, limit });
                 }
-            } else if memory.is_none() {
+            } else if memory_option_bytes.is_none() {
                 if is_large {
                     return Some(Self::ToFirstLimit { request, limit });
                 }
@@ -94,7 +98,7 @@ pub(super) fn sum_requests(workloads: &[ManifestWorkload]) -> u64 {
     for ManifestWorkload { workload, .. } in workloads {
         let replicas = workload.replicas.value().copied().unwrap_or(1);
         for Container { memory, .. } in workload.redis_containers() {
-            // Kubernetes takes the limit for a missing request.
+            // Kubernetes uses the limit as the request if the request is missing.
             let written = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);
             sum = sum.saturating_add(written.or(memory.default_request).unwrap_or(0).saturating_mul(replicas));
         }
@@ -102,22 +106,22 @@ pub(super) fn sum_requests(workloads: &[ManifestWorkload]) -> u64 {
     sum
 }
 
-/// Returns true for the place of a memory request or limit.
+/// Returns true if `at` points to a memory request or limit.
 pub(super) fn is_memory(at: &Pointer) -> bool {
     at.as_str().ends_with("/requests/memory") || at.as_str().ends_with("/limits/memory")
 }
 
-/// Returns the workload's object with a fix; `None` if the fix sets no memory.
-fn apply_memory(due: &Due) -> Option<Value> {
-    if !due.chosen.fields.is_empty() {
-        return due.chosen.apply_to_operator_resource(due.workload.resource());
+/// Returns the workload's object with the fix applied; `None` if the fix sets no memory.
+fn apply_memory(selected: &Due) -> Option<Value> {
+    if !selected.chosen.fields.is_empty() {
+        return selected.chosen.apply_to_operator_resource(selected.workload.resource());
     }
-    due.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at)))?;
-    due.patch(due.workload.resource())
+    selected.chosen.edits.iter().find(|edit| matches!(edit, Edit::Set { at, .. } if is_memory(at)))?;
+    selected.patch(selected.workload.resource())
 }
 
-fn read_bytes(object: &Value, resources: &Pointer, kind: &str) -> Option<u64> {
-    Quantity::parse(&plain(resources.key(kind).key("memory").find(object)?)).ok()?.bytes()
+fn read_bytes(object: &Value, resources: &Pointer, requests_or_limits: &str) -> Option<u64> {
+    Quantity::parse(&plain(resources.key(requests_or_limits).key("memory").find(object)?)).ok()?.bytes()
 }
 
 fn has_maxmemory(server: &Container) -> bool {

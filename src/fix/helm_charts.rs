@@ -1,4 +1,4 @@
-//! Fixes the `helmCharts` of overlays by their values, together with the other Helm releases.
+//! Fixes the charts in a kustomization's `helmCharts` by editing their values, together with the other Helm releases.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,27 +10,29 @@ use super::selection::Selection;
 use crate::manifests::{Overlay, Project};
 use crate::policy::Policies;
 
-/// Does as [`fix_releases`], and leaves the overlays built with the edited values.
+/// Runs [`fix_releases`] on all releases, including those in `helmCharts`, and rebuilds the overlays with the edited
+/// values.
 pub(super) fn fix_all_releases(
     project: &mut Project,
-    editable: &BTreeSet<PathBuf>,
+    editable_files: &BTreeSet<PathBuf>,
     policies: &Policies,
     selection: &Selection,
 ) -> Outcome {
-    let mut editable = editable.clone();
-    editable.retain(|file| !project.overlays.find_unnamed_reader(file).is_some_and(Overlay::uses_charts));
+    let mut editable_files = editable_files.clone();
+    editable_files.retain(|file| !project.overlays.find_unnamed_reader(file).is_some_and(Overlay::uses_charts));
     let count = project.renderings.len();
     project.add_overlay_releases();
-    let outcome = fix_releases(project, &editable, policies, selection);
+    let outcome = fix_releases(project, &editable_files, policies, selection);
     let edits =
         outcome.files.iter().filter_map(|file| Some((fs::canonicalize(&*file.name).ok()?, file.new_text.clone())));
     project.remove_overlay_releases(count, edits.collect());
     outcome
 }
 
-/// Drops the edited kustomizations that the fixes of overlays have edited further.
+/// Removes from `releases` each edited kustomization that the overlay fixes have edited again.
 pub(super) fn drop_superseded(releases: &mut Outcome, overlays: &Outcome, project: &Project) {
-    let mut later: BTreeSet<PathBuf> = overlays.files.iter().flat_map(|file| fs::canonicalize(&*file.name)).collect();
-    later.retain(|file| project.overlays.drafts.contains_key(file));
-    releases.files.retain(|file| !fs::canonicalize(&*file.name).is_ok_and(|real| later.contains(&real)));
+    let mut superseded: BTreeSet<PathBuf> =
+        overlays.files.iter().flat_map(|file| fs::canonicalize(&*file.name)).collect();
+    superseded.retain(|file| project.overlays.drafts.contains_key(file));
+    releases.files.retain(|file| !fs::canonicalize(&*file.name).is_ok_and(|path| superseded.contains(&path)));
 }

@@ -1,4 +1,4 @@
-//! Finds the planned changes that endanger a running server, so that the next plan leaves them out.
+//! Finds the planned changes that endanger a running server, so that the next plan omits them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
 
 impl PlannedFixes {
-    /// Takes back all earlier fixes, and applies those that are selected. For deployed servers, it plans again until the
-    /// whole result is harmless.
+    /// Reverts all earlier fixes, and applies the selected fixes. For deployed servers, it withholds the dangerous
+    /// changes and plans again until the whole result is harmless.
     pub(super) fn run(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
         loop {
             self.settle(set, policies, selection);
@@ -28,7 +28,8 @@ impl PlannedFixes {
         }
     }
 
-    /// Adds to each fix what applying all those of its workload does. `set` has the fixes.
+    /// Records in each applied fix the effect of deploying all fixes of its workload. `set` must already contain the
+    /// fixes.
     pub(super) fn add_effects(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection) {
         if self.applied.is_empty() || !selection.predicts() {
             return;
@@ -53,33 +54,39 @@ impl PlannedFixes {
         let original = self.copy_original(set);
         let random = RandomPlaces::default();
         let mut verdicts = judge_sets([&original, set], &random, policies, |edited| edited.list_dangers(selection));
-        // A new object is in no set yet, so the finding that it ends is still there.
+        // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
+        // reported.
         let creating = self.applied.values().filter(|applied| applied.creates_objects());
-        let ended: Vec<Danger> = creating.map(|one| Danger::NewFinding(FindingId::of(&one.fixable.finding))).collect();
+        let resolved: Vec<Danger> =
+            creating.map(|applied| Danger::NewFinding(FindingId::of(&applied.fixable.finding))).collect();
         let mut restarting = BTreeMap::new();
         let workloads = set.workloads_under(Some(policies));
         for verdict in &mut verdicts {
-            verdict.dangers.retain(|danger| !ended.contains(danger));
+            verdict.dangers.retain(|danger| !resolved.contains(danger));
         }
         add_joint_restarts(&mut verdicts, selection);
         for verdict in &mut verdicts {
             let Some(danger) = verdict.dangers.iter().find(|danger| danger.is_of_restart()).cloned() else { continue };
-            // The harm of one change may be all that endangers the restart. Otherwise the restart's step comes first.
+            // Withhold harmful changes first, since that may make the restart safe. Without any, withhold each change
+            // that triggers the restart.
             verdict.dangers.retain(|danger| matches!(danger, Danger::Harm { .. }));
             if !verdict.dangers.is_empty() {
                 continue;
             }
-            let is_judged = |one: &&ManifestWorkload| set.find_id(one, one.name()) == Some(verdict.owner);
+            let is_judged =
+                |workload: &&ManifestWorkload| set.find_id(workload, workload.name()) == Some(verdict.owner);
             for change in self.list_reaching(verdict) {
                 let Some(name) = set.document(change.document).map(|document| &document.name) else { continue };
-                if workloads.iter().filter(is_judged).any(|one| restarts(one, name, &change.old, &change.new)) {
+                if workloads.iter().filter(is_judged).any(|workload| restarts(workload, name, &change.old, &change.new))
+                {
                     restarting.insert(change.key.clone(), danger.clone());
                 }
             }
         }
         verdicts.retain(|verdict| !verdict.dangers.is_empty());
         let has_new_finding = |verdict: &&EditVerdict| matches!(verdict.dangers.first(), Some(Danger::NewFinding(_)));
-        let with_new_findings: Vec<DocumentId> = verdicts.iter().filter(has_new_finding).map(|it| it.owner).collect();
+        let with_new_findings: Vec<DocumentId> =
+            verdicts.iter().filter(has_new_finding).map(|verdict| verdict.owner).collect();
         let list_same_kind = |edited: &EditedWorkload| {
             if with_new_findings.contains(&edited.owner) {
                 edited.list_new_findings(selection)
@@ -92,25 +99,30 @@ impl PlannedFixes {
         restarting
     }
 
-    /// Undoes the changes of each workload, the last first, and blames each danger on the one with which it goes.
+    /// Undoes each workload's changes in reverse order, and attributes each danger to the change whose undoing removes
+    /// it.
     fn undo_until_harmless(
         &self,
         set: &ManifestSet,
         verdicts: Vec<EditVerdict>,
         judge: impl Fn(&ManifestSet) -> Vec<EditVerdict>,
     ) -> BTreeMap<Key, Danger> {
-        let mut open: Vec<_> = verdicts.into_iter().map(|verdict| (self.list_reaching(&verdict), verdict)).collect();
+        let mut unresolved: Vec<_> =
+            verdicts.into_iter().map(|verdict| (self.list_reaching(&verdict), verdict)).collect();
         let (mut culprits, mut state) = (BTreeMap::new(), set.copy());
-        while !open.is_empty() {
-            for change in open.iter().filter_map(|(changes, _)| changes.last()) {
+        while !unresolved.is_empty() {
+            for change in unresolved.iter().filter_map(|(changes, _)| changes.last()) {
                 state.replace(change.document, Arc::clone(&change.old));
             }
-            let now = judge(&state);
-            open.retain_mut(|(changes, verdict)| {
+            let current_verdicts = judge(&state);
+            unresolved.retain_mut(|(changes, verdict)| {
                 let Some(undone) = changes.pop() else { return false };
-                let same = now.iter().find(|it| it.owner == verdict.owner && it.workload == verdict.workload);
-                let is_gone =
-                    |danger: &mut Danger| changes.is_empty() || same.is_none_or(|it| !it.dangers.contains(danger));
+                let current_verdict = current_verdicts
+                    .iter()
+                    .find(|current| current.owner == verdict.owner && current.workload == verdict.workload);
+                let is_gone = |danger: &mut Danger| {
+                    changes.is_empty() || current_verdict.is_none_or(|current| !current.dangers.contains(danger))
+                };
                 for danger in verdict.dangers.extract_if(.., is_gone) {
                     culprits.entry(undone.key.clone()).or_insert(danger);
                 }
@@ -120,7 +132,7 @@ impl PlannedFixes {
         culprits
     }
 
-    /// Lists the changes of a workload and of its neighbours, in their order.
+    /// Lists the changes to a workload and to the objects that affect it, in the order in which they were made.
     fn list_reaching(&self, verdict: &EditVerdict) -> Vec<&ObjectChange> {
         self.changes.iter().filter(|change| verdict.documents.contains(&change.document)).collect()
     }

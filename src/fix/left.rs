@@ -1,4 +1,4 @@
-//! The findings that `--suggested` leaves, each with the step or the decision that it waits for.
+//! The findings that `fix --suggested` does not fix, each with the manual step or the decision that it requires.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -28,16 +28,16 @@ pub(crate) struct Left {
     pub(super) rule: String,
     advice: String,
     reason: Reason,
-    /// The harm for which it is held, with the step that averts it.
+    /// The harm for which the change is withheld, with the manual step that prevents the harm.
     danger: Option<String>,
-    /// True if `--new` writes it, once the user has taken the printed step.
+    /// True if `fix --new` writes the change once the user has taken the printed manual step.
     pub(super) has_step: bool,
-    /// True if it only waits for another change.
+    /// True if the change is only postponed until another change is made.
     pub(super) is_postponed: bool,
-    /// True if it restarts Sentinels, and waits for the deployment of their servers.
+    /// True if the change restarts Sentinels, and must wait until their servers are deployed.
     pub(super) follows_servers: bool,
     pub(super) lacks_limit: bool,
-    /// True if its chosen suggestion is in the values of a chart.
+    /// True if the chosen suggestion changes a chart's values.
     pub(super) is_in_values: bool,
     /// The objects that the user has to add.
     objects: Vec<Value>,
@@ -90,7 +90,7 @@ impl Left {
     }
 
     pub(super) fn held(fixable: &FixableFinding, file: &str, danger: &Danger, selection: &Selection) -> Self {
-        let (words, has_step) = match danger {
+        let (danger_message, has_step) = match danger {
             Danger::Harm { message, is_refused: true, .. } if !selection.wants_suggestion(fixable) => {
                 (format!("{message}; leave it, since the finding does not fail `check`"), false)
             }
@@ -99,21 +99,22 @@ impl Left {
             {
                 (format!("{danger}, or pass a larger size to --memory"), false)
             }
-            // It has no command of its own, and joins the one that writes the maxmemory.
+            // The eviction policy gets no follow-up command of its own. It is added to the command that writes the
+            // maxmemory.
             Danger::IdlePolicy => (danger.to_string(), false),
             _ => (danger.to_string(), danger.has_step()),
         };
         let follows_servers = matches!(danger, Danger::WithServers(_));
-        let left = Self {
+        let unfixed = Self {
             has_step,
             follows_servers,
             is_postponed: danger.is_postponement(),
             ..Self::new(fixable, file, selection)
         };
-        Self { reason: Reason::Precaution, danger: Some(words), objects: Vec::new(), ..left }
+        Self { reason: Reason::Precaution, danger: Some(danger_message), objects: Vec::new(), ..unfixed }
     }
 
-    /// Holds the fix of a Service that no workload names. It changes the cluster IP.
+    /// Withholds the fix of a Service that no workload names, because the fix changes the immutable `clusterIP`.
     pub(super) fn for_service(fixable: &FixableFinding, file: &str) -> Self {
         let danger =
             Some("the API server refuses to change a Service's clusterIP; first delete the Service".to_owned());
@@ -125,25 +126,25 @@ impl Left {
     }
 }
 
-/// Writes each danger and each piece of advice once, with the workloads that share it.
-pub(super) fn write_left_once(page: &mut Page<'_>, left: &[Left]) -> io::Result<()> {
-    let all_files = index_files(left);
+/// Prints each danger and each piece of advice once, with the workloads that share it.
+pub(super) fn write_left_once(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()> {
+    let all_files = index_files(unfixed);
     for reason in Reason::ALL {
         let mut groups: BTreeMap<&String, Vec<&Left>> = BTreeMap::new();
-        for one in left.iter().filter(|one| one.reason == reason) {
-            groups.entry(one.danger.as_ref().unwrap_or(&one.advice)).or_default().push(one);
+        for finding in unfixed.iter().filter(|finding| finding.reason == reason) {
+            groups.entry(finding.danger.as_ref().unwrap_or(&finding.advice)).or_default().push(finding);
         }
         if !groups.is_empty() {
             writeln!(page.out)?;
             page.wrapped(reason.heading(), 0)?;
         }
         for (text, group) in groups {
-            let rules: BTreeSet<&str> = group.iter().map(|one| one.rule.as_str()).collect();
+            let rules: BTreeSet<&str> = group.iter().map(|finding| finding.rule.as_str()).collect();
             page.wrapped(&format!("{}: {text}", Vec::from_iter(rules).join(", ")), 2)?;
             let group_files = index_files(group.iter().copied());
             let mut names = BTreeSet::new();
             for Left { workload, file, .. } in group {
-                // Namesakes need their files only if the text is not for all of them.
+                // Workloads with the same name need their file only if the text does not apply to all of them.
                 let is_for_all = group_files.get(workload) == all_files.get(workload);
                 names.insert(if is_for_all { workload.to_string() } else { format!("{workload} in {file}") });
             }
@@ -162,9 +163,9 @@ fn index_files<'a>(findings: impl IntoIterator<Item = &'a Left>) -> BTreeMap<&'a
     files
 }
 
-pub(super) fn write_left(page: &mut Page<'_>, left: &[Left]) -> io::Result<()> {
+pub(super) fn write_left(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()> {
     for reason in Reason::ALL {
-        let mut findings: Vec<&Left> = left.iter().filter(|one| one.reason == reason).collect();
+        let mut findings: Vec<&Left> = unfixed.iter().filter(|finding| finding.reason == reason).collect();
         findings.dedup();
         if !findings.is_empty() {
             writeln!(page.out)?;

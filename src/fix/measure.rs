@@ -1,4 +1,5 @@
-//! The step before a new ceiling: the value, the command that measures the data, and what to do if they don't fit.
+//! Prints the check that the user must make before a new memory limit or maxmemory: its value, the command that
+//! measures the data, and what to do if the data don't fit.
 
 use std::io;
 
@@ -11,24 +12,24 @@ use crate::workload::{Container, Topology};
 
 const DEFAULT_PORT: u16 = 6379;
 
-/// A bound that an edit puts on the data of a server. Amounts are in bytes.
+/// An upper bound that an edit puts on the data size of a server. Amounts are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Ceiling {
-    /// A first limit, for a server without maxmemory.
+    /// A newly added memory limit, for a server without maxmemory.
     Limit(u64),
-    /// A first or lower maxmemory, under a limit that is not new.
+    /// A new or lower maxmemory, without a newly added memory limit.
     Maxmemory { bytes: u64, limit: Option<u64> },
-    /// A first or lower maxmemory, together with a first limit.
+    /// A new or lower maxmemory, together with a newly added memory limit.
     Both { maxmemory: u64, limit: u64 },
     /// The server stops evicting at this maxmemory.
     EndOfEviction(u64),
 }
 
-/// A ceiling, with the way to compare a running server with it.
+/// A new bound on a server's data, with the command that measures the memory use of the running server.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Measure {
     ceiling: Ceiling,
-    /// `None` where it would rest on a guess, such as a login by TLS or the name of a release.
+    /// The `kubectl exec` command; `None` if it would depend on a guess, such as how to log in over TLS.
     command: Option<String>,
     is_cluster: bool,
 }
@@ -38,7 +39,8 @@ pub(super) fn read_maxmemory(server: &Container) -> Option<u64> {
 }
 
 impl Ceiling {
-    /// Finds the ceiling that a server gets. One that `may_evict` needs no room below a maxmemory.
+    /// Returns the bound that an edit puts on a server's data. If `may_evict`, a lower maxmemory does not count,
+    /// because the server can evict keys to fit.
     pub(super) fn find(old: &Container, new: &Container, may_evict: bool) -> Option<Self> {
         let limit = new.memory.limit_bytes();
         let first_limit = if old.memory.limit_bytes().is_none() { limit } else { None };
@@ -84,34 +86,34 @@ impl Ceiling {
     }
 }
 
-/// Words the limit that gives a maxmemory of `used_memory`, rounded up to tenths.
+/// Formats the limit that the data need as a multiple of `used_memory`: `limit / maxmemory`, rounded up to tenths.
 fn word_factor(maxmemory: u64, limit: u64) -> String {
     let tenths = (u128::from(limit) * 10).div_ceil(u128::from(maxmemory.max(1)));
     format!("more than {}.{} times used_memory", tenths / 10, tenths % 10)
 }
 
 impl Measure {
-    /// `workload` and `server` are those that run.
+    /// Creates the check. `workload` and `server` must be the deployed versions, before the edit.
     pub(super) fn new(ceiling: Ceiling, workload: &ManifestWorkload, server: &Container) -> Self {
         let is_cluster = workload.workload.topology == Topology::Cluster;
         Self { ceiling, command: write_command(workload, server), is_cluster }
     }
 
-    /// Writes the step for an edit that is still to be made, after the words `start`.
-    pub(super) fn write_before_edit(&self, page: &mut Page<'_>, start: &str) -> io::Result<()> {
-        self.write(page, &format!("{start}: first"), "")
+    /// Prints the check for an edit that is not written yet, after `prefix`.
+    pub(super) fn write_before_edit(&self, page: &mut Page<'_>, prefix: &str) -> io::Result<()> {
+        self.write(page, &format!("{prefix}: first"), "")
     }
 
     pub(super) fn write_after_edit(&self, page: &mut Page<'_>) -> io::Result<()> {
         self.write(page, "before you apply this,", "undo the edit and ")
     }
 
-    fn write(&self, page: &mut Page<'_>, start: &str, undo: &str) -> io::Result<()> {
-        let whose = if self.is_cluster { "used_memory of each node" } else { "used_memory" };
+    fn write(&self, page: &mut Page<'_>, prefix: &str, undo_advice: &str) -> io::Result<()> {
+        let metric = if self.is_cluster { "used_memory of each node" } else { "used_memory" };
         let source = if self.command.is_some() { "" } else { " in `INFO memory`" };
         let (ceiling, advice) = (self.ceiling.name(), self.ceiling.advise_on_larger_data());
         page.wrapped(
-            &format!("{start} check that {whose}{source} is below {ceiling}; if it is larger, {undo}{advice}"),
+            &format!("{prefix} check that {metric}{source} is below {ceiling}; if it is larger, {undo_advice}{advice}"),
             2,
         )?;
         self.command.iter().try_for_each(|command| writeln!(page.out, "    measure with `{command}`"))
@@ -120,7 +122,7 @@ impl Measure {
 
 fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<String> {
     let object = &workload.workload.object;
-    // A chart that no release installs is rendered under its own name, in this namespace.
+    // A chart that no release installs is rendered under its own name in `default`, so its objects' names are guesses.
     let is_name_guessed = workload.is_rendered() && object.namespace == "default";
     let is_one_server = workload.workload.topology != Topology::Cluster;
     let has_pods = ["StatefulSet", "Deployment", "DaemonSet", "ReplicaSet", "Pod"].contains(&object.kind.as_str());
@@ -151,7 +153,7 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
     Some(format!("kubectl{namespace} exec{flags} {} -c {} -- {query}", shell_word(&target), shell_word(&server.name)))
 }
 
-/// Returns the shell's expression for a server's password, if only one of its variables may hold that.
+/// Returns a shell expression for the server's password; `None` unless exactly one environment variable may provide it.
 fn find_password(scene: &Scene, server: &Container) -> Option<String> {
     let mut expressions = Vec::new();
     for entry in list(scene.container(server), "/env") {
@@ -185,7 +187,7 @@ mod tests {
         ManifestSet::of_text("a.yaml", &text, None)
     }
 
-    fn find(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<Ceiling> {
+    fn find_ceiling(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<Ceiling> {
         let [old, new] = [old, new].map(|(args, limits)| {
             let set = read_pod(&format!("args: [{args}], resources: {{limits: {{{limits}}}}}"));
             set.workloads()[0].workload.servers().next().unwrap().clone()
@@ -194,36 +196,45 @@ mod tests {
     }
 
     #[test]
-    fn a_first_or_lower_maxmemory_is_measured_unless_the_server_evicts() {
+    fn requires_a_check_for_a_new_or_lower_maxmemory_unless_the_server_evicts() {
         let [none, low, high] = ["", "--maxmemory, 100mb", "--maxmemory, 200mb"].map(|args| (args, "memory: 1Gi"));
         for old in [none, high] {
-            assert_eq!(find(old, low, false), Some(Ceiling::Maxmemory { bytes: 100 * MIB, limit: Some(1024 * MIB) }));
-            assert_eq!(find(old, low, true), None);
+            assert_eq!(
+                find_ceiling(old, low, false),
+                Some(Ceiling::Maxmemory { bytes: 100 * MIB, limit: Some(1024 * MIB) })
+            );
+            assert_eq!(find_ceiling(old, low, true), None);
         }
-        assert_eq!([find(low, high, false), find(low, low, false), find(none, none, false)], [None; 3]);
+        assert_eq!(
+            [find_ceiling(low, high, false), find_ceiling(low, low, false), find_ceiling(none, none, false)],
+            [None; 3]
+        );
     }
 
     #[test]
-    fn the_end_of_eviction_is_measured() {
+    fn requires_a_check_when_eviction_is_turned_off() {
         let evicting = ("--maxmemory, 100mb, --maxmemory-policy, volatile-ttl", "");
         let keeping = ("--maxmemory, 100mb, --maxmemory-policy, noeviction", "");
-        assert_eq!(find(evicting, keeping, false), Some(Ceiling::EndOfEviction(100 * MIB)));
-        assert_eq!(find(("--maxmemory-policy, volatile-ttl", ""), ("--maxmemory-policy, noeviction", ""), false), None);
+        assert_eq!(find_ceiling(evicting, keeping, false), Some(Ceiling::EndOfEviction(100 * MIB)));
+        assert_eq!(
+            find_ceiling(("--maxmemory-policy, volatile-ttl", ""), ("--maxmemory-policy, noeviction", ""), false),
+            None
+        );
     }
 
     #[test]
-    fn a_first_limit_is_measured_unless_a_maxmemory_bounds_the_data() {
-        assert_eq!(find(("", ""), ("", "memory: 1Gi"), true), Some(Ceiling::Limit(1024 * MIB)));
-        assert_eq!(find(("--maxmemory, 100mb", ""), ("--maxmemory, 100mb", "memory: 1Gi"), false), None);
+    fn requires_a_check_for_a_new_limit_unless_maxmemory_is_set() {
+        assert_eq!(find_ceiling(("", ""), ("", "memory: 1Gi"), true), Some(Ceiling::Limit(1024 * MIB)));
+        assert_eq!(find_ceiling(("--maxmemory, 100mb", ""), ("--maxmemory, 100mb", "memory: 1Gi"), false), None);
     }
 
     #[test]
-    fn the_factor_for_larger_data_is_rounded_up() {
+    fn rounds_the_limit_ratio_up() {
         assert_eq!(word_factor(481 * MIB, 1024 * MIB), "more than 2.2 times used_memory");
     }
 
     #[test]
-    fn the_command_has_the_port_and_logs_in_without_showing_the_password() {
+    fn command_uses_the_port_and_logs_in_without_showing_the_password() {
         let start = "kubectl -n shop exec";
         for (fields, end) in [
             ("args: [--port, '7000']", Some(" pod/a -c redis -- redis-cli -p 7000 info memory")),

@@ -3,10 +3,10 @@
 //! | file | job |
 //! |---|---|
 //! | `selection` | chooses among the alternatives of a finding, by their trust |
-//! | `plan`, `round`, `apply` | applies the chosen ones to the objects in memory, the fixes first, until none is left |
-//! | `danger`, `hold` | judges the result as `check --before` does, and plans again without what harms a running server |
-//! | `restart`, `measure` | tells a needless restart, and words the step before a new ceiling |
-//! | `left`, `next_run` | lists the findings that `--suggested` leaves to the user, and the commands that write the held ones |
+//! | `plan`, `round`, `apply` | applies the chosen alternatives to the objects in memory, fixes first |
+//! | `danger`, `hold` | judges the result as `check --before` does, and plans again without harmful changes |
+//! | `restart`, `measure` | detects a needless restart, and prints how to check memory use before a new limit |
+//! | `left`, `next_run` | lists the findings that stay unfixed, and the commands that write withheld changes |
 //! | `directive`, `words` | chooses where a directive is written, and finds its present value in a text |
 //! | `file` | writes the changed objects into the text of their file, and parses the result again |
 //! | `cause` | the reasons that a file is refused |
@@ -18,7 +18,7 @@
 //! | `waiting` | finds the servers that wait for a memory limit |
 //! | `project` | fixes the plain manifests and the overlays of a repository, and lists the fixes that are left |
 //! | `overlays`, `unproved_patch` | edits bases and patches and adds patches, or prints one to paste |
-//! | `owned_values` | gives what the webhook wrote as Helm values |
+//! | `owned_values` | converts the webhook's changes to Helm values |
 //! | `replace` | replaces a file on disk |
 //! | `diff`, `summary` | the output |
 

@@ -1,5 +1,5 @@
-//! The command that writes what `--suggested` has held back from a workload. It is planned in memory first, so that it names
-//! the fixes that follow from the held ones, and one restart is enough.
+//! Builds the follow-up command that writes the changes that `--suggested` withheld from a workload. The run is
+//! simulated in memory first, so that the command includes the dependent fixes and one restart is enough.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -17,22 +17,23 @@ use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules::Stage;
 
-/// The size for a server without a memory limit, as in the advice of the rules. The step says when to choose another.
+/// The memory limit proposed for a server that has none, as in the rules' advice. The printed check explains when to
+/// choose another size.
 const FIRST_LIMIT: u64 = 1 << 30;
 
 const HEADING: &str = "These commands write what waits. For one workload at a time, deploy the earlier changes, take its \
                        steps, and run its command without the rules whose steps you skip:";
 
-/// One run of `fix` for one workload.
+/// A later `plimsoll fix` command that writes the withheld changes of one workload.
 #[derive(Default)]
 pub(crate) struct NextRun {
     rules: BTreeSet<String>,
-    /// False if nothing will be held back from it, since it needs only a size or an earlier deployment.
+    /// True if the command needs `--new`; false if it needs only `--memory` or an earlier deployment.
     needs_new: bool,
     gives_size: bool,
-    /// The danger of its restart, if no held change has named one.
+    /// The danger of the restart with its manual step, unless a withheld change has already reported one.
     step: Option<String>,
-    /// Namesakes in several overlays may have one each.
+    /// The effects of deploying the run's changes. Same-named workloads in several overlays may each have their own.
     effects: BTreeSet<Effect>,
 }
 
@@ -40,31 +41,31 @@ pub(crate) struct NextRun {
 pub(crate) struct NextRuns(BTreeMap<ObjectRef, NextRun>);
 
 impl PlannedFixes {
-    /// Plans the runs that follow this one. `set` has its fixes.
+    /// Plans the `fix` commands to run after this one. `set` must already contain this run's fixes.
     pub(super) fn plan_next_runs(&self, set: &ManifestSet, policies: &Policies, selection: &Selection) -> NextRuns {
         let mut runs = NextRuns::default();
         if !selection.protects() || selection.is_counted {
             return runs;
         }
-        let held: Vec<&Left> = self.left.iter().filter(|left| left.has_step).collect();
-        let released = held.iter().map(|left| (left.workload.clone(), left.rule.clone())).collect();
-        let workloads = held.iter().map(|left| name_workload(&left.workload)).collect();
+        let withheld: Vec<&Left> = self.left.iter().filter(|unfixed| unfixed.has_step).collect();
+        let released = withheld.iter().map(|unfixed| (unfixed.workload.clone(), unfixed.rule.clone())).collect();
+        let workloads = withheld.iter().map(|unfixed| name_workload(&unfixed.workload)).collect();
         let after_steps = Selection { workloads, released, ..selection.clone() };
-        let mut unlimited: Vec<&Left> = self.left.iter().filter(|left| left.lacks_limit).collect();
+        let mut unlimited: Vec<&Left> = self.left.iter().filter(|unfixed| unfixed.lacks_limit).collect();
         for (workload, planned) in self.plan_next(set, policies, &after_steps) {
-            unlimited.retain(|left| left.workload != workload || !planned.sets_limit);
+            unlimited.retain(|unfixed| unfixed.workload != workload || !planned.sets_limit);
             runs.0.insert(workload, planned.run);
         }
         if selection.memory.is_some() {
             return runs;
         }
-        let workloads = unlimited.iter().map(|left| name_workload(&left.workload)).collect();
+        let workloads = unlimited.iter().map(|unfixed| name_workload(&unfixed.workload)).collect();
         let with_size = Selection { memory: Some(FIRST_LIMIT), workloads, ..after_steps };
         for (workload, planned) in self.plan_next(set, &policies.with_first_limit(FIRST_LIMIT), &with_size) {
             if !planned.sets_limit {
                 continue;
             }
-            let has_step = held.iter().any(|left| left.workload == workload && !left.is_postponed);
+            let has_step = withheld.iter().any(|unfixed| unfixed.workload == workload && !unfixed.is_postponed);
             let danger = planned.dangers.iter().find(|danger| danger.has_step());
             let needs_new = has_step || danger.is_some() || !selection.rules.is_empty();
             let step = if has_step { None } else { danger.map(Danger::to_string) };
@@ -73,36 +74,39 @@ impl PlannedFixes {
         runs
     }
 
-    /// Applies all that is selected and has a step to a copy of the set, and judges the result.
+    /// Applies the selected changes to a copy of `set`, except those that no manual step makes safe, and judges the
+    /// result.
     fn plan_next(&self, set: &ManifestSet, policies: &Policies, selection: &Selection) -> BTreeMap<ObjectRef, Planned> {
-        let mut all: BTreeMap<ObjectRef, Planned> = BTreeMap::new();
+        let mut runs: BTreeMap<ObjectRef, Planned> = BTreeMap::new();
         if selection.workloads.is_empty() {
-            return all;
+            return runs;
         }
         let mut plan = Self { locked: self.locked.clone(), blocked: self.blocked.clone(), ..Self::default() };
         let without_step = self.held.iter().filter(|(_, danger)| !danger.has_step() || danger.is_refused());
         plan.blocked.extend(without_step.map(|(key, _)| key.clone()));
-        // A new object is in no set yet, so the finding that it ends is still there.
+        // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
+        // reported.
         plan.blocked.extend(self.applied.iter().filter(|(_, fix)| fix.creates_objects()).map(|(key, _)| key.clone()));
         let mut next = set.copy();
         plan.settle(&mut next, policies, selection);
         let verdicts =
             judge_sets([set, &next], &RandomPlaces::default(), policies, |edited| edited.list_dangers(selection));
         for applied in plan.applied.values() {
-            all.entry(applied.fixable.finding.workload.clone()).or_default().add(applied, &verdicts);
+            runs.entry(applied.fixable.finding.workload.clone()).or_default().add(applied, &verdicts);
         }
-        // Only a new rendering applies a suggestion in a chart's values, such as the CPU request that follows a limit.
-        for later in plan.left.iter().filter(|left| left.is_in_values) {
-            let is_new = !self.left.iter().any(|left| left.is_in_values && left.is_same_finding(later));
-            if is_new && let Some(planned) = all.get_mut(&later.workload) {
+        // A suggestion in a chart's values, such as the CPU request that follows a limit, can't be applied without
+        // rendering the chart again. So only its rule is added.
+        for later in plan.left.iter().filter(|unfixed| unfixed.is_in_values) {
+            let is_new = !self.left.iter().any(|unfixed| unfixed.is_in_values && unfixed.is_same_finding(later));
+            if is_new && let Some(planned) = runs.get_mut(&later.workload) {
                 planned.run.rules.insert(later.rule.clone());
             }
         }
-        all
+        runs
     }
 }
 
-/// A run with the facts that its planning has shown.
+/// A follow-up run, with the results of simulating it in memory.
 #[derive(Default)]
 struct Planned {
     run: NextRun,
@@ -136,29 +140,30 @@ impl NextRuns {
         }
     }
 
-    /// Adds the held changes that no plan in memory makes: those of a chart's values, and those of Sentinels.
-    pub(crate) fn add_held(&mut self, left: &[Left]) {
-        for held in left.iter().filter(|left| left.has_step) {
-            let run = self.0.entry(held.workload.clone()).or_default();
-            run.rules.insert(held.rule.clone());
-            run.needs_new |= !run.gives_size || !held.is_postponed;
+    /// Adds the withheld changes that the simulation can't make: changes to a chart's values, and changes to Sentinels.
+    pub(crate) fn add_held(&mut self, unfixed: &[Left]) {
+        for withheld in unfixed.iter().filter(|finding| finding.has_step) {
+            let run = self.0.entry(withheld.workload.clone()).or_default();
+            run.rules.insert(withheld.rule.clone());
+            run.needs_new |= !run.gives_size || !withheld.is_postponed;
         }
-        for held in left.iter().filter(|left| left.is_postponed && !left.has_step) {
-            if let Some(run) = self.0.get_mut(&held.workload) {
-                run.rules.insert(held.rule.clone());
+        for withheld in unfixed.iter().filter(|finding| finding.is_postponed && !finding.has_step) {
+            if let Some(run) = self.0.get_mut(&withheld.workload) {
+                run.rules.insert(withheld.rule.clone());
             }
         }
-        for held in left.iter().filter(|left| left.follows_servers) {
-            let run = self.0.entry(held.workload.clone()).or_default();
-            // With `--new`, an operator's resource would restart both again.
+        for withheld in unfixed.iter().filter(|finding| finding.follows_servers) {
+            let run = self.0.entry(withheld.workload.clone()).or_default();
+            // With `--new`, an operator's custom resource would again restart the Sentinels and the servers together.
             if !run.needs_new {
-                run.rules.insert(held.rule.clone());
+                run.rules.insert(withheld.rule.clone());
             }
         }
     }
 
-    /// `command` is the present one, up to the options that choose what it writes.
-    pub(super) fn write(&self, page: &mut Page<'_>, command: &str) -> io::Result<()> {
+    /// Prints the follow-up command of each workload. `base_command` is the current command line, without the options
+    /// that select what to write.
+    pub(super) fn write(&self, page: &mut Page<'_>, base_command: &str) -> io::Result<()> {
         if !self.0.is_empty() {
             writeln!(page.out)?;
             page.wrapped(HEADING, 0)?;
@@ -166,18 +171,18 @@ impl NextRuns {
         for (workload, run) in &self.0 {
             let loses_data = run.effects.iter().any(Effect::loses_data);
             let loss = if loses_data { " (its restart may lose the keys that you have not moved)" } else { "" };
-            let start = format!("{workload}{loss}");
+            let prefix = format!("{workload}{loss}");
             let measures: BTreeSet<&Measure> =
                 run.effects.iter().filter_map(|effect| effect.measure.as_ref()).collect();
             if measures.is_empty() {
-                page.wrapped(&start, 2)?;
+                page.wrapped(&prefix, 2)?;
             }
-            measures.into_iter().try_for_each(|measure| measure.write_before_edit(page, &start))?;
+            measures.into_iter().try_for_each(|measure| measure.write_before_edit(page, &prefix))?;
             if let Some(step) = &run.step {
                 page.wrapped(step, 4)?;
             }
-            // A command that is broken into lines can't be pasted.
-            writeln!(page.out, "    run `{command}{}`", run.write_options(workload))?;
+            // The command is not wrapped, so that it can be pasted into a shell.
+            writeln!(page.out, "    run `{base_command}{}`", run.write_options(workload))?;
         }
         Ok(())
     }
