@@ -1,4 +1,4 @@
-//! Searches the other overlays and releases of both states for a workload's Services and their clients.
+//! Searches the other overlays and releases, before and after a change, for a workload's Services and their clients.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use crate::kubernetes::{Inventory, ObjectRef, service_key};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::rules::Elsewhere;
 
-/// Gathers the facts on the Services of an old workload that `new_set`, its environment after the change, lacks.
+/// Looks in other overlays and releases for the Services of the old `workload` that are missing from `new_set`, its
+/// manifests after the change. Also lists the clients of each Service that no longer exists anywhere.
 pub(super) fn gather(workload: &ManifestWorkload, new_set: &ManifestSet, old: &Side, new: &Side) -> Elsewhere {
     let mut elsewhere = Elsewhere::default();
     for name in list_client_service_names(&workload.workload, workload.object(), workload.inventory()) {
@@ -22,7 +23,8 @@ pub(super) fn gather(workload: &ManifestWorkload, new_set: &ManifestSet, old: &S
         if definitions > 0 && definitions >= count_definitions(old, &service) {
             elsewhere.moved_services.push(name);
         } else if definitions == 0 {
-            // While another environment has the Service, a client elsewhere may belong to that one.
+            // The Service is defined nowhere now. If another environment still defined it, the clients might belong to
+            // that environment.
             elsewhere.old_clients.extend(list_clients(old, &service));
             elsewhere.new_clients.extend(list_clients(new, &service));
         }
@@ -31,9 +33,9 @@ pub(super) fn gather(workload: &ManifestWorkload, new_set: &ManifestSet, old: &S
 }
 
 fn count_definitions(side: &Side, service: &ObjectRef) -> usize {
-    let written = side.project.sets().filter(|set| set.object(service).found().is_some());
+    let defining_sets = side.project.sets().filter(|set| set.object(service).found().is_some());
     let components = side.workloads.iter().filter_map(ManifestWorkload::component);
-    written.count() + components.filter(|component| component.makes(service)).count()
+    defining_sets.count() + components.filter(|component| component.makes(service)).count()
 }
 
 fn list_clients(side: &Side, service: &ObjectRef) -> Vec<Arc<Value>> {

@@ -1,4 +1,4 @@
-//! `check --before`: pairs the workloads of two states of the files, and says what the change does to each.
+//! `check --before`: pairs the workloads before and after a change to the files, and reports the effect on each.
 
 mod argo_version;
 mod causes;
@@ -33,76 +33,79 @@ use crate::policy::ShownAdvice;
 use crate::report::{Change, ChangeKind, Comparison, DataOutcome};
 use crate::rules::{Before, Elsewhere, Relocation, Transition};
 
-/// The result of a comparison.
+/// The result of `check --before`: the changes between two states of the files, and the resulting findings.
 pub(crate) struct Compared<'a> {
     pub(crate) comparison: Comparison,
     /// The workloads after the change, and then the removed ones that have findings.
     pub(crate) workloads: Vec<ManifestWorkload<'a>>,
-    /// For each of them, the findings that the change brings or makes worse.
+    /// For each entry of `workloads`, the findings that the change introduces or makes worse.
     pub(crate) decisions: Vec<Vec<DetailedFinding>>,
 }
 
-/// The result for one pair.
+/// The result of comparing the old and the new version of one workload.
 #[derive(Default)]
 struct Outcome {
     change: Option<Change>,
     harms: Vec<DetailedFinding>,
-    /// The findings on the old and the new state under a purpose that the change takes away.
+    /// The old and the new workload's findings under the old declared purpose, if the change removes or weakens it.
     under_old_purpose: Option<[Vec<DetailedFinding>; 2]>,
 }
 
-/// Compares two states. `name` is the user's name for the old one.
-pub(crate) fn compare<'a>(name: &str, mut old: Side<'a>, new: Side<'a>) -> Compared<'a> {
+/// Compares the project before and after a change. `old_name` is the user's name for the old state.
+pub(crate) fn compare<'a>(old_name: &str, mut old: Side<'a>, new: Side<'a>) -> Compared<'a> {
     old.add_failed_releases(&new);
     let pairs = pair_workloads(&old, &new);
-    let random = RandomPlaces::new(new.project);
-    // Several clusters may deploy the same files, which get one line.
-    let alike: Vec<&[Pair]> = pairs
-        .chunk_by(|one, other| one.old_index() == other.old_index() && one.new_index() == other.new_index())
+    let random_places = RandomPlaces::new(new.project);
+    // Several clusters may deploy the same files. Their pairs are grouped, so that the report has one line for them.
+    let pair_groups: Vec<&[Pair]> = pairs
+        .chunk_by(|first, second| first.old_index() == second.old_index() && first.new_index() == second.new_index())
         .collect();
-    let outcomes = map_in_parallel(&alike, |pairs| judge_worst(pairs, &old, &new, &random));
+    let outcomes = map_in_parallel(&pair_groups, |pairs| judge_worst(pairs, &old, &new, &random_places));
     let mut old_decisions = judge_workloads(&old.policies.showing(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
-    let mut comparison = Comparison::new(name, &old.unjudged, &new.unjudged);
+    let mut comparison = Comparison::new(old_name, &old.unjudged, &new.unjudged);
     let mut harms_of_removed: Vec<Vec<DetailedFinding>> = vec![Vec::new(); old.workloads.len()];
     let mut is_compared: Vec<bool> = new.workloads.iter().map(is_twin).collect();
-    for (pairs, Outcome { change, harms, under_old_purpose }) in alike.into_iter().zip(outcomes) {
+    for (pairs, Outcome { change, harms, under_old_purpose }) in pair_groups.into_iter().zip(outcomes) {
         match &pairs[0] {
-            Pair::Removed(was) => harms_of_removed[was.index] = harms,
-            Pair::Created(is) if change.as_ref().is_some_and(|change| change.kind == ChangeKind::NotCompared) => {
-                if let Some(input) = side::find_stand_in_before(is.workload, &old, &new) {
+            Pair::Removed(old_deployed) => harms_of_removed[old_deployed.index] = harms,
+            Pair::Created(new_deployed)
+                if change.as_ref().is_some_and(|change| change.kind == ChangeKind::NotCompared) =>
+            {
+                if let Some(input) = side::find_stand_in_before(new_deployed.workload, &old, &new) {
                     comparison.add_gap(&input);
                 }
             }
-            Pair::Created(is) => {
-                is_compared[is.index] = true;
-                new_findings::add_harms(&mut decisions[is.index], harms);
+            Pair::Created(new_deployed) => {
+                is_compared[new_deployed.index] = true;
+                new_findings::add_harms(&mut decisions[new_deployed.index], harms);
             }
-            Pair::Both { old: was, new: is } => {
-                let own = &mut decisions[is.index];
-                let is_first = !std::mem::replace(&mut is_compared[is.index], true);
+            Pair::Both { old: old_deployed, new: new_deployed } => {
+                let findings = &mut decisions[new_deployed.index];
+                let is_first = !std::mem::replace(&mut is_compared[new_deployed.index], true);
                 if let Some([old_findings, new_findings]) = under_old_purpose.filter(|_| is_first) {
-                    old_decisions[was.index] = old_findings;
-                    *own = new_findings;
+                    old_decisions[old_deployed.index] = old_findings;
+                    *findings = new_findings;
                 }
-                let (old_model, new_model) = (&was.workload.workload, &is.workload.workload);
-                comparison.old_findings += new_findings::drop_old(own, &old_decisions[was.index], old_model, new_model);
+                let (old_model, new_model) = (&old_deployed.workload.workload, &new_deployed.workload.workload);
+                comparison.old_findings +=
+                    new_findings::drop_old(findings, &old_decisions[old_deployed.index], old_model, new_model);
                 if change
                     .as_ref()
                     .is_some_and(|change| matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown)))
                 {
-                    new_findings::drop_fresh_volume(own, old_model, new_model);
+                    new_findings::drop_fresh_volume(findings, old_model, new_model);
                 }
-                new_findings::add_harms(own, harms);
-                if let Some(input) = side::find_stand_in(was.workload, is.workload) {
+                new_findings::add_harms(findings, harms);
+                if let Some(input) = side::find_stand_in(old_deployed.workload, new_deployed.workload) {
                     comparison.add_gap(&input);
                 }
             }
         }
         comparison.changes.extend(change);
     }
-    for (own, _) in decisions.iter_mut().zip(is_compared).filter(|(_, is_compared)| !is_compared) {
-        own.clear();
+    for (findings, _) in decisions.iter_mut().zip(is_compared).filter(|(_, is_compared)| !is_compared) {
+        findings.clear();
     }
     let mut workloads = new.workloads;
     for (workload, harms) in old.workloads.into_iter().zip(harms_of_removed) {
@@ -114,67 +117,80 @@ pub(crate) fn compare<'a>(name: &str, mut old: Side<'a>, new: Side<'a>) -> Compa
     Compared { comparison, workloads, decisions }
 }
 
-fn judge_worst(pairs: &[Pair], old: &Side, new: &Side, random: &RandomPlaces) -> Outcome {
-    let outcomes = pairs.iter().map(|pair| judge_pair(pair, old, new, random));
+fn judge_worst(pairs: &[Pair], old: &Side, new: &Side, random_places: &RandomPlaces) -> Outcome {
+    let outcomes = pairs.iter().map(|pair| judge_pair(pair, old, new, random_places));
     let worst = outcomes.max_by_key(|Outcome { change, harms, .. }| {
         (harms.iter().map(|harm| harm.judged.finding.severity).max(), change.as_ref().map(|change| change.data))
     });
     worst.unwrap_or_default()
 }
 
-fn judge_pair(pair: &Pair, old: &Side, new: &Side, random: &RandomPlaces) -> Outcome {
-    let only_line = |one: &Deployed, kind| Outcome {
-        change: Some(effect::start_line(one.workload, one.file.clone(), kind)),
+fn judge_pair(pair: &Pair, old: &Side, new: &Side, random_places: &RandomPlaces) -> Outcome {
+    let without_findings = |deployed: &Deployed, kind| Outcome {
+        change: Some(effect::start_line(deployed.workload, deployed.file.clone(), kind)),
         ..Outcome::default()
     };
     match pair {
-        Pair::Created(is) if old.may_hide(&is.file, new) => only_line(is, ChangeKind::NotCompared),
-        Pair::Created(is) if side::find_stand_in_before(is.workload, old, new).is_some() => {
-            only_line(is, ChangeKind::NotCompared)
+        Pair::Created(new_deployed) if old.may_hide(&new_deployed.file, new) => {
+            without_findings(new_deployed, ChangeKind::NotCompared)
         }
-        Pair::Created(is) => only_line(is, ChangeKind::Created),
-        Pair::Removed(was) if new.may_hide(&was.file, old) => only_line(was, ChangeKind::NotCompared),
-        Pair::Removed(was) => match &was.withdrawal {
-            Some(withdrawal) => judge_withdrawal(was, withdrawal, old, new),
-            None => judge_removal(was, old, new),
+        Pair::Created(new_deployed) if side::find_stand_in_before(new_deployed.workload, old, new).is_some() => {
+            without_findings(new_deployed, ChangeKind::NotCompared)
+        }
+        Pair::Created(new_deployed) => without_findings(new_deployed, ChangeKind::Created),
+        Pair::Removed(old_deployed) if new.may_hide(&old_deployed.file, old) => {
+            without_findings(old_deployed, ChangeKind::NotCompared)
+        }
+        Pair::Removed(old_deployed) => match &old_deployed.withdrawal {
+            Some(withdrawal) => judge_withdrawal(old_deployed, withdrawal, old, new),
+            None => judge_removal(old_deployed, old, new),
         },
-        Pair::Both { old: was, new: is } => judge_update(was, is, old, new, random),
+        Pair::Both { old: old_deployed, new: new_deployed } => {
+            judge_update(old_deployed, new_deployed, old, new, random_places)
+        }
     }
 }
 
-fn judge_update(from: &Deployed, to: &Deployed, old: &Side, new: &Side, random: &RandomPlaces) -> Outcome {
-    let (was, workload) = (from.workload, to.workload);
-    let relocation = destination::find_relocation(from, to);
+fn judge_update(
+    old_deployed: &Deployed,
+    new_deployed: &Deployed,
+    old: &Side,
+    new: &Side,
+    random_places: &RandomPlaces,
+) -> Outcome {
+    let (old_workload, workload) = (old_deployed.workload, new_deployed.workload);
+    let relocation = destination::find_relocation(old_deployed, new_deployed);
     let update = Update {
-        old: was,
+        old: old_workload,
         new: workload,
         relocation,
-        objects: list_changed_objects(was, workload, random),
-        secrets: secrets::list_changed_secrets(was, workload, random),
+        objects: list_changed_objects(old_workload, workload, random_places),
+        secrets: secrets::list_changed_secrets(old_workload, workload, random_places),
         renames_input: false,
     };
-    let teardown = find_teardown(&from.deployers, &to.deployers, old, new);
-    let lost_purpose = purposes::find_lost_purpose(was, workload, old, new);
-    let dropped = dropped::list_dropped(was, workload, old, new);
-    let argo_note = argo_version::note_deletion(&from.deployers, old, new)
-        .or_else(|| argo_version::note_pruning(&update, to.deployers.applier(), &dropped));
+    let teardown = find_teardown(&old_deployed.deployers, &new_deployed.deployers, old, new);
+    let lost_purpose = purposes::find_lost_purpose(old_workload, workload, old, new);
+    let dropped = dropped::list_dropped(old_workload, workload, old, new);
+    let argo_note = argo_version::note_deletion(&old_deployed.deployers, old, new)
+        .or_else(|| argo_version::note_pruning(&update, new_deployed.deployers.applier(), &dropped));
     if update.is_empty() && dropped.is_empty() && teardown.is_none() && lost_purpose.is_none() && argo_note.is_none() {
         return Outcome::default();
     }
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
-    let mut applier = to.deployers.applier();
+    let mut applier = new_deployed.deployers.applier();
     if relocation == Some(Relocation::Cluster) {
         applier.prunes = Some(false); // Argo CD no longer looks at the old cluster.
     }
     let transition = Transition { applier, teardown, relocation, rolls_out: update.rolls_out(), secrets, dropped };
-    let elsewhere = elsewhere::gather(was, workload.set(), old, new);
-    let before = Before { elsewhere: Some(&elsewhere), transition: Some(&transition), ..as_before(was) };
-    let stricter = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
-    let harms = workload.decide_with(stricter.unwrap_or(new.policies), |policies, part| {
-        judge_manifest_change(policies, part, before, workload.manifests())
+    let elsewhere = elsewhere::gather(old_workload, workload.set(), old, new);
+    let before = Before { elsewhere: Some(&elsewhere), transition: Some(&transition), ..as_before(old_workload) };
+    let stricter_policies = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
+    let harms = workload.decide_with(stricter_policies.unwrap_or(new.policies), |policies, component| {
+        judge_manifest_change(policies, component, before, workload.manifests())
     });
-    let under_old_purpose = stricter
-        .map(|policies| [was, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat()));
+    let under_old_purpose = stricter_policies.map(|policies| {
+        [old_workload, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat())
+    });
     let mut change = update.describe(new.file_of(workload), before, &harms);
     for dropped in &transition.dropped {
         change.causes.push(format!("removed {} {}", dropped.name.kind, dropped.name.name));
@@ -184,51 +200,53 @@ fn judge_update(from: &Deployed, to: &Deployed, old: &Side, new: &Side, random: 
     Outcome { change: Some(change), harms, under_old_purpose }
 }
 
-fn judge_removal(was: &Deployed, old: &Side, new: &Side) -> Outcome {
-    let (set, deployers) = (new.find_set(&was.file), &was.deployers);
+fn judge_removal(removed: &Deployed, old: &Side, new: &Side) -> Outcome {
+    let (set, deployers) = (new.find_set(&removed.file), &removed.deployers);
     let teardown =
         find_teardown(deployers, &Deployers::default(), old, new).or_else(|| find_lost_application(deployers, new));
     if teardown.is_none() && deployers.find_former_generator(new).is_some() {
-        let mut change = effect::start_line(was.workload, was.file.clone(), ChangeKind::Removed);
+        let mut change = effect::start_line(removed.workload, removed.file.clone(), ChangeKind::Removed);
         change.notes.push("Argo CD preserves its objects, so it keeps running until you delete them".to_owned());
         change.notes.extend(argo_version::note_lost_application(deployers));
         return Outcome { change: Some(change), ..Outcome::default() };
     }
     let transition = Transition { applier: deployers.applier_for_removal(new), teardown, ..Transition::default() };
-    let mut outcome = judge_absence(was, set, &transition, &elsewhere::gather(was.workload, set, old, new), old);
+    let mut outcome =
+        judge_absence(removed, set, &transition, &elsewhere::gather(removed.workload, set, old, new), old);
     if let Some(change) = &mut outcome.change {
         change.notes.extend(argo_version::note_removal(deployers, old, new));
     }
     outcome
 }
 
-fn judge_withdrawal(was: &Deployed, withdrawal: &Withdrawal, old: &Side, new: &Side) -> Outcome {
-    let rest = new.owners.gather(withdrawal.survivor, new.project, &was.workload.name().namespace);
+fn judge_withdrawal(removed: &Deployed, withdrawal: &Withdrawal, old: &Side, new: &Side) -> Outcome {
+    let remaining_objects = new.owners.gather(withdrawal.survivor, new.project, &removed.workload.name().namespace);
     let transition =
         Transition { applier: withdrawal.applier, teardown: withdrawal.teardown.clone(), ..Transition::default() };
-    // The clients elsewhere may be left over too.
-    let mut outcome = judge_absence(was, &rest, &transition, &Elsewhere::default(), old);
-    if let (Some(change), Some(top)) = (&mut outcome.change, was.deployers.chain.last()) {
+    // No clients from other environments are passed, because their files may no longer be deployed either.
+    let mut outcome = judge_absence(removed, &remaining_objects, &transition, &Elsewhere::default(), old);
+    if let (Some(change), Some(top)) = (&mut outcome.change, removed.deployers.chain.last()) {
         change.causes.push(format!("no longer deployed from {}", old.name_file(&top.document.file)));
     }
     outcome
 }
 
-/// Judges a removed workload among the objects that stay.
+/// Judges the removal of a workload, given the objects that remain after the change.
 fn judge_absence(
-    was: &Deployed,
-    rest: &ManifestSet,
+    removed: &Deployed,
+    remaining_objects: &ManifestSet,
     transition: &Transition,
     elsewhere: &Elsewhere,
     old: &Side,
 ) -> Outcome {
-    let workload = was.workload;
+    let workload = removed.workload;
     let before =
         Before { is_removed: true, elsewhere: Some(elsewhere), transition: Some(transition), ..as_before(workload) };
-    let harms =
-        workload.decide_with(old.policies, |policies, part| judge_manifest_change(policies, part, before, rest));
+    let harms = workload.decide_with(old.policies, |policies, component| {
+        judge_manifest_change(policies, component, before, remaining_objects)
+    });
     Outcome {
-        change: Some(effect::describe_removal(workload, was.file.clone(), before, rest)),
+        change: Some(effect::describe_removal(workload, removed.file.clone(), before, remaining_objects)),
         harms,
         under_old_purpose: None,
     }

@@ -1,16 +1,17 @@
-//! Keeps the findings that a change brings or makes worse.
+//! Filters a workload's findings down to those that a change introduces or makes worse.
 
 use crate::engine::{DetailedFinding, Judged};
 use crate::policy::Action;
 use crate::rules::{self, Finding, Harm, IGNORE_UNUSED, Ruleset, Severity, Urgency};
 use crate::workload::{Container, Fact, Obstacle, Storage, Workload};
 
-/// The user of the official images.
+/// The UID that the official images run the server as.
 const IMAGE_USER: i64 = 999;
-/// Gaps that differ by less are the same.
+/// The tolerance for comparing `Finding::gap`, the distance of a value from its threshold.
 const TOLERANCE: f64 = 1e-7;
 
-/// Drops the findings that the old workload had too or in a worse form, and counts those that `check` would show.
+/// Drops the findings that the old workload already had, in the same or a worse form. Returns how many of them `check`
+/// would show.
 pub(super) fn drop_old(
     decisions: &mut Vec<DetailedFinding>,
     old_decisions: &[DetailedFinding],
@@ -25,27 +26,28 @@ pub(super) fn drop_old(
     let mut earlier: Vec<&Finding> = old_decisions.iter().map(|decision| &decision.judged.finding).collect();
     let mut count =
         decisions.extract_if(.., |decision| is_shown_by_pinning(&decision.judged.finding, old, new)).count();
-    // A subject is the name of a container or an object, which the change may rename.
+    // Match by subject (a container or object name) first, and then without it, because the change may rename it.
     for needs_same_subject in [true, false] {
         decisions.retain(|DetailedFinding { judged, .. }| {
             let finding = &judged.finding;
-            let same = earlier.iter().position(|earlier| {
+            let matching_index = earlier.iter().position(|earlier| {
                 earlier.rule == finding.rule
                     && (earlier.subject == finding.subject || !needs_same_subject)
                     && is_no_worse(finding, earlier)
             });
-            let Some(same) = same else { return true };
-            earlier.remove(same);
+            let Some(matching_index) = matching_index else { return true };
+            earlier.remove(matching_index);
             count += usize::from(is_shown(judged));
             false
         });
     }
     let has_one_server = new.redis_containers().count() <= 1;
     let repairs = decisions.extract_if(.., |DetailedFinding { judged, .. }| {
-        // The webhook would refuse to deploy a denied one.
+        // A denied finding is kept even if it replaces a worse one, because the webhook would reject the workload.
         judged.action != Action::Deny
-            && earlier.iter().any(|gone| {
-                replaces(&judged.finding, gone) && (has_one_server || gone.subject == judged.finding.subject)
+            && earlier.iter().any(|resolved_finding| {
+                replaces(&judged.finding, resolved_finding)
+                    && (has_one_server || resolved_finding.subject == judged.finding.subject)
             })
     });
     count + repairs.filter(|repair| is_shown(&repair.judged)).count()
@@ -55,13 +57,16 @@ fn is_shown(judged: &Judged) -> bool {
     judged.suppressed_by.is_none() && judged.finding.severity > Severity::Info
 }
 
-/// Returns true if a finding is milder than one that is gone, and is about the same setting.
-fn replaces(finding: &Finding, gone: &Finding) -> bool {
-    finding.severity < gone.severity
-        && rules::entry(&finding.rule).is_some_and(|entry| entry.traits.replaces.contains(&gone.rule.as_str()))
+/// Returns true if `finding` is milder than `resolved_finding`, which the change removed, and is about the same
+/// setting.
+fn replaces(finding: &Finding, resolved_finding: &Finding) -> bool {
+    finding.severity < resolved_finding.severity
+        && rules::entry(&finding.rule)
+            .is_some_and(|entry| entry.traits.replaces.contains(&resolved_finding.rule.as_str()))
 }
 
-/// Returns true for a flaw of the release that a moving tag is pinned to. That tag may have meant the same release.
+/// Returns true if a finding is about the Redis version, and the change only pins a moving image tag to that version.
+/// The old tag may have pointed to the same version, so the finding is not new.
 fn is_shown_by_pinning(finding: &Finding, old: &Workload, new: &Workload) -> bool {
     let stops_server = rules::entry(&finding.rule).is_none_or(|entry| entry.traits.harm.is_some());
     let mut containers = old.redis_containers().zip(new.redis_containers());
@@ -69,16 +74,17 @@ fn is_shown_by_pinning(finding: &Finding, old: &Workload, new: &Workload) -> boo
         && containers.any(|(old, new)| finding.at.at == new.at.key("image") && is_pinned_to(&old.image, &new.image))
 }
 
-/// Returns true if the new image only adds numbers to the old one's tag, as `7.4.2` does to `7` and to `latest`.
-fn is_pinned_to(old: &str, new: &str) -> bool {
-    let [old, new] = [old, new].map(|image| image.rsplit('/').next().unwrap_or_default());
-    let (name, tag) = old.split_once(':').unwrap_or((old, ""));
+/// Returns true if the new image only makes the old tag more specific, as `7.4.2` does for `7` and for `latest`.
+fn is_pinned_to(old_image: &str, new_image: &str) -> bool {
+    let [old_image, new_image] = [old_image, new_image].map(|image| image.rsplit('/').next().unwrap_or_default());
+    let (name, tag) = old_image.split_once(':').unwrap_or((old_image, ""));
     let numbers = tag.split(|letter: char| !letter.is_ascii_digit() && letter != '.').next().unwrap_or_default();
-    let start = if numbers.is_empty() { format!("{name}:") } else { format!("{name}:{numbers}.") };
-    old != new && new.starts_with(&start)
+    let prefix = if numbers.is_empty() { format!("{name}:") } else { format!("{name}:{numbers}.") };
+    old_image != new_image && new_image.starts_with(&prefix)
 }
 
-/// Drops the doubt whether a new tag's entrypoint takes over a fresh volume. Call it for a server that keeps its old one.
+/// Drops the findings that the entrypoint of a new image tag may fail to take ownership of a fresh, root-owned volume.
+/// Call this only for a server that keeps its existing volume.
 pub(super) fn drop_fresh_volume(decisions: &mut Vec<DetailedFinding>, old: &Workload, new: &Workload) {
     for (old, new) in old.servers().zip(new.servers()) {
         let Some(Storage {
@@ -102,7 +108,8 @@ fn harm_of(finding: &Finding) -> Option<Harm> {
     rules::entry(&finding.rule)?.traits.harm
 }
 
-/// Returns true if a limit rises, no request falls and no maxmemory changes. Gaps to the limit then grow, but no risk does.
+/// Returns true if a memory limit rises, while the request does not fall and maxmemory is unchanged. The gaps between
+/// these values and the limit then grow, but the risk does not.
 fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
     let maxmemory = |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value);
     let request = |server: &Container| server.memory.request.as_ref().map(|request| request.bytes);
@@ -113,20 +120,21 @@ fn has_only_more_memory(old: &Workload, new: &Workload) -> bool {
     })
 }
 
-/// Puts the harms of the change first among the findings of their urgency, and lets all count for the exit code.
+/// Adds `harms`, the findings about the change itself, ahead of the other findings of the same urgency. Findings of the
+/// rulesets up to `Ruleset::OF_CHANGES` then always count for the exit code.
 pub(super) fn add_harms(decisions: &mut Vec<DetailedFinding>, harms: Vec<DetailedFinding>) {
     decisions.retain(|DetailedFinding { judged, .. }| {
         judged.finding.rule != IGNORE_UNUSED
             || harms.iter().all(|harm| harm.judged.finding.rule != *judged.finding.subject)
     });
-    // The rules on the new state would name the same clients again.
-    let cuts_off = |DetailedFinding { judged, .. }: &DetailedFinding| {
+    // If a harm already reports unreachable clients, drop the ordinary findings that would name the same clients.
+    let cuts_off_clients = |DetailedFinding { judged, .. }: &DetailedFinding| {
         judged.finding.severity == Severity::High
             && judged.suppressed_by.is_none()
             && harm_of(&judged.finding) == Some(Harm::Unreachable)
     };
-    if harms.iter().any(cuts_off) {
-        decisions.retain(|decision| !cuts_off(decision));
+    if harms.iter().any(cuts_off_clients) {
+        decisions.retain(|decision| !cuts_off_clients(decision));
     }
     decisions.splice(..0, harms);
     decisions.sort_by_key(|DetailedFinding { judged, .. }| Urgency::of(&judged.finding.rule, judged.finding.severity));

@@ -1,4 +1,5 @@
-//! Pairs the workloads of two states: first by their names and deployers, and then those that take each other's place.
+//! Pairs the workloads before and after a change: first by name and deployer (such as an Argo CD Application), and then
+//! by how likely it is that a new workload replaces an old one.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,7 @@ pub(super) enum Pair<'a> {
     Both { old: Deployed<'a>, new: Deployed<'a> },
 }
 
-/// The workloads of both sides that may be paired with each other.
+/// The old and new workloads that are not paired yet.
 #[derive(Default)]
 struct Group<'a> {
     old: Vec<Deployed<'a>>,
@@ -40,38 +41,43 @@ impl Pair<'_> {
     }
 }
 
-/// Returns the pairs in the order of the new side, and then the removed workloads. Left-over files are in none.
+/// Returns the pairs in the order of the new workloads, followed by the removed workloads. Workloads in files that are
+/// not deployed are omitted.
 pub(super) fn pair_workloads<'a>(old: &'a Side<'a>, new: &'a Side<'a>) -> Vec<Pair<'a>> {
     let mut pairs = Vec::new();
-    let mut rest = Group { old: list_deployed(old), new: list_deployed(new) };
-    rest.take_namesakes(&mut pairs, is_deployed_alike);
-    rest.drop_left_overs(&pairs, old, new);
-    rest.take_namesakes(&mut pairs, |_, _| true);
-    // Another cluster still deploys the files of these.
-    let staying: BTreeSet<usize> = pairs.iter().filter_map(Pair::old_index).collect();
-    for was in rest.old.iter_mut().filter(|was| staying.contains(&was.index)) {
-        was.withdrawal = was.find_withdrawal(old, new);
+    let mut unpaired = Group { old: list_deployed(old), new: list_deployed(new) };
+    unpaired.take_namesakes(&mut pairs, is_deployed_alike);
+    unpaired.drop_left_overs(&pairs, old, new);
+    unpaired.take_namesakes(&mut pairs, |_, _| true);
+    // These old workloads are already paired, so at least one cluster still deploys their files.
+    let still_deployed: BTreeSet<usize> = pairs.iter().filter_map(Pair::old_index).collect();
+    for old_deployed in unpaired.old.iter_mut().filter(|old_deployed| still_deployed.contains(&old_deployed.index)) {
+        old_deployed.withdrawal = old_deployed.find_withdrawal(old, new);
     }
-    rest.old.retain(|was| was.withdrawal.is_some() || !staying.contains(&was.index));
-    for Deployed { workload, services, .. } in rest.old.iter_mut().chain(&mut rest.new) {
+    unpaired
+        .old
+        .retain(|old_deployed| old_deployed.withdrawal.is_some() || !still_deployed.contains(&old_deployed.index));
+    for Deployed { workload, services, .. } in unpaired.old.iter_mut().chain(&mut unpaired.new) {
         *services = list_client_service_names(&workload.workload, workload.object(), workload.inventory());
     }
-    rest.take_best(&mut pairs, rank_replacement);
+    unpaired.take_best(&mut pairs, rank_replacement);
     let paired: BTreeSet<usize> = pairs.iter().filter_map(Pair::new_index).collect();
-    pairs.extend(rest.new.into_iter().filter(|is| !paired.contains(&is.index)).map(Pair::Created));
-    pairs.extend(rest.old.into_iter().map(Pair::Removed));
+    pairs.extend(
+        unpaired.new.into_iter().filter(|new_deployed| !paired.contains(&new_deployed.index)).map(Pair::Created),
+    );
+    pairs.extend(unpaired.old.into_iter().map(Pair::Removed));
     pairs.sort_by_key(|pair| (pair.new_index().unwrap_or(usize::MAX), pair.old_index()));
     pairs
 }
 
-/// Returns true if the new workload is another object than the old one.
+/// Returns true if the old and the new workload differ in kind, name or namespace.
 pub(super) fn is_replaced(old: &ManifestWorkload, new: &ManifestWorkload) -> bool {
     old.name().kind != new.name().kind
         || old.workload.object.name != new.workload.object.name
         || !is_same_namespace(&old.name().namespace, &new.name().namespace)
 }
 
-/// Returns true if both have the same deployers, or none and the same file.
+/// Returns true if both workloads have the same deployers, or have no deployers and are in the same file.
 fn is_deployed_alike(old: &Deployed, new: &Deployed) -> bool {
     let shared = old.deployers.count_shared(&new.deployers);
     shared == old.deployers.chain.len().max(new.deployers.chain.len())
@@ -80,52 +86,60 @@ fn is_deployed_alike(old: &Deployed, new: &Deployed) -> bool {
 }
 
 impl<'a> Group<'a> {
-    /// Takes the pairs of one name that pass a test.
+    /// Moves into `pairs` the old and new workloads that have the same name and satisfy `may_pair`.
     fn take_namesakes(&mut self, pairs: &mut Vec<Pair<'a>>, may_pair: fn(&Deployed, &Deployed) -> bool) {
         let mut by_name: BTreeMap<&str, Self> = BTreeMap::new();
-        for was in self.old.drain(..) {
-            by_name.entry(&was.workload.workload.object.name).or_default().old.push(was);
+        for old_deployed in self.old.drain(..) {
+            by_name.entry(&old_deployed.workload.workload.object.name).or_default().old.push(old_deployed);
         }
-        for is in self.new.drain(..) {
-            by_name.entry(&is.workload.workload.object.name).or_default().new.push(is);
+        for new_deployed in self.new.drain(..) {
+            by_name.entry(&new_deployed.workload.workload.object.name).or_default().new.push(new_deployed);
         }
         for mut group in by_name.into_values() {
-            // Environments of one file keep their order, unless one is added or removed.
-            let is_resized = group.old.len() != group.new.len();
+            // Same-named workloads of one file are paired in file order, unless their number has changed.
+            let has_count_changed = group.old.len() != group.new.len();
             group.take_best(
                 pairs,
-                |old, new| if may_pair(old, new) { rank_namesakes(old, new, is_resized) } else { None },
+                |old, new| if may_pair(old, new) { rank_namesakes(old, new, has_count_changed) } else { None },
             );
             self.old.append(&mut group.old);
             self.new.append(&mut group.new);
         }
     }
 
-    /// Drops the workloads of files that only the other side deploys. The search finds these although they don't run.
+    /// Drops the workloads from files that only the other state deploys. The file search finds such workloads although
+    /// they don't run.
     fn drop_left_overs(&mut self, pairs: &[Pair<'a>], old: &Side, new: &Side<'a>) {
-        for was in &mut self.old {
-            if self.new.iter().any(|is| was.has_left_over(is, old)) {
-                // Without a survivor, the deployers may have moved to another repository.
-                was.withdrawal = was.find_withdrawal(old, new).filter(|withdrawal| withdrawal.survivor.is_some());
+        for old_deployed in &mut self.old {
+            if self.new.iter().any(|new_deployed| old_deployed.has_left_over(new_deployed, old)) {
+                // If none of the workload's deployers remains, they may have moved to another repository.
+                old_deployed.withdrawal =
+                    old_deployed.find_withdrawal(old, new).filter(|withdrawal| withdrawal.survivor.is_some());
             }
         }
-        for was in self.old.iter().filter(|was| was.withdrawal.is_some()) {
-            self.new.retain(|is| !was.has_left_over(is, old));
+        for old_deployed in self.old.iter().filter(|old_deployed| old_deployed.withdrawal.is_some()) {
+            self.new.retain(|new_deployed| !old_deployed.has_left_over(new_deployed, old));
         }
         for pair in pairs {
-            if let Pair::Both { old: was, new: is } = pair {
-                self.new.retain(|other| !was.has_left_over(other, old) || is.has_left_over(other, new));
-                self.old.retain(|other| !is.has_left_over(other, new) || was.has_left_over(other, old));
+            if let Pair::Both { old: old_deployed, new: new_deployed } = pair {
+                self.new
+                    .retain(|other| !old_deployed.has_left_over(other, old) || new_deployed.has_left_over(other, new));
+                self.old
+                    .retain(|other| !new_deployed.has_left_over(other, new) || old_deployed.has_left_over(other, old));
             }
         }
     }
 
-    /// Takes pairs out of the group, the highest rank first. Those without a rank are never paired.
+    /// Moves pairs of workloads into `pairs`, the highest rank first. A pair for which `rank` returns `None` is
+    /// skipped.
     fn take_best<R: Ord>(&mut self, pairs: &mut Vec<Pair<'a>>, rank: impl Fn(&Deployed, &Deployed) -> Option<R>) {
         let mut ranked = Vec::new();
-        for (old, was) in self.old.iter().enumerate() {
-            for (new, is) in self.new.iter().enumerate() {
-                ranked.extend(rank(was, is).map(|rank| (Reverse(rank), was.index, is.index, old, new)));
+        for (old, old_deployed) in self.old.iter().enumerate() {
+            for (new, new_deployed) in self.new.iter().enumerate() {
+                ranked.extend(
+                    rank(old_deployed, new_deployed)
+                        .map(|rank| (Reverse(rank), old_deployed.index, new_deployed.index, old, new)),
+                );
             }
         }
         ranked.sort();
@@ -141,7 +155,7 @@ impl<'a> Group<'a> {
     }
 }
 
-/// The signs that two workloads are in the same cluster, the strongest first.
+/// The evidence that two workloads are in the same cluster. Fields are compared in order, the strongest first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct SameDeployers {
     destination: bool,
@@ -157,7 +171,7 @@ fn rank_deployers(old: &Deployed, new: &Deployed) -> SameDeployers {
     }
 }
 
-/// The signs that two workloads of one name are in the same environment, the strongest first.
+/// The evidence that two same-named workloads are in the same environment, the strongest field first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct SameEnvironment {
     file: bool,
@@ -167,7 +181,7 @@ struct SameEnvironment {
     content: bool,
 }
 
-fn rank_namesakes(old: &Deployed, new: &Deployed, is_resized: bool) -> Option<SameEnvironment> {
+fn rank_namesakes(old: &Deployed, new: &Deployed, has_count_changed: bool) -> Option<SameEnvironment> {
     if is_replaced(old.workload, new.workload) {
         return None;
     }
@@ -177,11 +191,11 @@ fn rank_namesakes(old: &Deployed, new: &Deployed, is_resized: bool) -> Option<Sa
         namespace: old.workload.name().namespace == new.workload.name().namespace,
         words_of_path: count_shared_words(&old.file, &new.file),
         deployers: rank_deployers(old, new),
-        content: (is_resized || !file) && old.workload.object() == new.workload.object(),
+        content: (has_count_changed || !file) && old.workload.object() == new.workload.object(),
     })
 }
 
-/// The signs that one workload takes the place of another, the strongest first.
+/// The evidence that a new workload replaces an old one, the strongest field first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct SamePlace {
     file: bool,
@@ -202,10 +216,10 @@ fn rank_replacement(old: &Deployed, new: &Deployed) -> Option<SamePlace> {
         deployers: rank_deployers(old, new),
     };
     // A file that is dropped from its kustomization is read as a plain manifest.
-    let is_left_over = old.workload.is_rendered() && !new.workload.is_rendered();
+    let is_no_longer_rendered = old.workload.is_rendered() && !new.workload.is_rendered();
     let is_near = is_same_namespace(&old_name.namespace, &new_name.namespace)
         || Path::new(&old.file).parent() == Path::new(&new.file).parent()
-        || (rank.name_or_service && !is_left_over);
+        || (rank.name_or_service && !is_no_longer_rendered);
     if is_near && find_duty(old.workload) == find_duty(new.workload) { Some(rank) } else { None }
 }
 
@@ -224,7 +238,7 @@ fn find_duty(ManifestWorkload { workload, .. }: &ManifestWorkload) -> Duty {
     }
 }
 
-fn count_shared_words(one: &str, other: &str) -> usize {
+fn count_shared_words(text: &str, other_text: &str) -> usize {
     let is_separator = |letter: char| !letter.is_alphanumeric();
-    one.split(is_separator).filter(|word| other.split(is_separator).any(|other| other == *word)).count()
+    text.split(is_separator).filter(|word| other_text.split(is_separator).any(|other| other == *word)).count()
 }

@@ -1,30 +1,31 @@
-//! Finds a declared purpose that a change takes away. That change is still judged by it, so it can't loosen its own gate.
+//! Finds a declared purpose (cache, queue or store) that a change removes or weakens. The change is still judged under
+//! the old purpose, so that it can't relax the checks that apply to itself.
 
 use super::side::Side;
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Declaration, Policies};
 
 pub(super) struct LostPurpose {
-    /// The clause for the server's line.
+    /// The note about the changed purpose, for the server's line in the report.
     pub(super) note: String,
-    /// The policies that declare the old purpose; `None` for a cache, which protects nothing.
+    /// The policies with the old purpose declared; `None` if that was `cache`, which protects no data.
     pub(super) policies: Option<Policies>,
 }
 
 pub(super) fn find_lost_purpose(
-    was: &ManifestWorkload,
-    is: &ManifestWorkload,
+    old_workload: &ManifestWorkload,
+    new_workload: &ManifestWorkload,
     old: &Side,
     new: &Side,
 ) -> Option<LostPurpose> {
-    let purpose = was.purpose(old.own_policies)?;
+    let purpose = old_workload.purpose(old.own_policies)?;
     if !purpose.is_declared() {
         return None;
     }
-    let note = match is.purpose(new.own_policies) {
-        Some(now) if now.is_declared() && now.value >= purpose.value => return None,
-        Some(now) if now.is_declared() => {
-            format!("its declared purpose changes from {} to {}", purpose.value, now.value)
+    let note = match new_workload.purpose(new.own_policies) {
+        Some(new_purpose) if new_purpose.is_declared() && new_purpose.value >= purpose.value => return None,
+        Some(new_purpose) if new_purpose.is_declared() => {
+            format!("its declared purpose changes from {} to {}", purpose.value, new_purpose.value)
         }
         _ => format!("its declared purpose {} is taken away", purpose.value),
     };

@@ -1,4 +1,4 @@
-//! Finds the changed Secrets that a server reads at its start. Only their names leave this file.
+//! Finds the changed Secrets that a server reads when it starts. Only their names are returned, never their values.
 
 use std::collections::BTreeMap;
 
@@ -16,20 +16,20 @@ pub(super) struct ChangedSecret {
     pub(super) effect: SecretEffect,
 }
 
-/// The meaning of a changed Secret for a running server, the gravest last.
+/// The effect of a changed Secret on a running server, ordered from least to most severe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum SecretEffect {
     /// The server reads none of the changed keys, but the API server refuses the update.
     Unread,
     Setting,
-    /// The password is encrypted or fetched from a store, so it may still be the same.
+    /// The changed password is encrypted or fetched from an external store, so its plain value may be unchanged.
     HiddenPassword,
     Password,
 }
 
-/// One way in which a container reads a Secret.
+/// A container's reference to a Secret, through a variable or a volume.
 struct Reader<'a> {
-    /// Empty for all keys.
+    /// The key that the container reads; empty if it reads all keys.
     key: &'a str,
     /// True if the Pod uses the value as a password, whatever its key is called.
     is_password: bool,
@@ -38,20 +38,20 @@ struct Reader<'a> {
 pub(super) fn list_changed_secrets(
     old: &ManifestWorkload,
     new: &ManifestWorkload,
-    random: &RandomPlaces,
+    random_places: &RandomPlaces,
 ) -> Vec<ChangedSecret> {
     let mut changed = Vec::new();
-    for (name, readers) in list_readers(new) {
+    for (name, references) in list_readers(new) {
         let (Some(old_source), Some(new_source)) = (old.find_secret_source(name), new.find_secret_source(name)) else {
             continue;
         };
         let is_secret = old_source["kind"] == "Secret" && new_source["kind"] == "Secret";
         let mut keys = list_changed_keys(&as_secret(old_source), &as_secret(new_source));
         let count = keys.len();
-        keys.retain(|key| !random.is_random(new.set(), old_source, new_source, &key.at));
+        keys.retain(|key| !random_places.is_random(new.set(), old_source, new_source, &key.at));
         let is_only_random = keys.is_empty() && count > 0;
         let is_plain = is_secret && new_source.get("sops").is_none();
-        let effect = match keys.iter().filter_map(|key| find_effect(&readers, key)).max() {
+        let effect = match keys.iter().filter_map(|key| find_effect(&references, key)).max() {
             Some(SecretEffect::Password) if !is_plain => SecretEffect::HiddenPassword,
             Some(effect) => effect,
             None if is_secret && !is_only_random && !list_refused_changes(old_source, new_source).is_empty() => {
@@ -64,14 +64,14 @@ pub(super) fn list_changed_secrets(
     changed
 }
 
-/// Returns a Secret whose values change whenever those of its source do.
+/// Converts a SealedSecret or an ExternalSecret to a Secret whose `data` changes whenever the source's values do.
 fn as_secret(source: &Value) -> Value {
     match text(source, "/kind") {
         "SealedSecret" => json!({"data": source["spec"]["encryptedData"]}),
         "ExternalSecret" => {
             let mut data = BTreeMap::new();
             for entry in list(source, "/spec/data") {
-                let reference = ["/key", "/property", "/version"].map(|part| text(&entry["remoteRef"], part));
+                let reference = ["/key", "/property", "/version"].map(|field| text(&entry["remoteRef"], field));
                 data.insert(text(entry, "/secretKey"), reference.join("#"));
             }
             json!({"data": data})
@@ -80,13 +80,13 @@ fn as_secret(source: &Value) -> Value {
     }
 }
 
-fn find_effect(readers: &[Reader], key: &ChangedKey) -> Option<SecretEffect> {
-    let own = readers.iter().filter(|reader| reader.key.is_empty() || reader.key == key.name);
-    let is_password = own.map(|reader| reader.is_password).max()? || names_password(&key.name);
+fn find_effect(references: &[Reader], key: &ChangedKey) -> Option<SecretEffect> {
+    let matching = references.iter().filter(|reference| reference.key.is_empty() || reference.key == key.name);
+    let is_password = matching.map(|reference| reference.is_password).max()? || names_password(&key.name);
     Some(if is_password { SecretEffect::Password } else { SecretEffect::Setting })
 }
 
-/// Lists the readers among the servers, Sentinels and init containers, by the names of their Secrets.
+/// Returns the references that the servers, Sentinels and init containers make to Secrets, by Secret name.
 fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Reader<'a>>> {
     let object: &Value = workload.object();
     let pod = workload.workload.template.key("spec").find(object).unwrap_or(&Value::Null);
@@ -96,9 +96,9 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
             containers.extend(container.at.find(object));
         }
     }
-    let mut readers: BTreeMap<&str, Vec<Reader>> = BTreeMap::new();
+    let mut references: BTreeMap<&str, Vec<Reader>> = BTreeMap::new();
     let mut add = |secret: &'a str, key: &'a str, is_password: bool| {
-        readers.entry(secret).or_default().push(Reader { key, is_password });
+        references.entry(secret).or_default().push(Reader { key, is_password });
     };
     for container in containers {
         for variable in list(container, "/env") {
@@ -127,14 +127,14 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
             }
         }
     }
-    readers.remove("");
-    readers
+    references.remove("");
+    references
 }
 
-fn is_password_variable(container: &Value, variable: &str) -> bool {
+fn is_password_variable(container: &Value, variable_name: &str) -> bool {
     let line = command_line(container);
     let mut values = line.split("requirepass").skip(1).filter_map(|rest| rest.split_whitespace().next());
-    names_password(variable) || values.any(|value| value.contains(&variable.to_ascii_lowercase()))
+    names_password(variable_name) || values.any(|value| value.contains(&variable_name.to_ascii_lowercase()))
 }
 
 fn names_password(name: &str) -> bool {

@@ -1,4 +1,4 @@
-//! One state of the files, read and rendered.
+//! The project's files, read and rendered, on one side of a comparison: before or after the change.
 
 use std::path::Path;
 
@@ -11,13 +11,13 @@ use crate::yaml::Diagnostic;
 pub(crate) struct Side<'a> {
     pub(super) project: &'a Project,
     pub(super) policies: &'a Policies,
-    /// The same with the purposes of its own plimsoll.toml, where the run takes that file from elsewhere.
+    /// `policies` with the purposes from this state's own plimsoll.toml, if the run reads its settings from elsewhere.
     pub(super) own_policies: &'a Policies,
     pub(super) owners: Owners<'a>,
     pub(super) workloads: Vec<ManifestWorkload<'a>>,
-    /// The inputs that may hold a Redis, and were not read or rendered.
+    /// The inputs that may contain a Redis, but were not read or rendered.
     pub(super) unjudged: Vec<Diagnostic>,
-    /// The copy that it was read from. Its files are named as those of the working tree.
+    /// The checkout that this state was read from, if any. Its paths are shown as paths in the working tree.
     checkout: Option<&'a BaseCheckout>,
 }
 
@@ -38,13 +38,14 @@ impl<'a> Side<'a> {
             checkout,
         };
         for gap in project.list_gaps() {
-            // The settings can't name a file of another checkout.
+            // Advice is omitted for another checkout, because the settings can't refer to a file there.
             side.add_unjudged(if checkout.is_some() { gap.diagnostic } else { gap.advise() });
         }
         side
     }
 
-    /// Adds the releases that only this side fails to render, and that mention Redis. One of them may have run a server.
+    /// Marks as unjudged the releases that mention Redis and fail to render in this state but not in `other`. Such a
+    /// release may have run a server.
     pub(super) fn add_failed_releases(&mut self, other: &Side) {
         let (own, others) = (&self.project.unjudged, &other.project.unjudged);
         for (title, input) in own.list_doubtful_releases() {
@@ -70,14 +71,15 @@ impl<'a> Side<'a> {
         Self { own_policies, ..self }
     }
 
-    /// Names the file that stands for a workload's environment: its overlay, release or chart, or else its own.
+    /// Returns the path that identifies a workload's environment: its overlay, release or chart, or else its own file.
     pub(super) fn file_of(&self, workload: &ManifestWorkload) -> String {
         self.name_file(workload.anchor_file())
     }
 
-    /// Names the folder of an object that deploys others. It tells the namesakes of several clusters apart.
-    pub(super) fn folder_of(&self, owner: Owner) -> String {
-        Path::new(&self.name_file(&owner.document.file)).with_file_name("").display().to_string()
+    /// Returns the folder of a deployer, such as an Argo CD Application. The folder distinguishes deployers that have
+    /// the same name in different clusters.
+    pub(super) fn folder_of(&self, deployer: Owner) -> String {
+        Path::new(&self.name_file(&deployer.document.file)).with_file_name("").display().to_string()
     }
 
     pub(super) fn name_file(&self, file: &str) -> String {
@@ -86,7 +88,7 @@ impl<'a> Side<'a> {
         named.unwrap_or_else(|| name_from_here(file)).display().to_string()
     }
 
-    /// Finds the rendering of a file, or else returns the plain manifests.
+    /// Returns the manifests rendered from `file`, or the plain manifests if `file` has no rendering.
     pub(super) fn find_set(&self, file: &str) -> &'a ManifestSet {
         let mut renderings = self.project.renderings.iter();
         renderings
@@ -94,34 +96,37 @@ impl<'a> Side<'a> {
             .unwrap_or(&self.project.plain)
     }
 
-    /// Returns true if a workload that only the other side shows, in `file`, may be in an input that this one could not read.
+    /// Returns true if a workload that only `other` has, in `file`, may also exist in an input that this state could
+    /// not read.
     pub(super) fn may_hide(&self, file: &str, other: &Side) -> bool {
         let is_only_here = |input: &Diagnostic| other.unjudged.iter().all(|shared| shared.file != input.file);
         let notes = self.project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Skipped]);
-        let mut unlikely = notes.iter().filter_map(|input| input.file.as_deref());
+        let mut skipped_files = notes.iter().filter_map(|input| input.file.as_deref());
         self.unjudged.iter().any(|input| input.file.as_deref() == Some(file) || is_only_here(input))
-            || unlikely.any(|unrendered| self.name_file(unrendered) == file)
+            || skipped_files.any(|unrendered| self.name_file(unrendered) == file)
     }
 }
 
-/// Says so if a release changes its chart, and another version stood in for that on one side.
+/// Returns a diagnostic if a release changes its chart, and one side was rendered with a substitute chart version.
 pub(super) fn find_stand_in(old: &ManifestWorkload, new: &ManifestWorkload) -> Option<Diagnostic> {
     if old.assuming() == new.assuming() {
         return None;
     }
-    let assuming = [new, old].into_iter().find(|workload| workload.has_stand_in())?.assuming()?;
-    Some(describe_stand_in(new, &assuming))
+    let assumption_text = [new, old].into_iter().find(|workload| workload.has_stand_in())?.assuming()?;
+    Some(describe_stand_in(new, &assumption_text))
 }
 
-/// Does the same for a workload that seems to be created. The real old chart may have run a server that is now lost.
+/// Returns a diagnostic if a workload seems new, but the old state was rendered with a substitute chart. The real old
+/// chart may have run a server that the change now removes.
 pub(super) fn find_stand_in_before(created: &ManifestWorkload, old: &Side, new: &Side) -> Option<Diagnostic> {
     let file = new.file_of(created);
     let kept = [created.set(), new.find_set(&file)].map(|set| created.list_stand_ins_in(set)).concat();
-    let assumption = created.list_stand_ins_in(old.find_set(&file)).into_iter().find(|one| !kept.contains(one))?;
+    let assumption =
+        created.list_stand_ins_in(old.find_set(&file)).into_iter().find(|assumption| !kept.contains(assumption))?;
     Some(describe_stand_in(created, &format!("assuming {assumption}")))
 }
 
-fn describe_stand_in(new: &ManifestWorkload, assuming: &str) -> Diagnostic {
-    let message = format!("its chart changes, but one side is rendered {assuming}");
+fn describe_stand_in(new: &ManifestWorkload, assumption_text: &str) -> Diagnostic {
+    let message = format!("its chart changes, but one side is rendered {assumption_text}");
     Diagnostic::of_file(new.anchor_file(), message).with_help("pass --allow-download, or both versions with --charts")
 }

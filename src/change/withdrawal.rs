@@ -1,4 +1,4 @@
-//! A workload whose files stay, but which its deployers no longer reach.
+//! Detects a workload whose files remain, but which Argo CD or Flux no longer deploys after a change.
 
 use serde_json::Value;
 
@@ -8,33 +8,37 @@ use crate::manifests::Owner;
 use crate::rules::{Applier, Teardown, TeardownCause};
 
 pub(super) struct Withdrawal<'a> {
-    /// The lowest of its deployers that is still deployed, as it is after the change.
+    /// The workload's nearest deployer that is still deployed, in its state after the change.
     pub(super) survivor: Option<Owner<'a>>,
-    /// That of the survivor.
+    /// The tool and the prune setting of the surviving deployer.
     pub(super) applier: Applier,
-    /// `None` if the survivor prunes the workload itself.
+    /// The deletion of a parent deployer that removes the workload; `None` if the surviving deployer prunes the
+    /// workload directly.
     pub(super) teardown: Option<Teardown>,
 }
 
 impl<'a> Withdrawal<'a> {
-    /// Returns `None` if the workload keeps running, or if a deployer that can't be followed may have taken it over.
-    pub(super) fn find(was: &Deployers, workload: &Value, old: &Side, new: &Side<'a>) -> Option<Self> {
-        let mut gone = was.chain.clone();
+    /// Returns how the workload stops being deployed; `None` if it keeps running, or if a deployer with an unknown path
+    /// may have taken it over.
+    pub(super) fn find(old_deployers: &Deployers, workload: &Value, old: &Side, new: &Side<'a>) -> Option<Self> {
+        let mut removed_deployers = old_deployers.chain.clone();
         let mut survivor = None;
-        while let Some(next) = gone.last().and_then(|owner| find_successor(*owner, survivor, old, new)) {
+        while let Some(next) = removed_deployers.last().and_then(|owner| find_successor(*owner, survivor, old, new)) {
             survivor = Some(next);
-            gone.pop();
+            removed_deployers.pop();
         }
         let applier = survivor.map(|owner| read_applier(owner.object())).unwrap_or_default();
         let is_spared = applier.prunes == Some(false)
-            || applier.tool.spares_at_pruning(gone.last().map_or(workload, |owner| owner.object()))
-            || gone.iter().any(|owner| !cascades(owner.object()))
-            || gone.windows(2).any(|pair| read_applier(pair[1].object()).tool.spares_at_teardown(pair[0].object()));
-        if was.chain.is_empty() || is_spared || has_new_unknown_path(old, new) {
+            || applier.tool.spares_at_pruning(removed_deployers.last().map_or(workload, |owner| owner.object()))
+            || removed_deployers.iter().any(|owner| !cascades(owner.object()))
+            || removed_deployers
+                .windows(2)
+                .any(|pair| read_applier(pair[1].object()).tool.spares_at_teardown(pair[0].object()));
+        if old_deployers.chain.is_empty() || is_spared || has_new_unknown_path(old, new) {
             return None;
         }
-        let teardown = gone.last().map(|owner| Teardown {
-            tool: was.applier().tool,
+        let teardown = removed_deployers.last().map(|owner| Teardown {
+            tool: old_deployers.applier().tool,
             cause: TeardownCause::OwnerGone(owner.document.name.clone()),
             is_certain: applier.prunes == Some(true),
         });
@@ -42,17 +46,18 @@ impl<'a> Withdrawal<'a> {
     }
 }
 
-/// Finds the new state of an old deployer: below the one `above` it, or else in the same cluster's folder.
-fn find_successor<'a>(owner: Owner, above: Option<Owner<'a>>, old: &Side, new: &Side<'a>) -> Option<Owner<'a>> {
-    let namesakes = new.owners.list_namesakes(owner);
-    let is_unique = namesakes.len() == 1 && old.owners.list_namesakes(owner).len() == 1;
-    namesakes.into_iter().find(|other| match above {
-        Some(above) => new.owners.list_above(*other).contains(&above),
-        None => is_unique || new.folder_of(*other) == old.folder_of(owner),
+/// Finds the version of an old deployer after the change. It must be deployed by `parent` or, without a parent, have a
+/// unique name or be in the same folder.
+fn find_successor<'a>(old_deployer: Owner, parent: Option<Owner<'a>>, old: &Side, new: &Side<'a>) -> Option<Owner<'a>> {
+    let namesakes = new.owners.list_namesakes(old_deployer);
+    let is_unique = namesakes.len() == 1 && old.owners.list_namesakes(old_deployer).len() == 1;
+    namesakes.into_iter().find(|other| match parent {
+        Some(parent) => new.owners.list_above(*other).contains(&parent),
+        None => is_unique || new.folder_of(*other) == old.folder_of(old_deployer),
     })
 }
 
-/// Returns true if the change brings a deployer whose folders are unknown, such as one with a variable in its path.
+/// Returns true if the change adds a deployer whose folders are unknown, for example because its path has a variable.
 fn has_new_unknown_path(old: &Side, new: &Side) -> bool {
     new.owners.list().iter().any(|owner| {
         matches!(owner.document.name.kind.as_str(), "Kustomization" | "ApplicationSet")
