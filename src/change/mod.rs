@@ -69,9 +69,7 @@ pub(crate) fn compare<'a>(old_name: &str, mut old: Side<'a>, new: Side<'a>) -> C
     for (pairs, Outcome { change, harms, under_old_purpose }) in pair_groups.into_iter().zip(outcomes) {
         match &pairs[0] {
             Pair::Removed(old_deployed) => harms_of_removed[old_deployed.index] = harms,
-            Pair::Created(new_deployed)
-                if change.as_ref().is_some_and(|change| change.kind == ChangeKind::NotCompared) =>
-            {
+            Pair::Created(new_deployed) if change.as_ref().is_some_and(is_not_compared) => {
                 if let Some(input) = side::find_stand_in_before(new_deployed.workload, &old, &new) {
                     comparison.add_gap(&input);
                 }
@@ -83,17 +81,14 @@ pub(crate) fn compare<'a>(old_name: &str, mut old: Side<'a>, new: Side<'a>) -> C
             Pair::Both { old: old_deployed, new: new_deployed } => {
                 let findings = &mut decisions[new_deployed.index];
                 let is_first = !std::mem::replace(&mut is_compared[new_deployed.index], true);
-                if let Some([old_findings, new_findings]) = under_old_purpose.filter(|_| is_first) {
+                if is_first && let Some([old_findings, new_findings]) = under_old_purpose {
                     old_decisions[old_deployed.index] = old_findings;
                     *findings = new_findings;
                 }
                 let (old_model, new_model) = (&old_deployed.workload.workload, &new_deployed.workload.workload);
                 comparison.old_findings +=
                     new_findings::drop_old(findings, &old_decisions[old_deployed.index], old_model, new_model);
-                if change
-                    .as_ref()
-                    .is_some_and(|change| matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown)))
-                {
+                if change.as_ref().is_some_and(may_keep_existing_data) {
                     new_findings::drop_fresh_volume(findings, old_model, new_model);
                 }
                 new_findings::add_harms(findings, harms);
@@ -115,6 +110,14 @@ pub(crate) fn compare<'a>(old_name: &str, mut old: Side<'a>, new: Side<'a>) -> C
         }
     }
     Compared { comparison, workloads, decisions }
+}
+
+fn is_not_compared(change: &Change) -> bool {
+    change.kind == ChangeKind::NotCompared
+}
+
+fn may_keep_existing_data(change: &Change) -> bool {
+    matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown))
 }
 
 fn judge_worst(pairs: &[Pair], old: &Side, new: &Side, random_places: &RandomPlaces) -> Outcome {

@@ -221,10 +221,12 @@ fn hide_secret_data(value: &mut Value, is_secret: bool) {
 }
 
 fn hide_patch(patch: &Value, targets_secret: bool) -> Value {
-    let text = patch.as_str().filter(|_| !targets_secret);
-    text.map_or(Value::Null, |text| {
-        mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(text)).into()
-    })
+    match patch.as_str() {
+        Some(text) if !targets_secret => {
+            mask_document(text, HIDDEN, hide_passwords).unwrap_or_else(|| hide_lines(text)).into()
+        }
+        _ => Value::Null,
+    }
 }
 
 /// Hides a password that was commented out.

@@ -85,14 +85,11 @@ impl Sources<'_> {
             return;
         }
         let Some(leaves) = list_leaves(merged_values, assignments) else { return };
+        let may_edit_defaults = self.owns_chart && defaults_blocker.is_none();
         for placement in [Placement::Nearest, Placement::Last, Placement::Apart] {
             let mut attempt = base_attempt.clone();
             attempt.values.extend(leaves.iter().cloned());
-            match self.values.write(
-                &base_attempt.drafts,
-                &leaves,
-                (placement, self.owns_chart && defaults_blocker.is_none()),
-            ) {
+            match self.values.write(&base_attempt.drafts, &leaves, placement, may_edit_defaults) {
                 Ok((drafts, file)) => (attempt.drafts, attempt.file) = (drafts, file.or(attempt.file)),
                 Err(reason) => attempt.obstacle = Some(defaults_blocker.cloned().unwrap_or(reason)),
             }

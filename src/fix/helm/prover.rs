@@ -118,7 +118,8 @@ impl<'a> Prover<'a> {
         &self,
         progress: &mut Progress,
         drafts: &Drafts,
-        (target_release, findings): (usize, &[FindingId]),
+        target_release: usize,
+        findings: &[FindingId],
         tolerance: Option<&Tolerance>,
     ) -> Result<Vec<(usize, Rc<RenderedFix>)>, Rejection> {
         let mut rendered = self

@@ -84,8 +84,7 @@ impl Search {
                 reason = attempt.obstacle.unwrap_or(reason);
                 continue;
             };
-            match prover.prove(progress, &attempt.drafts, (release_index, std::slice::from_ref(&id)), Some(&tolerance))
-            {
+            match prover.prove(progress, &attempt.drafts, release_index, std::slice::from_ref(&id), Some(&tolerance)) {
                 Ok(_) => {
                     (applied.changed_file, applied.chosen.description) =
                         (file, attempt.words.unwrap_or(applied.chosen.description));
@@ -176,7 +175,7 @@ impl Search {
         let result = if drafts == progress.drafts {
             Err(Rejection::NoEffect(findings.clone()))
         } else {
-            prover.prove(progress, &drafts, (release_index, &findings), None)
+            prover.prove(progress, &drafts, release_index, &findings, None)
         };
         self.waits_for_others |= matches!(result, Err(Rejection::Other(_)));
         match result {

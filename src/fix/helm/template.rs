@@ -76,7 +76,9 @@ impl Tracer<'_> {
         for entry in &entries {
             self.follow(entry, &rendered[key], rest);
         }
-        if let Some(parent) = parent.filter(|_| entries.is_empty()) {
+        if entries.is_empty()
+            && let Some(parent) = parent
+        {
             self.add_references(lines, keys);
             self.add_key(parent, lines, keys);
         }

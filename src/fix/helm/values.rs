@@ -225,15 +225,18 @@ impl ReleaseValues {
     }
 
     /// Returns the drafts with `leaves` written, and the name of one changed file. The chart's `values.yaml` is only
-    /// edited if `owns_chart`.
+    /// edited if `may_edit_defaults`.
     pub(super) fn write(
         &self,
         drafts: &Drafts,
         leaves: &[Assignment],
-        (placement, owns_chart): (Placement, bool),
+        placement: Placement,
+        may_edit_defaults: bool,
     ) -> Result<(Drafts, Option<Arc<str>>), Unwritable> {
-        let layers =
-            self.layers.iter().filter(|layer| (owns_chart || layer.kind != ValuesKind::Defaults) && !layer.is_cut());
+        let layers = self
+            .layers
+            .iter()
+            .filter(|layer| (may_edit_defaults || layer.kind != ValuesKind::Defaults) && !layer.is_cut());
         let sites: Vec<(&Site, Value)> =
             layers.flat_map(|layer| &layer.sites).map(|site| (site, site.current(drafts))).collect();
         let mut by_site: BTreeMap<usize, Vec<Assignment>> = BTreeMap::new();

@@ -109,7 +109,7 @@ impl Attempt<'_> {
             let count = in_place_edits.len();
             for (index, (subject, build)) in self.subjects.iter().zip(self.build_all(&edits.drafts)).enumerate() {
                 let before = in_place_edits.len();
-                withdraw(&mut in_place_edits, (index, subject), build.ok().as_deref());
+                withdraw(&mut in_place_edits, index, subject, build.ok().as_deref());
                 // Start again, because the remaining builds were made with edits that have just been dropped.
                 if in_place_edits.len() < before {
                     break;
@@ -242,7 +242,7 @@ impl Edits {
 
 /// Removes the in-place edits that seem to break one overlay's build, or have no effect on it. `build` is `None` if the
 /// build failed.
-fn withdraw(in_place_edits: &mut Vec<Proposal>, (index, subject): (usize, &Subject), build: Option<&Rendering>) {
+fn withdraw(in_place_edits: &mut Vec<Proposal>, subject_index: usize, subject: &Subject, build: Option<&Rendering>) {
     let is_read = |edit: &Proposal| subject.reads(&edit.write.address.file);
     let Some(build) = build else { return in_place_edits.retain(|edit| !is_read(edit)) };
     let (object, at) = match subject.fixes.proof.check(build, &[]) {
@@ -252,7 +252,7 @@ fn withdraw(in_place_edits: &mut Vec<Proposal>, (index, subject): (usize, &Subje
         _ => {
             return in_place_edits.retain(|Proposal { subject, object, difference, .. }| {
                 let built = build.object(object).and_then(|object| difference.pointer().find(object));
-                *subject != index || built.is_some_and(|built| *built != difference.old)
+                *subject != subject_index || built.is_some_and(|built| *built != difference.old)
             });
         }
     };

@@ -46,8 +46,10 @@ impl Server {
     /// Returns the server's workload with its memory request set to its limit; `None` if it already has a request, or
     /// if the server is not in `newly_limited`.
     pub(super) fn write_request(&self, set: &ManifestSet, newly_limited: &BTreeSet<ServerId>) -> Option<Arc<Value>> {
-        let mut object =
-            Value::clone(set.document(self.document).filter(|_| newly_limited.contains(&self.id))?.value());
+        if !newly_limited.contains(&self.id) {
+            return None;
+        }
+        let mut object = Value::clone(set.document(self.document)?.value());
         let resources = object.pointer_mut(self.resources.as_str())?;
         let limit = resources.pointer("/limits/memory").filter(|_| resources["requests"]["memory"].is_null())?.clone();
         let requests = resources.as_object_mut()?.entry("requests").or_insert_with(|| serde_json::json!({}));
