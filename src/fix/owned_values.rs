@@ -1,4 +1,4 @@
-//! The Helm values that give a release all that the webhook wrote into one of its workloads.
+//! Computes the Helm values with which a release would render the values that the webhook wrote into its workload.
 
 use serde_json::{Value, json};
 
@@ -11,26 +11,29 @@ use crate::workload::{ChartRelease, DirectiveForm, ValueEdit, Workload};
 
 pub(crate) struct OwnedValues {
     pub(crate) values: Value,
-    /// The keys that may hold lines or options of the user's too.
+    /// The chart keys whose value may also contain the user's own configuration lines or options.
     pub(crate) shared_keys: Vec<String>,
     /// The owned values for which the chart has no key.
     pub(crate) missing: Vec<String>,
 }
 
-/// Returns `None` unless a known chart made the workload.
+/// Returns the Helm values that reproduce the workload's owned values; `None` unless a known chart rendered the
+/// workload.
 pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<OwnedValues> {
     let release = ChartRelease::of(object, &workload.servers().next()?.name)?;
-    let whole = chart_values(workload, object);
+    let chart_fields = chart_values(workload, object);
     let mut owned = OwnedValues { values: json!({}), shared_keys: Vec::new(), missing: Vec::new() };
     let mut edits = Vec::new();
     for applied in applied_values(object).iter().filter(|applied| applied.holds) {
         let AppliedValue { key, entry, .. } = applied;
-        if entry.via.is_none() && whole.as_ref().is_some_and(|whole| is_in_whole_field(applied, whole)) {
+        if entry.via.is_none()
+            && chart_fields.as_ref().is_some_and(|chart_fields| is_in_whole_field(applied, chart_fields))
+        {
             continue;
         }
         match to_edits(applied, workload, release) {
-            Some(own) => edits.extend(own),
-            // A probe's command may hold a password.
+            Some(value_edits) => edits.extend(value_edits),
+            // The value is left out of the message, because a probe's command may contain a password.
             None if entry.via.is_none() => owned.missing.push(format!("{} of container {}", key.path, key.container)),
             None => owned.missing.push(format!("{} {}", key.path, plain(&entry.set))),
         }
@@ -43,12 +46,15 @@ pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<O
             owned.shared_keys.push(edit.key.clone());
         }
     }
-    owned.values = apply_value_edits(&whole.map_or(owned.values, |whole| whole.values), &edits)?;
+    owned.values = apply_value_edits(&chart_fields.map_or(owned.values, |chart_fields| chart_fields.values), &edits)?;
     Some(owned)
 }
 
-fn is_in_whole_field(AppliedValue { key, .. }: &AppliedValue, whole: &ChartValues) -> bool {
-    !whole.left.iter().any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
+fn is_in_whole_field(AppliedValue { key, .. }: &AppliedValue, chart_fields: &ChartValues) -> bool {
+    !chart_fields
+        .left
+        .iter()
+        .any(|(container, field)| *container == key.container && key.path.starts_with(field.as_str()))
 }
 
 fn to_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) -> Option<Vec<ValueEdit>> {

@@ -1,4 +1,4 @@
-//! Applies the chosen alternatives to the objects of a set until none is left. No file is touched.
+//! Applies the selected fixes and suggestions to objects in memory, in rounds, until none remains. No file is written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,16 +21,16 @@ use crate::patch::stages::{group_by_stage, repeat_until_unchanged_with_extra_rou
 use crate::policy::{Policies, ShownAdvice};
 use crate::rules::Stage;
 
-/// A workload gets one suggestion in a round, since each may change what the next one is.
+/// The extra rounds allowed for suggestions. A workload gets one suggestion per round, since each may change the next.
 const SUGGESTION_ROUNDS: usize = 48;
 
-/// A finding across rounds: the document of its workload, its rule and its subject.
+/// Identifies a finding across rounds by its workload's document, its rule id and its subject.
 pub(super) type Key = (DocumentId, String, String);
 
-/// A fix that was applied.
+/// A fix or suggestion that was applied to an object in memory.
 #[derive(Clone)]
 pub(crate) struct Applied {
-    /// The document of the workload, in its own set.
+    /// The workload's document, within the `ManifestSet` that contains the workload.
     pub(super) owner: DocumentId,
     /// The file of the workload.
     pub(crate) file: Arc<str>,
@@ -39,16 +39,16 @@ pub(crate) struct Applied {
     /// The object that was changed: the workload, or another such as its ConfigMap.
     pub(super) changed_object: ObjectRef,
     pub(crate) fixable: FixableFinding,
-    /// The chosen alternative. Its words say where it was written.
+    /// The chosen fix or suggestion. Its `description` names the place that was edited.
     pub(crate) chosen: Alternative,
-    /// A warning for whoever applies the manifest to a cluster.
+    /// A warning for the user who applies the manifest to a cluster.
     pub(crate) note: Option<String>,
-    /// The effect of applying all fixes of its workload.
+    /// The effect on a running server of applying all fixes of this workload.
     pub(super) effect: Option<Effect>,
 }
 
 impl Applied {
-    /// Returns it as if the workload's own object had taken it.
+    /// Creates the record of a fix, with `document` as both the workload and the changed object.
     fn new(owner: DocumentId, document: &Document, fixable: FixableFinding, chosen: Alternative) -> Self {
         let (file, changed_object) = (Arc::clone(&document.file), document.name.clone());
         Self { owner, changed_file: Arc::clone(&file), file, changed_object, fixable, chosen, note: None, effect: None }
@@ -69,64 +69,67 @@ pub(super) struct ObjectChange {
 
 #[derive(Default)]
 pub(super) struct PlannedFixes {
-    /// In the order in which the fixes were applied.
+    /// The changes to objects, in the order in which the fixes were applied.
     pub(super) changes: Vec<ObjectChange>,
-    /// The changed objects as they were read.
+    /// The original content of each changed object.
     pub(super) originals: BTreeMap<DocumentId, Arc<Value>>,
     pub(super) applied: BTreeMap<Key, Applied>,
-    /// The fixes that are not applied because they change nothing, or don't end their finding.
+    /// The fixes that are not applied because they change nothing, or don't resolve their finding.
     pub(super) useless: BTreeMap<Key, Applied>,
     /// The files that may not be changed.
     pub(super) locked: BTreeSet<Arc<str>>,
-    /// The fixes that would change such a file, and the suggestions that have no place or no effect.
+    /// The fixes that would change a locked file, and the suggestions that can't be written or have no effect.
     pub(super) blocked: BTreeSet<Key>,
-    /// The findings whose alternatives would harm a server that runs.
+    /// The findings whose fixes or suggestions are withheld because they would harm a running server.
     pub(super) held: BTreeMap<Key, Danger>,
-    /// The number of fixes that are left only because they are Unsafe.
+    /// The number of fixes that are skipped only because they are Unsafe.
     pub(super) unsafe_left: usize,
-    /// The fixes that a quota has no room for, each as a sentence.
+    /// One message for each fix that would exceed a ResourceQuota.
     pub(super) over_quota: Vec<String>,
     pub(super) withheld: Vec<Withheld>,
-    /// The findings that fail after all suggestions.
+    /// The findings that still fail `check` after all suggestions are applied.
     pub(super) left: Vec<Left>,
-    /// The suggestions in a known chart's values, for the objects as they were read. Only a new rendering can apply them.
+    /// The suggestions that edit a known chart's Helm values, computed for the original objects. They can only be
+    /// applied by rendering the chart again.
     pub(super) in_values: Vec<Applied>,
     /// The sum of the memory requests before any fix, in bytes.
     pub(super) requested: u64,
-    /// The bytes that the fixes add to that sum.
+    /// The bytes that the fixes add to the total of the memory requests.
     pub(super) added_memory: u64,
 }
 
-/// The alternatives that are selected in one round.
+/// The fixes and suggestions that are selected in one round.
 #[derive(Default)]
 struct Selected<'a> {
     fixes: Vec<Due<'a>>,
     suggestions: Vec<Due<'a>>,
 }
 
-/// The end of a round.
+/// The result of one round of fixes.
 enum RoundEnd {
     Changed(BTreeMap<DocumentId, Arc<Value>>),
-    /// An earlier fix turned out to be useless, and has to be taken back.
+    /// A fix from an earlier round proved ineffective, so all fixes must be reverted and planned again.
     StartOver,
     Done,
 }
 
 impl PlannedFixes {
-    /// Takes back all earlier fixes, and applies those that are selected and not held.
+    /// Reverts all earlier fixes, and then applies the selected fixes that are not withheld until nothing changes.
     pub(super) fn settle(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
-        let quiet = policies.showing(ShownAdvice::None);
+        let without_advice = policies.showing(ShownAdvice::None);
         let mut starts_over = true;
         while starts_over {
             self.take_back(set);
             repeat_until_unchanged_with_extra_rounds(
                 if selection.suggestions.is_some() { SUGGESTION_ROUNDS } else { 0 },
-                |is_last| {
-                    // Only the advice that goes into a chart's values, or is left at the end, needs the findings that may follow.
+                |is_last_round| {
+                    // Computing advice is only needed for suggestions in a chart's values, and for findings that remain
+                    // unfixed at the end.
                     let reads_values = self.originals.is_empty() && set.anchor_file().is_some();
-                    let mut step = self.step(set, if reads_values { policies } else { &quiet }, selection, is_last);
+                    let mut step =
+                        self.step(set, if reads_values { policies } else { &without_advice }, selection, is_last_round);
                     if matches!(step, RoundEnd::Done) && !reads_values && !self.left.is_empty() {
-                        step = self.step(set, policies, selection, is_last);
+                        step = self.step(set, policies, selection, is_last_round);
                     }
                     starts_over = matches!(step, RoundEnd::StartOver);
                     let RoundEnd::Changed(drafts) = step else { return false };
@@ -141,7 +144,7 @@ impl PlannedFixes {
         }
     }
 
-    /// Returns the fixes to make by hand: those that were applied, and those that found no place.
+    /// Reverts `set`, and returns the fixes that the user must make by hand: the applied ones and the ineffective ones.
     pub(super) fn into_needed(mut self, set: &mut ManifestSet) -> Vec<Applied> {
         let mut needed = std::mem::take(&mut self.applied);
         self.take_back(set);
@@ -157,7 +160,7 @@ impl PlannedFixes {
         self.changes.clear();
     }
 
-    fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last: bool) -> RoundEnd {
+    fn step(&mut self, set: &ManifestSet, policies: &Policies, selection: &Selection, is_last_round: bool) -> RoundEnd {
         let workloads = set.workloads_under(Some(policies));
         let requested = sum_requests(&workloads);
         if self.originals.is_empty() {
@@ -165,54 +168,62 @@ impl PlannedFixes {
         }
         self.added_memory = requested.saturating_sub(self.requested);
         let Selected { fixes, suggestions } = self.select(set, policies, &workloads, selection);
-        let useless = self.useless.len();
-        for one in &fixes {
-            // Fixes that are still due in the last round undo one another.
-            if is_last || self.find_applied(one).is_some_and(|earlier| earlier.edits == one.chosen.edits) {
-                self.give_up(set, one);
+        let ineffective_count = self.useless.len();
+        for pending in &fixes {
+            // Fixes that are still pending in the last round must be undoing one another.
+            if is_last_round || self.find_applied(pending).is_some_and(|earlier| earlier.edits == pending.chosen.edits)
+            {
+                self.give_up(set, pending);
             }
         }
-        if self.useless.len() > useless {
+        if self.useless.len() > ineffective_count {
             return RoundEnd::StartOver;
         }
-        let mut due = group_by_stage(fixes, |one| Some(shared_stage(one))).next().unwrap_or_default();
-        // Of two fixes for one directive, the second is derived again from the result of the first.
+        let mut batch = group_by_stage(fixes, |pending| Some(shared_stage(pending))).next().unwrap_or_default();
+        // Only the first fix for each directive is kept. A second fix is derived again from its result in a later
+        // round.
         let mut directives = BTreeSet::new();
-        due.retain(|one| {
-            let directive = Directive::of(one).filter(|_| one.chosen.fields.is_empty());
-            directive.is_none_or(|it| directives.insert((one.owner, it.container.to_owned(), it.name.to_owned())))
+        batch.retain(|pending| {
+            let directive = Directive::of(pending).filter(|_| pending.chosen.fields.is_empty());
+            directive.is_none_or(|directive| {
+                directives.insert((pending.owner, directive.container.to_owned(), directive.name.to_owned()))
+            })
         });
-        if due.is_empty() {
+        if batch.is_empty() {
             let drafts = self.fix_services(set, policies, &workloads, selection);
             if !drafts.is_empty() {
                 return RoundEnd::Changed(drafts);
             }
-            for one in suggestions {
-                match self.find_applied(&one).filter(|earlier| earlier.trust == FixTrust::Suggested) {
-                    // A new object is in no set yet, so its finding stays.
+            for pending in suggestions {
+                match self.find_applied(&pending).filter(|earlier| earlier.trust == FixTrust::Suggested) {
+                    // A suggested new object is not added to `set`, so the finding remains although the suggestion
+                    // worked.
                     Some(earlier) if !list_new_objects(&earlier.edits).is_empty() => {}
                     Some(earlier)
-                        if earlier.description == one.chosen.description && earlier.edits == one.chosen.edits =>
+                        if earlier.description == pending.chosen.description
+                            && earlier.edits == pending.chosen.edits =>
                     {
-                        self.give_up(set, &one);
+                        self.give_up(set, &pending);
                         return RoundEnd::StartOver;
                     }
-                    _ if due.last().is_some_and(|last| last.owner == one.owner) => {}
-                    _ => due.push(one),
+                    _ if batch.last().is_some_and(|last| last.owner == pending.owner) => {}
+                    _ => batch.push(pending),
                 }
             }
         }
-        let mut round = Round::new(set, policies, &workloads, &due);
-        for one in &due {
-            match apply(&mut round, one) {
-                Some(edited) => self.record(set, &mut round.drafts, (one.owner, &one.fixable, &one.chosen), edited),
-                None => self.give_up(set, one),
+        let mut round = Round::new(set, policies, &workloads, &batch);
+        for pending in &batch {
+            match apply(&mut round, pending) {
+                Some(edited) => {
+                    self.record(set, &mut round.drafts, (pending.owner, &pending.fixable, &pending.chosen), edited)
+                }
+                None => self.give_up(set, pending),
             }
         }
-        if due.is_empty() { RoundEnd::Done } else { RoundEnd::Changed(round.drafts) }
+        if batch.is_empty() { RoundEnd::Done } else { RoundEnd::Changed(round.drafts) }
     }
 
-    /// Selects from the alternatives of all findings, and notes the reasons for those that are left.
+    /// Selects the fixes and suggestions to apply from all findings, and records why the others are skipped.
     fn select<'a>(
         &mut self,
         set: &ManifestSet,
@@ -220,35 +231,35 @@ impl PlannedFixes {
         workloads: &'a [ManifestWorkload<'a>],
         selection: &Selection,
     ) -> Selected<'a> {
-        let found = map_in_parallel(workloads, |workload| workload.find_fixable(policies, selection.least_trust()));
+        let findings = map_in_parallel(workloads, |workload| workload.find_fixable(policies, selection.least_trust()));
         let mut selected = Selected::default();
         (self.unsafe_left, self.over_quota, self.withheld, self.left) = Default::default();
         if self.originals.is_empty() {
             self.in_values.clear();
         }
-        for (workload, found) in workloads.iter().zip(found) {
+        for (workload, findings) in workloads.iter().zip(findings) {
             let owner = set.find_id(workload, workload.name()).filter(|owner| !selection.skipped.contains(owner));
             let Some((owner, document)) = owner.and_then(|owner| Some((owner, set.document(owner)?))) else { continue };
-            for fixable in found.iter().filter(|fixable| selection.includes(&fixable.finding)) {
+            for fixable in findings.iter().filter(|fixable| selection.includes(&fixable.finding)) {
                 if let Some(danger) = self.held.get(&key_of(owner, fixable)) {
                     self.left.push(Left::held(fixable, workload.anchor_file(), danger, selection));
                     continue;
                 }
-                let to_due =
+                let to_pending =
                     |chosen: &Alternative| Due { workload, owner, fixable: fixable.clone(), chosen: chosen.clone() };
                 if let Some(fix) = fixable.automatic_fix().filter(|_| !self.is_locked(set, owner)) {
-                    selected.fixes.extend(self.admit_fix(to_due(fix), document, selection));
+                    selected.fixes.extend(self.admit_fix(to_pending(fix), document, selection));
                 }
                 if !selection.wants_suggestion(fixable) {
                     continue;
                 }
-                match selection.choose_suggestion(fixable).map(to_due) {
-                    Some(due) if can_write(&due) && !self.blocked.contains(&key_of(owner, fixable)) => {
-                        selected.suggestions.push(due);
+                match selection.choose_suggestion(fixable).map(to_pending) {
+                    Some(pending) if can_write(&pending) && !self.blocked.contains(&key_of(owner, fixable)) => {
+                        selected.suggestions.push(pending);
                         continue;
                     }
-                    Some(due) if self.originals.is_empty() && !due.chosen.values.is_empty() => {
-                        self.in_values.push(Applied::new(owner, document, due.fixable, due.chosen));
+                    Some(pending) if self.originals.is_empty() && !pending.chosen.values.is_empty() => {
+                        self.in_values.push(Applied::new(owner, document, pending.fixable, pending.chosen));
                     }
                     _ => {}
                 }
@@ -258,26 +269,26 @@ impl PlannedFixes {
         selected
     }
 
-    /// Returns a fix if it is to be applied, and otherwise notes the reason.
-    fn admit_fix<'a>(&mut self, due: Due<'a>, document: &Document, selection: &Selection) -> Option<Due<'a>> {
-        let (key, finding) = (key_of(due.owner, &due.fixable), &due.fixable.finding);
-        if !selection.trusts(&due.chosen) && !selection.is_released(finding) {
-            self.unsafe_left += usize::from(due.chosen.capacity_shortage.is_none());
-        } else if let Some(why) = &due.chosen.capacity_shortage {
-            self.over_quota.push(format!("{}: {} is not fixed: {why}", finding.workload, finding.rule));
-        } else if let Some(risk) = selection.find_risk(&due) {
+    /// Returns `pending` if it should be applied. Otherwise records why it is skipped, and returns `None`.
+    fn admit_fix<'a>(&mut self, pending: Due<'a>, document: &Document, selection: &Selection) -> Option<Due<'a>> {
+        let (key, finding) = (key_of(pending.owner, &pending.fixable), &pending.fixable.finding);
+        if !selection.trusts(&pending.chosen) && !selection.is_released(finding) {
+            self.unsafe_left += usize::from(pending.chosen.capacity_shortage.is_none());
+        } else if let Some(shortage) = &pending.chosen.capacity_shortage {
+            self.over_quota.push(format!("{}: {} is not fixed: {shortage}", finding.workload, finding.rule));
+        } else if let Some(risk) = selection.find_risk(&pending) {
             self.withheld.push(Withheld::new(finding, &document.file, risk));
         } else if !self.useless.contains_key(&key) && !self.blocked.contains(&key) {
-            return Some(due);
+            return Some(pending);
         }
         None
     }
 
-    fn find_applied(&self, due: &Due) -> Option<&Alternative> {
-        self.applied.get(&key_of(due.owner, &due.fixable)).map(|applied| &applied.chosen)
+    fn find_applied(&self, pending: &Due) -> Option<&Alternative> {
+        self.applied.get(&key_of(pending.owner, &pending.fixable)).map(|applied| &applied.chosen)
     }
 
-    /// Keeps an alternative out of all later rounds.
+    /// Excludes a fix or suggestion from all later rounds.
     fn give_up(&mut self, set: &ManifestSet, Due { owner, fixable, chosen, .. }: &Due) {
         let key = key_of(*owner, fixable);
         if chosen.trust == FixTrust::Suggested {
@@ -287,7 +298,7 @@ impl PlannedFixes {
         }
     }
 
-    /// Fixes the Services that no workload names, as admission would.
+    /// Fixes the Services that are not the governing Service of any workload, as the webhook would on their creation.
     fn fix_services(
         &mut self,
         set: &ManifestSet,
@@ -304,7 +315,7 @@ impl PlannedFixes {
         for document in set.ids_of_kind("Service").filter(|service| !skipped.contains(service)) {
             let Some(service) = set.document(document).map(Document::value) else { continue };
             let fixable = engine::find_fixable_finding_on_new_service(policies, service);
-            let Some(fixable) = fixable.filter(|one| selection.includes(&one.finding)) else { continue };
+            let Some(fixable) = fixable.filter(|fixable| selection.includes(&fixable.finding)) else { continue };
             if selection.protects() {
                 let file = set.anchor_file().or(set.document(document).map(|service| &*service.file));
                 self.left.push(Left::for_service(&fixable, file.unwrap_or_default()));
@@ -338,9 +349,9 @@ impl PlannedFixes {
             return;
         }
         for Edited { document, object, description } in edits {
-            let Some((own, changed)) = set.document(owner).zip(set.document(document)) else { continue };
+            let Some((workload_document, changed)) = set.document(owner).zip(set.document(document)) else { continue };
             let mut applied = Applied::new(owner, changed, fixable.clone(), chosen.clone());
-            applied.file = Arc::clone(&own.file);
+            applied.file = Arc::clone(&workload_document.file);
             applied.note = warn_of_immutable(&changed.name, changed.value(), &object);
             applied.chosen.description = description.unwrap_or(applied.chosen.description);
             let old = drafts.insert(document, Arc::clone(&object)).unwrap_or_else(|| Arc::clone(changed.value()));
@@ -354,24 +365,25 @@ pub(super) fn key_of(owner: DocumentId, fixable: &FixableFinding) -> Key {
     (owner, fixable.finding.rule.to_string(), fixable.finding.subject.clone())
 }
 
-/// Merges stages, since each round reads all files again. Requests and maxmemory depend on the limit, and a startupProbe on
-/// maxmemory and the other probes.
-fn shared_stage(due: &Due) -> Stage {
-    match stage_of_finding(&due.fixable.finding) {
+/// Returns the stage in which a fix is applied. Stages are merged, since each round reads all workloads again. Three
+/// remain, because requests and maxmemory depend on the limit, and a startupProbe on maxmemory and the other probes.
+fn shared_stage(pending: &Due) -> Stage {
+    match stage_of_finding(&pending.fixable.finding) {
         Some(Stage::Limit) => Stage::Limit,
         Some(Stage::Request | Stage::Maxmemory | Stage::Probes) => Stage::Request,
         Some(Stage::Network | Stage::Topology) | None => Stage::Network,
     }
 }
 
-/// Returns false for a suggestion that the workload's objects have no safe place for. Only a YAML file takes a new object.
-fn can_write(due: &Due) -> bool {
-    let takes_objects = !due.workload.is_rendered() && !due.workload.file().ends_with(".json");
-    let has_place = takes_objects || list_new_objects(&due.chosen.edits).is_empty();
-    has_place && due.chosen.values.is_empty() && !may_lose_snapshots(due)
+/// Returns false if a suggestion can't safely be written into the workload's manifests. A new object can only be added
+/// to a plain YAML file.
+fn can_write(pending: &Due) -> bool {
+    let takes_objects = !pending.workload.is_rendered() && !pending.workload.file().ends_with(".json");
+    let has_place = takes_objects || list_new_objects(&pending.chosen.edits).is_empty();
+    has_place && pending.chosen.values.is_empty() && !may_lose_snapshots(pending)
 }
 
-/// Says so if the API server refuses the change as an update.
+/// Returns a warning if the API server would refuse the change from `old` to `new` as an update.
 fn warn_of_immutable(name: &ObjectRef, old: &Value, new: &Value) -> Option<String> {
     let is_changed = |at: &str| Pointer::new(at).find(old) != Pointer::new(at).find(new);
     if is_changed("/spec/clusterIP") {

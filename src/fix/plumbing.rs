@@ -1,10 +1,10 @@
-//! Recognises the additions by which a chart brings its first extra directive to the server.
+//! Recognises the volumes, mounts and script lines that a chart adds when it is given its first extra Redis directive.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Pointer, list, text};
 
-/// Returns a workload without the volumes of these ConfigMaps, and without their mounts.
+/// Returns a copy of `workload` without the volumes of `config_maps` and without their mounts.
 pub(super) fn unmount(workload: &Value, config_maps: &[&str]) -> Value {
     let mut workload = workload.clone();
     let Some(pod) = workload.pointer_mut("/spec/template/spec") else { return workload };
@@ -31,8 +31,8 @@ pub(super) fn unmount(workload: &Value, config_maps: &[&str]) -> Value {
     workload
 }
 
-/// Returns true for a line of a script that appends no directive itself: the frame of a here-document, or an `echo` of a
-/// blank line or a comment.
+/// Returns true for a script line that is only boilerplate around appended directives: the start or end of a
+/// here-document, or an `echo` of a blank line or a comment.
 pub(super) fn is_frame_of_appended_text(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
     match words.as_slice() {

@@ -1,7 +1,7 @@
 //! Fixes a repository that has Kustomize overlays and Helm charts beside its plain manifests.
 //!
-//! An object that Flux or Argo CD may patch in ways that were not applied is not edited: a maxmemory that fits its written
-//! limit would be wrong under another.
+//! An object is not edited if Flux or Argo CD may patch it in ways that Plimsoll did not apply. A maxmemory that fits
+//! the limit in the file would be wrong under a patched limit.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -15,17 +15,19 @@ use super::waiting::find_waiting;
 use crate::manifests::Project;
 use crate::policy::Policies;
 
-/// Computes the fixed files of a project, and writes none. Of the files of overlays, only the `editable` change.
+/// Computes the fixed files of a project without writing them. An overlay's file changes only if it is in
+/// `editable_files`.
 pub(crate) fn fix_project(
     project: &mut Project,
-    editable: &BTreeSet<PathBuf>,
+    editable_files: &BTreeSet<PathBuf>,
     policies: &Policies,
     selection: &Selection,
 ) -> Outcome {
     let waiting = find_waiting(project.sets(), policies, selection);
-    // Releases come first: their edits replace renderings, whose remaining fixes are listed afterwards.
-    let mut releases = fix_all_releases(project, editable, policies, selection);
-    let others = fix_manifests_and_overlays(project, editable, policies, selection);
+    // Helm releases are fixed first, because their edits replace renderings, whose remaining fixes are listed
+    // afterwards.
+    let mut releases = fix_all_releases(project, editable_files, policies, selection);
+    let others = fix_manifests_and_overlays(project, editable_files, policies, selection);
     drop_superseded(&mut releases, &others, project);
     let mut outcome = others.with_releases(releases);
     outcome.waiting = waiting;
@@ -34,14 +36,14 @@ pub(crate) fn fix_project(
 
 fn fix_manifests_and_overlays(
     project: &mut Project,
-    editable: &BTreeSet<PathBuf>,
+    editable_files: &BTreeSet<PathBuf>,
     policies: &Policies,
     selection: &Selection,
 ) -> Outcome {
     let mut outcome = fix_plain(project, policies, selection);
     outcome.is_partial |= project.unjudged.has_reported();
     let patched: Vec<_> = project.renderings.iter().map(|set| project.patches.find_changed(set, policies)).collect();
-    let mut overlays = fix_overlays(project, editable, &patched, (policies, selection));
+    let mut overlays = fix_overlays(project, editable_files, &patched, (policies, selection));
     outcome.append(std::mem::take(&mut overlays.outcome));
     for (index, (rendering, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
         outcome.is_partial |= rendering.unread_redis > 0 || !rendering.list_passed_over().is_empty();
@@ -70,7 +72,7 @@ fn fix_manifests_and_overlays(
     outcome
 }
 
-/// Fixes the plain manifests, and lists the fixes of those that Flux or Argo CD may patch.
+/// Fixes the plain manifests. For objects that Flux or Argo CD may patch, the fixes are only listed.
 fn fix_plain(project: &mut Project, policies: &Policies, selection: &Selection) -> Outcome {
     let mut unpatched =
         Selection { skipped: project.patches.find_changed(&project.plain, policies), ..selection.clone() };

@@ -1,5 +1,5 @@
-//! Proves an edit of a chart's or an overlay's sources, by comparing three renderings: the one before the edit, that one
-//! with its fixes applied in memory, and the one after the edit.
+//! Verifies an edit of a chart's or an overlay's source files by comparing three renderings: the original, the original
+//! with the fixes applied in memory (`intended`), and the rendering after the edit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,21 +17,21 @@ use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::PURPOSE;
 use crate::rules::{Edit, RuleId, Severity};
 
-/// The shortest digest in a checksum annotation.
+/// The minimum number of hex digits for an annotation's value to count as a checksum.
 const MIN_DIGEST: usize = 8;
 
 /// The eviction policy of a server that sets none.
 const DEFAULT_POLICY: &str = "noeviction";
 const POLICY: &str = "maxmemory-policy";
 
-/// The objects of a set at one moment, with their findings.
+/// A snapshot of the objects that a chart or overlay renders, with their findings.
 #[derive(Clone)]
 pub(super) struct Rendering {
     objects: BTreeMap<ObjectRef, Arc<Value>>,
     findings: BTreeSet<FindingId>,
     /// The findings of medium or high severity.
     serious: BTreeSet<FindingId>,
-    /// The known maxmemory by workload and server.
+    /// The maxmemory in bytes of each server, by workload and container name; `None` if it is unset or unknown.
     maxmemory: BTreeMap<(ObjectRef, String), Option<u64>>,
 }
 
@@ -46,8 +46,9 @@ impl Rendering {
                 findings.insert(FindingId::of(&judged.finding));
                 serious.extend((judged.finding.severity >= Severity::Medium).then(|| FindingId::of(&judged.finding)));
             }
-            findings
-                .extend(workload.find_fixable(policies, FixTrust::Unsafe).iter().map(|it| FindingId::of(&it.finding)));
+            findings.extend(
+                workload.find_fixable(policies, FixTrust::Unsafe).iter().map(|fixable| FindingId::of(&fixable.finding)),
+            );
             for server in workload.workload.servers() {
                 let bytes = server.config.as_ref().and_then(|config| Some(config.maxmemory.value()?.value));
                 maxmemory.insert((workload.workload.object.clone(), server.name.clone()), bytes);
@@ -64,7 +65,7 @@ impl Rendering {
         self.objects.get(name).map(|object| &**object)
     }
 
-    /// Finds an object by its name, or by the name that Kustomize gave it for other content.
+    /// Finds an object by name. A generated ConfigMap also matches if only Kustomize's hash suffix differs.
     fn find_counterpart(&self, name: &ObjectRef) -> Option<(&ObjectRef, &Arc<Value>)> {
         self.objects.get_key_value(name).or_else(|| {
             let stem = strip_hash(&name.name).filter(|_| name.kind == "ConfigMap")?;
@@ -75,7 +76,7 @@ impl Rendering {
     }
 }
 
-/// The reason that an edit is not made.
+/// The reason why an edit of source files fails verification and is not written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Disproof {
     #[error("it would add or remove {0}")]
@@ -92,9 +93,9 @@ pub(super) enum Disproof {
     Refused(ObjectRef),
 }
 
-/// The terms on which values of a known chart may change all that the chart derives from them.
+/// The conditions for the lenient check of an edit to a known chart's values, which may change any derived field.
 pub(super) struct Tolerance<'a> {
-    /// The rules whose findings the advice has announced.
+    /// The rules whose new findings are accepted, because the advice has warned of them.
     pub(super) announced: &'a [RuleId],
     pub(super) is_new: bool,
 }
@@ -104,21 +105,23 @@ pub(super) struct Tolerance<'a> {
 pub(super) struct Proof {
     pub(super) before: Rendering,
     intended: Rendering,
-    /// The names and values of the fixes' directives. The sources may deliver them in another place than `intended`.
+    /// The Redis directives that the fixes set. The edited sources may deliver them in another place than `intended`
+    /// does.
     directives: Vec<DirectiveWords>,
-    /// The findings that only appear after another fix, as a replica's buffer does after a maxmemory.
+    /// The findings that only appear after another fix, such as a replica buffer finding after a maxmemory is set.
     later: Vec<FindingId>,
-    /// The places that differ between two renderings of the same sources. The root stands for a random name.
+    /// The fields that differ between two renderings of the same sources. A root pointer means that the object's name
+    /// is random.
     random: BTreeSet<(ObjectRef, Pointer)>,
 }
 
 impl Proof {
-    /// `intended` is `before` with the fixes `fixed`.
-    pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixed: impl Iterator<Item = &'a Applied>) -> Self {
-        let fixed: Vec<&Applied> = fixed.collect();
-        let later = fixed.iter().map(|one| FindingId::of(&one.fixable.finding)).filter(|id| !before.has(id)).collect();
+    /// Creates the check for one edit. `intended` is the rendering `before` with `fixes` applied in memory.
+    pub(super) fn new<'a>(before: Rendering, intended: Rendering, fixes: impl Iterator<Item = &'a Applied>) -> Self {
+        let fixes: Vec<&Applied> = fixes.collect();
+        let later = fixes.iter().map(|fix| FindingId::of(&fix.fixable.finding)).filter(|id| !before.has(id)).collect();
         let mut directives = Vec::new();
-        for edit in fixed.iter().flat_map(|one| &one.chosen.edits) {
+        for edit in fixes.iter().flat_map(|fix| &fix.chosen.edits) {
             if let Edit::Directive { name, value, .. } = edit {
                 let [name, value] = [name, value].map(|text| list_words(Some(&text.as_str().into())));
                 directives.push(DirectiveWords { name, value });
@@ -127,43 +130,52 @@ impl Proof {
         Self { before, intended, directives, later, random: BTreeSet::new() }
     }
 
-    /// Allows changes wherever a second rendering of the unchanged sources differs, as random passwords do.
-    pub(super) fn allow_random(&mut self, again: &Rendering) {
+    /// Allows changes to every field that differs in a second rendering of the unchanged sources, such as a random
+    /// password.
+    pub(super) fn allow_random(&mut self, second_rendering: &Rendering) {
         for (name, old) in &self.before.objects {
-            let places = again.object(name).map_or_else(|| vec![Pointer::root()], |new| list_differences(old, new));
+            let places =
+                second_rendering.object(name).map_or_else(|| vec![Pointer::root()], |new| list_differences(old, new));
             self.random.extend(places.into_iter().map(|at| (name.clone(), at)));
         }
     }
 
-    /// Lets an edit bring a finding that a later edit may end.
+    /// Allows the edit to introduce `finding`, which a later edit may resolve.
     pub(super) fn allow_finding(&mut self, finding: &FindingId) {
         self.intended.findings.insert(finding.clone());
     }
 
-    /// Takes over the random places of the proof whose edit led to this one's `before`.
-    pub(super) fn inherit_random(&mut self, earlier: &Self) {
-        self.random.clone_from(&earlier.random);
-        let renamed = self.before.objects.keys().filter(|name| earlier.before.find_counterpart(name).is_none());
+    /// Copies the random fields from `previous`, which verified the edit that produced `self.before`.
+    pub(super) fn inherit_random(&mut self, previous: &Self) {
+        self.random.clone_from(&previous.random);
+        let renamed = self.before.objects.keys().filter(|name| previous.before.find_counterpart(name).is_none());
         self.random.extend(renamed.map(|name| (name.clone(), Pointer::root())));
     }
 
-    /// Checks that only intended places changed, that no finding is new, and that the findings `gone` are.
-    pub(super) fn check(&self, after: &Rendering, gone: &[FindingId]) -> Result<(), Disproof> {
+    /// Checks that only the intended fields changed, that no finding is new, and that `resolved_findings` no longer
+    /// appear.
+    pub(super) fn check(&self, after: &Rendering, resolved_findings: &[FindingId]) -> Result<(), Disproof> {
         self.check_objects(after)?;
         for (server, bytes) in &after.maxmemory {
             if [&self.before, &self.intended].iter().all(|known| known.maxmemory.get(server) != Some(bytes)) {
                 return Err(Disproof::Maxmemory(server.0.clone()));
             }
         }
-        let mut new = after.findings.iter().filter(|one| !self.before.has(one) && !self.intended.has(one));
-        // Halfway to `intended`, a workload has findings that its later fixes end.
-        if let Some(new) = new.find(|one| !self.later.iter().any(|id| id.workload == one.workload && after.has(id))) {
+        let mut new = after.findings.iter().filter(|finding| !self.before.has(finding) && !self.intended.has(finding));
+        // A new finding is tolerated while its workload still has follow-up fixes to come, which will resolve it.
+        if let Some(new) =
+            new.find(|finding| !self.later.iter().any(|id| id.workload == finding.workload && after.has(id)))
+        {
             return Err(Disproof::NewFinding(new.clone().into()));
         }
-        gone.iter().find(|one| after.has(one)).map_or(Ok(()), |stays| Err(Disproof::FindingStays(stays.clone().into())))
+        resolved_findings
+            .iter()
+            .find(|finding| after.has(finding))
+            .map_or(Ok(()), |remaining| Err(Disproof::FindingStays(remaining.clone().into())))
     }
 
-    /// Checks only that nothing gets worse: no server goes, no serious finding is new, and the API server takes the update.
+    /// Checks only that nothing gets worse: no server or known maxmemory disappears, no unannounced serious finding
+    /// appears, and the API server would accept the update.
     pub(super) fn check_outcome(&self, after: &Rendering, tolerance: &Tolerance) -> Result<(), Disproof> {
         for (server, bytes) in &self.before.maxmemory {
             match after.maxmemory.get(server) {
@@ -184,7 +196,8 @@ impl Proof {
         Ok(())
     }
 
-    /// Lists the workloads that have got their intended number of Pods. Charts derive scripts and Services from it.
+    /// Lists the workloads whose `replicas` changed to the intended number. Charts derive scripts and Services from
+    /// that number.
     fn list_scaled(&self, after: &Rendering) -> Vec<&ObjectRef> {
         let count = |rendering: &Rendering, name| rendering.object(name)?.pointer("/spec/replicas")?.as_u64();
         let mut names: Vec<&ObjectRef> = self.before.objects.keys().collect();
@@ -234,12 +247,13 @@ impl Proof {
         Ok(())
     }
 
-    fn allows(&self, place: &Difference) -> bool {
-        let Difference { at, old, new, intended } = *place;
+    fn allows(&self, difference: &Difference) -> bool {
+        let Difference { at, old, new, intended } = *difference;
         if new == intended || new.zip(intended).is_some_and(|(new, intended)| is_same_amount(new, intended)) {
             return true;
         }
-        // Charts derive both timeouts of a probe from one value, so they may be off by a second.
+        // Charts derive both timeouts of a probe from one value, so a timeout may differ from the intended one by a
+        // second.
         if old != intended && at.as_str().contains("Probe/") && new.is_some_and(|new| !new.is_array()) {
             return true;
         }
@@ -258,7 +272,8 @@ impl Proof {
     fn differs_only_in_directives(&self, old: Option<&Value>, new: Option<&Value>) -> bool {
         let old = list_words(old);
         let mut new = list_words(new);
-        // A chart's key for maxmemory may write a policy too. Redis' default changes nothing.
+        // A chart's key for maxmemory may also write `maxmemory-policy noeviction`, which is the default and is
+        // ignored.
         if !old.iter().any(|word| is_name(word, POLICY))
             && !self.directives.iter().any(|directive| directive.name == [POLICY])
             && let Some(at) = new.windows(2).position(|pair| pair == [POLICY, DEFAULT_POLICY])
@@ -269,7 +284,7 @@ impl Proof {
         sets_directive && self.drop_directives(&old) == self.drop_directives(&new)
     }
 
-    /// Returns the words without the fixes' directives, whatever their values.
+    /// Returns `words` without the directives that the fixes set, whatever values those directives have.
     fn drop_directives<'w>(&self, words: &'w [String]) -> Vec<&'w String> {
         let (mut kept, mut rest) = (Vec::new(), words);
         while let Some(word) = rest.first() {
@@ -283,7 +298,7 @@ impl Proof {
     }
 }
 
-/// The words of a directive. The name of a limit on an output buffer has two, and its value three.
+/// A Redis directive split into words. For `client-output-buffer-limit`, the name has two words and the value three.
 #[derive(Clone)]
 struct DirectiveWords {
     name: Vec<String>,
@@ -300,14 +315,14 @@ impl DirectiveWords {
     }
 
     fn is_set_in(&self, words: &[String]) -> bool {
-        words.windows(self.count()).any(|some| {
-            let mut values = some.iter().skip(self.name.len()).zip(&self.value);
-            self.is_named_at(some) && values.all(|(set, value)| means_the_same(set, value))
+        words.windows(self.count()).any(|window| {
+            let mut values = window.iter().skip(self.name.len()).zip(&self.value);
+            self.is_named_at(window) && values.all(|(written, value)| means_the_same(written, value))
         })
     }
 }
 
-/// One place in the three renderings.
+/// The values of one field in the original, the edited and the intended rendering.
 #[derive(Clone, Copy)]
 struct Difference<'a> {
     at: &'a Pointer,
@@ -316,19 +331,22 @@ struct Difference<'a> {
     intended: Option<&'a Value>,
 }
 
-/// Returns true if the Pod template gets the purpose that is intended for its workload.
-fn annotates_pods_instead(place: &Difference, intended: &Value) -> bool {
-    *place.at == Pointer::new("/spec/template/metadata/annotations").key(PURPOSE)
-        && place.new == Pointer::new("/metadata/annotations").key(PURPOSE).find(intended)
+/// Returns true if the edit puts the purpose annotation on the Pod template, while the fix intended it for the
+/// workload.
+fn annotates_pods_instead(difference: &Difference, intended: &Value) -> bool {
+    *difference.at == Pointer::new("/spec/template/metadata/annotations").key(PURPOSE)
+        && difference.new == Pointer::new("/metadata/annotations").key(PURPOSE).find(intended)
 }
 
-fn is_same_amount(one: &Value, other: &Value) -> bool {
-    let [one, other] = [one, other].map(plain);
-    !one.is_empty()
-        && (means_the_same(&one, &other) || Quantity::parse(&one).is_ok_and(|it| Quantity::parse(&other) == Ok(it)))
+fn is_same_amount(first: &Value, second: &Value) -> bool {
+    let [first, second] = [first, second].map(plain);
+    !first.is_empty()
+        && (means_the_same(&first, &second)
+            || Quantity::parse(&first).is_ok_and(|quantity| Quantity::parse(&second) == Ok(quantity)))
 }
 
-/// Returns true for a checksum annotation, which may be new, and for the name of a generated ConfigMap.
+/// Returns true if the field is a hash of other content: a checksum annotation, which may be new, or the name of a
+/// generated ConfigMap.
 fn is_derived_from_content(at: &Pointer, old: Option<&str>, new: &str) -> bool {
     let is_digest = |text: &str| text.len() >= MIN_DIGEST && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     if at.as_str().contains("/metadata/annotations/") {
@@ -341,7 +359,7 @@ fn is_name(word: &str, directive: &str) -> bool {
     word.trim_start_matches('-').eq_ignore_ascii_case(directive)
 }
 
-/// An empty item of a list is a word too, as the value of `--save` is.
+/// Splits one item of an argument list into words. An empty item counts as a word, as in `--save ""`.
 fn list_words_of_item(item: &Value) -> Vec<String> {
     if item == "" { vec![String::new()] } else { list_words(Some(item)) }
 }

@@ -1,4 +1,4 @@
-//! Replaces a file in one step, so that no reader and no crash finds half of it.
+//! Replaces a file atomically, so that neither a concurrent reader nor a crash sees a half-written file.
 
 use std::fs;
 use std::io::Write as _;
@@ -6,26 +6,29 @@ use std::io::Write as _;
 use super::cause::Cause;
 use super::file::EditedFile;
 
-/// Writes the new bytes beside the file that the name leads to, and renames them over it. A symbolic link stays one.
+/// Writes the new bytes to a temporary file, and renames it over the original. For a symbolic link, the target is
+/// replaced and the link is kept.
 pub(super) fn replace_file(file: &EditedFile) -> Result<(), Cause> {
     if file.old_bytes.is_empty() && fs::symlink_metadata(&*file.name).is_err() {
         return Ok(fs::File::create_new(&*file.name)?.write_all(&file.new_bytes)?);
     }
-    let real = fs::canonicalize(&*file.name)?;
-    let metadata = fs::metadata(&real)?;
-    let mut new = tempfile::Builder::new().prefix(".plimsoll-").tempfile_in(real.parent().unwrap_or(&real))?;
-    new.write_all(&file.new_bytes)?;
+    let real_path = fs::canonicalize(&*file.name)?;
+    let metadata = fs::metadata(&real_path)?;
+    let mut temporary =
+        tempfile::Builder::new().prefix(".plimsoll-").tempfile_in(real_path.parent().unwrap_or(&real_path))?;
+    temporary.write_all(&file.new_bytes)?;
     #[cfg(unix)]
     {
         use std::os::unix::fs::{MetadataExt as _, fchown};
-        // Only root may give a file away; any member of its group can keep that.
-        let _ = fchown(new.as_file(), None, Some(metadata.gid()));
-        let _ = fchown(new.as_file(), Some(metadata.uid()), None);
+        // The group is set separately: only root may change a file's owner, but any member of the group may set the
+        // group.
+        let _ = fchown(temporary.as_file(), None, Some(metadata.gid()));
+        let _ = fchown(temporary.as_file(), Some(metadata.uid()), None);
     }
-    new.as_file().set_permissions(metadata.permissions())?;
-    new.as_file().sync_all()?;
-    if fs::read(&real)? != file.old_bytes {
+    temporary.as_file().set_permissions(metadata.permissions())?;
+    temporary.as_file().sync_all()?;
+    if fs::read(&real_path)? != file.old_bytes {
         return Err(Cause::ChangedMeanwhile);
     }
-    new.persist(&real).map(drop).map_err(|error| Cause::Io(error.error))
+    temporary.persist(&real_path).map(drop).map_err(|error| Cause::Io(error.error))
 }

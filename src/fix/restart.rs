@@ -1,4 +1,5 @@
-//! Compares the models before and after an edit, to tell a restart that gains too little or that must not meet another.
+//! Compares a workload before and after an edit, to detect Pod restarts that gain too little, or that must not coincide
+//! with another workload's restart.
 
 use serde_json::Value;
 
@@ -12,13 +13,13 @@ use crate::workload::{Container, Topology, Workload};
 /// The eviction policy of a server that sets none.
 const DEFAULT_POLICY: &str = "noeviction";
 
-/// Returns true if the Pods get nothing but CPU values, and the eviction policy that they have by default.
+/// Returns true if the edit changes the Pod template only by CPU values or by writing out the default eviction policy.
 pub(super) fn is_needless(old: &ManifestWorkload, new: &ManifestWorkload) -> bool {
     let mut writes_default = false;
-    for (was, is) in old.workload.redis_containers().zip(new.workload.redis_containers()) {
-        let is_default = find_first_policy(was, is) == Some(DEFAULT_POLICY);
+    for (old_server, new_server) in old.workload.redis_containers().zip(new.workload.redis_containers()) {
+        let is_default = find_first_policy(old_server, new_server) == Some(DEFAULT_POLICY);
         let skipped = is_default.then_some(MAXMEMORY_POLICY);
-        if list_directives(was, skipped) != list_directives(is, skipped) {
+        if list_directives(old_server, skipped) != list_directives(new_server, skipped) {
             return false;
         }
         writes_default |= is_default;
@@ -29,7 +30,7 @@ pub(super) fn is_needless(old: &ManifestWorkload, new: &ManifestWorkload) -> boo
     (writes_default || !places.is_empty()) && places.iter().all(is_minor)
 }
 
-/// Returns true if a server gets its first eviction policy, which does nothing since it has no maxmemory.
+/// Returns true if the edit gives a server its first eviction policy, which has no effect without a maxmemory.
 pub(super) fn gets_idle_policy(old: &Container, new: &Container) -> bool {
     find_first_policy(old, new).is_some() && lacks_maxmemory(new)
 }
@@ -38,27 +39,27 @@ pub(super) fn lacks_maxmemory(server: &Container) -> bool {
     read_maxmemory(server).is_none() && server.config.as_ref().is_some_and(|config| config.maxmemory.is_known())
 }
 
-/// Returns true if a workload of Sentinels without servers watches the servers of another, or may.
-pub(super) fn may_watch(watching: &Workload, servers: &Workload) -> bool {
-    let Some(sentinels) = &watching.sentinels else { return false };
-    if watching.servers().next().is_some()
-        || servers.servers().next().is_none()
-        || servers.topology == Topology::Cluster
+/// Returns true if `sentinel_workload` has only Sentinels, and they may monitor the servers of `server_workload`.
+pub(super) fn may_watch(sentinel_workload: &Workload, server_workload: &Workload) -> bool {
+    let Some(sentinels) = &sentinel_workload.sentinels else { return false };
+    if sentinel_workload.servers().next().is_some()
+        || server_workload.servers().next().is_none()
+        || server_workload.topology == Topology::Cluster
     {
         return false;
     }
-    if let Some(known) = &servers.watched_by
-        && *known == watching.object
+    if let Some(known) = &server_workload.watched_by
+        && *known == sentinel_workload.object
     {
         return true;
     }
     let mut hosts = sentinels.masters.iter().map(|master| master.host.as_str());
-    let namespace = servers.object.namespace.as_str();
-    if namespace != watching.object.namespace {
+    let namespace = server_workload.object.namespace.as_str();
+    if namespace != sentinel_workload.object.namespace {
         return hosts.any(|host| host.split('.').skip(1).any(|label| label == namespace));
     }
-    // A master may look standalone, since its replicas are in another workload.
-    servers.topology != Topology::Standalone || hosts.all(|host| has_placeholder(host.as_bytes()))
+    // A master may look standalone if its replicas are in another workload.
+    server_workload.topology != Topology::Standalone || hosts.all(|host| has_placeholder(host.as_bytes()))
 }
 
 fn find_first_policy<'a>(old: &Container, new: &'a Container) -> Option<&'a str> {
@@ -68,23 +69,25 @@ fn find_first_policy<'a>(old: &Container, new: &'a Container) -> Option<&'a str>
     Some(&new.config.as_ref()?.maxmemory_policy.value()?.value)
 }
 
-fn list_directives<'a>(redis: &'a Container, skipped: Option<&str>) -> Vec<(&'a str, &'a [Word])> {
+fn list_directives<'a>(redis: &'a Container, skipped_directive: Option<&str>) -> Vec<(&'a str, &'a [Word])> {
     let mut directives = Vec::new();
     for line in StartVariant::all(redis).flat_map(StartVariant::lines_read) {
-        if Some(&*line.name) != skipped {
+        if Some(&*line.name) != skipped_directive {
             directives.push((&*line.name, line.words.as_slice()));
         }
     }
     directives
 }
 
-/// A chart's preset has ephemeral storage too, which goes when its values are written out for the CPU.
-fn is_cpu(place: &Pointer, old: &Value) -> bool {
-    let is_dropped_storage = place.as_str().ends_with("/ephemeral-storage") && place.find(old).is_some();
+/// Returns true if the changed field is a CPU request or limit. A removed `ephemeral-storage` also counts, because a
+/// chart's resource preset loses it when explicit CPU values replace the preset.
+fn is_cpu(place: &Pointer, old_object: &Value) -> bool {
+    let is_dropped_storage = place.as_str().ends_with("/ephemeral-storage") && place.find(old_object).is_some();
     place.as_str().contains("/resources/") && (place.as_str().ends_with("/cpu") || is_dropped_storage)
 }
 
-/// An annotation may hold the checksum of a ConfigMap.
+/// Returns true if adding a directive may change this field: `args`, `command`, `env`, or an annotation, which may
+/// contain a ConfigMap's checksum.
 fn may_deliver_directive(place: &Pointer) -> bool {
     let mut keys = place.segments().skip_while(|key| key != "containers" && key != "metadata");
     match keys.next().as_deref() {
@@ -99,7 +102,7 @@ mod tests {
     use super::is_needless;
     use crate::manifests::ManifestSet;
 
-    fn read(fields: &str) -> ManifestSet {
+    fn read_deployment(fields: &str) -> ManifestSet {
         let text = format!(
             "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: a}}, \
              spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:8.2.9', {fields}}}]}}}}}}}}"
@@ -108,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn only_cpu_values_and_the_default_policy_are_needless() {
+    fn restart_is_needless_only_for_cpu_values_and_the_default_policy() {
         let evicting = "args: [--maxmemory-policy, allkeys-lru]";
         let keeping = "args: [--maxmemory-policy, noeviction]";
         for (old, new, expected) in [
@@ -121,7 +124,7 @@ mod tests {
             ("args: []", "args: [], resources: {requests: {cpu: 250m, memory: 1Gi}}", false),
             ("args: []", "args: [--maxmemory-policy, noeviction], readinessProbe: {tcpSocket: {port: 6379}}", false),
         ] {
-            let sets = [read(old), read(new)];
+            let sets = [read_deployment(old), read_deployment(new)];
             assert_eq!(is_needless(&sets[0].workloads()[0], &sets[1].workloads()[0]), expected, "{old} to {new}");
         }
     }

@@ -1,4 +1,4 @@
-//! The fixes that are applied together, and the objects as they have left them so far.
+//! The state of one round of fixes: the fixes that are applied together, and the objects that they have changed so far.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::patch;
 use crate::policy::Policies;
 use crate::rules::Fix;
 
-/// A finding of one workload, with the alternative that was chosen for it.
+/// A finding of one workload, with the fix or suggestion that was chosen for it and is about to be applied.
 #[derive(Clone)]
 pub(super) struct Due<'a> {
     pub(super) workload: &'a ManifestWorkload<'a>,
@@ -23,7 +23,7 @@ pub(super) struct Due<'a> {
 }
 
 impl Due<'_> {
-    /// Returns an object with the chosen edits, as admission makes them.
+    /// Returns a copy of `object` with the chosen edits, applied as the webhook would apply them.
     pub(super) fn patch(&self, object: &Value) -> Option<Value> {
         let fix = Fix { edits: self.chosen.edits.clone(), ..Fix::unsafe_("") };
         let mut object = object.clone();
@@ -32,11 +32,11 @@ impl Due<'_> {
     }
 }
 
-/// An object with one more fix.
+/// An object after one more fix was applied to it.
 pub(super) struct Edited {
     pub(super) document: DocumentId,
     pub(super) object: Arc<Value>,
-    /// Words for the change, if it is not made where the fix's description says.
+    /// A replacement for the fix's description, if the edit was made in another place than that description names.
     pub(super) description: Option<String>,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct Round<'a> {
     pub(super) policies: &'a Policies,
     pub(super) due: &'a [Due<'a>],
     /// The workloads that refer to each ConfigMap.
-    readers: BTreeMap<DocumentId, Vec<&'a ManifestWorkload<'a>>>,
+    config_map_readers: BTreeMap<DocumentId, Vec<&'a ManifestWorkload<'a>>>,
     /// The objects that this round has changed.
     pub(super) drafts: BTreeMap<DocumentId, Arc<Value>>,
 }
@@ -55,7 +55,7 @@ impl<'a> Round<'a> {
         set: &'a ManifestSet,
         policies: &'a Policies,
         workloads: &'a [ManifestWorkload<'a>],
-        due: &'a [Due<'a>],
+        pending_fixes: &'a [Due<'a>],
     ) -> Self {
         let mut readers: BTreeMap<DocumentId, Vec<&ManifestWorkload>> = BTreeMap::new();
         for workload in workloads {
@@ -63,20 +63,20 @@ impl<'a> Round<'a> {
                 readers.entry(document).or_default().push(workload);
             }
         }
-        Self { set, policies, due, readers, drafts: BTreeMap::new() }
+        Self { set, policies, due: pending_fixes, config_map_readers: readers, drafts: BTreeMap::new() }
     }
 
-    /// Returns an object with the fixes so far.
+    /// Returns an object as this round has changed it so far.
     pub(super) fn object(&self, document: DocumentId) -> Option<&Arc<Value>> {
         self.drafts.get(&document).or_else(|| Some(self.set.document(document)?.value()))
     }
 
     pub(super) fn readers(&self, config_map: DocumentId) -> &[&'a ManifestWorkload<'a>] {
-        self.readers.get(&config_map).map_or(&[], Vec::as_slice)
+        self.config_map_readers.get(&config_map).map_or(&[], Vec::as_slice)
     }
 }
 
-/// Names the ConfigMaps that the model of a workload was read from.
+/// Lists the ConfigMaps that were read to build the workload's model.
 pub(super) fn config_maps<'w>(workload: &'w ManifestWorkload) -> impl Iterator<Item = &'w ObjectRef> {
     workload.workload.references.iter().filter_map(|lookup| match lookup {
         Lookup::Object(name) if name.kind == "ConfigMap" => Some(name),

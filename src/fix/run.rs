@@ -1,7 +1,7 @@
 //! Plans fixes, and edits the texts of their files.
 //!
-//! A fix in one file may depend on one in another, as a maxmemory in a ConfigMap does on a new limit. So if a file is
-//! refused, all fixes are planned again without it.
+//! A fix in one file may depend on a fix in another: a maxmemory in a ConfigMap depends on a new memory limit. So if
+//! one file can't be edited, all fixes are planned again without that file.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -29,41 +29,43 @@ use crate::yaml::Diagnostic;
 /// The result of fixing a set of manifests.
 #[derive(Default)]
 pub(crate) struct Outcome {
-    /// The files that change, by name.
+    /// The edited files, sorted by name.
     pub(crate) files: Vec<EditedFile>,
-    /// The fixes, in the order of their workloads.
+    /// The applied fixes, in the order of their workloads.
     pub(crate) applied: Vec<Applied>,
-    /// The fixes of rendered charts and overlays, which are in no file.
+    /// The fixes of rendered charts and overlays that were not written to any file, so the user must make them.
     pub(crate) by_hand: Vec<Applied>,
-    /// The fixes of objects that Flux or Argo CD may patch. Their values ignore those patches.
+    /// The unwritten fixes of objects that Flux or Argo CD may patch. The fixes' values don't account for those
+    /// patches.
     pub(crate) patched: Vec<Applied>,
-    /// The patches that would make the fixes of overlays in `by_hand`.
+    /// The unverified Kustomize patches that the user can paste to make the overlay fixes in `manual_fixes`.
     pub(crate) unproved_patches: Vec<UnprovedPatch>,
-    /// The fixes that would have changed a refused file.
+    /// The fixes that were dropped because their file can't be edited.
     pub(crate) in_refused: Vec<Applied>,
-    /// The files and fixes that were refused.
+    /// The errors for files that can't be edited, and for fixes that have no effect.
     pub(crate) refused: Vec<Diagnostic>,
-    /// The number of fixes that are left only because they are Unsafe.
+    /// The number of fixes that are skipped only because they are Unsafe.
     pub(crate) unsafe_left: usize,
-    /// The fixes that a quota has no room for, each as a sentence.
+    /// One message for each fix that would exceed a ResourceQuota.
     pub(crate) over_quota: Vec<String>,
-    /// The edits of Helm releases that could not be proved or written.
+    /// The edits of Helm releases that could not be verified or written.
     pub(crate) unwritten: Vec<Unwritten>,
-    /// The fixes that are no advice, since they are held or the user's own size is ignored; each with its workload's file.
+    /// The fixes that must not be recommended, each with its workload's file. They are withheld, or rest on a chart's
+    /// default size while the chart ignores the user's own size.
     pub(super) unfounded: Vec<(Arc<str>, FindingId)>,
-    /// The fixes that are too risky for a file.
+    /// The fixes that are too risky to write into a file.
     pub(crate) withheld: Vec<Withheld>,
     /// The bytes that the fixes add to the memory requests of all replicas.
     pub(crate) added_memory: u64,
-    /// The servers whose memory limit a person has to choose.
+    /// The servers that can't be fixed until the user chooses a memory limit.
     pub(crate) waiting: Vec<Waiting>,
-    /// The findings that fail after `--suggested`.
+    /// The findings that still fail `check` after `--suggested`.
     pub(crate) left: Vec<Left>,
-    /// The runs that write what is held back, or what waits for a size.
+    /// The follow-up `fix` commands that write the withheld fixes, and the fixes that need a memory size.
     pub(crate) next_runs: NextRuns,
-    /// The start of their commands: the program, the paths and the options that they share with this run.
+    /// The common start of the follow-up commands: the program, and the paths and options of this run.
     pub(crate) command: String,
-    /// True if something that may hold Redis was not read or not judged.
+    /// True if some input that may contain Redis was not read or not judged.
     pub(crate) is_partial: bool,
 }
 
@@ -84,7 +86,8 @@ impl Outcome {
         self.is_partial |= other.is_partial;
     }
 
-    /// Replaces the files on disk. One that can't be replaced is refused, and its fixes are dropped.
+    /// Writes the edited files to disk. A file that can't be replaced is reported as an error, and its fixes are
+    /// dropped.
     pub(crate) fn write_files(&mut self) {
         let results = map_in_parallel(&self.files, replace_file);
         for (file, result) in std::mem::take(&mut self.files).into_iter().zip(results) {
@@ -99,7 +102,8 @@ impl Outcome {
     }
 }
 
-/// Computes the fixed files, and writes none. `stdin` holds the bytes of standard input, if the set was read from there.
+/// Computes the fixed files without writing them. `stdin` has the bytes of standard input, if `set` was read from
+/// there.
 pub(crate) fn fix_manifests(
     set: &mut ManifestSet,
     policies: &Policies,
@@ -121,7 +125,8 @@ pub(crate) fn fix_manifests(
             }
         }
     };
-    // A policy that wants a directive in a ConfigMap leaves it to the user if there is none.
+    // A fix that needs a ConfigMap is not reported as ineffective: without a ConfigMap, the policy leaves it to the
+    // user.
     for ((_, rule, _), fix) in plan.useless.iter().filter(|(_, fix)| !fix.chosen.needs_config_map) {
         let cause = Cause::NoEffect { workload: fix.fixable.finding.workload.clone().into(), rule: rule.clone() };
         refused.push(cause.refuse(&fix.file));
@@ -163,25 +168,25 @@ fn edit_files(
     }
     let by_file: Vec<_> = by_file.into_iter().collect();
     let edited = map_in_parallel(&by_file, |(name, changed)| {
-        let (real, bytes) = if ***name == *STDIN {
+        let (real_path, bytes) = if ***name == *STDIN {
             (PathBuf::new(), stdin.to_vec())
         } else {
             read_again(name).map_err(|cause| cause.refuse(name))?
         };
         let file = edit_file(name, bytes, changed)?;
-        let overlay = selection.bases.get(&real).cloned().map(Cause::UnnamedOverlay);
-        match find_owner(name, &real, &file.old_text).or(overlay) {
+        let overlay = selection.bases.get(&real_path).cloned().map(Cause::UnnamedOverlay);
+        match find_owner(name, &real_path, &file.old_text).or(overlay) {
             Some(cause) => Err(Box::new(cause.refuse(name))),
-            None => Ok((real, file)),
+            None => Ok((real_path, file)),
         }
     });
     let (mut files, mut errors) = (Vec::<EditedFile>::new(), Vec::new());
-    // Symbolic links give one file several names.
+    // Symbolic links can give one file several names, so the edits under all its names must agree.
     let mut by_real_path = BTreeMap::new();
     for result in edited {
         match result {
             Err(error) => errors.push(*error),
-            Ok((real, file)) => match files.get(*by_real_path.entry(real).or_insert(files.len())) {
+            Ok((real_path, file)) => match files.get(*by_real_path.entry(real_path).or_insert(files.len())) {
                 None => files.push(file),
                 Some(same) if same.new_bytes == file.new_bytes => {}
                 Some(same) => {
@@ -194,16 +199,19 @@ fn edit_files(
     (files, errors)
 }
 
-/// Returns the real path of a file, and its bytes.
-fn read_again(name: &str) -> Result<(PathBuf, Vec<u8>), Cause> {
-    let path = Path::new(name);
+/// Returns a file's canonical path and its bytes. Fails for a file that is not regular, and for a Helm template.
+fn read_again(file_name: &str) -> Result<(PathBuf, Vec<u8>), Cause> {
+    let path = Path::new(file_name);
     if path.exists() && !path.is_file() {
         return Err(Cause::NotRegular);
     }
-    let real = fs::canonicalize(path)?;
+    let real_path = fs::canonicalize(path)?;
     let bytes = read_file(path)?;
-    if real.ancestors().any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file()) {
+    if real_path
+        .ancestors()
+        .any(|folder| folder.ends_with("templates") && folder.with_file_name("Chart.yaml").is_file())
+    {
         return Err(Cause::Template);
     }
-    Ok((real, bytes))
+    Ok((real_path, bytes))
 }

@@ -1,4 +1,4 @@
-//! Chooses among the alternatives of a finding, by the user's options.
+//! Chooses which fix or suggestion of a finding is applied, according to the user's options.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -15,39 +15,41 @@ use crate::rules::{Applicability, Finding};
 /// The options of `--suggested`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Suggestions {
-    /// The findings that fail `check`.
+    /// The threshold that decides which findings fail `check`, and so get a suggestion.
     pub(crate) gate: Gate,
-    /// True if nothing is deployed yet, so that no suggestion needs a precaution.
+    /// True if nothing is deployed yet (`--new`), so that the precautions of suggestions don't apply.
     pub(crate) is_new: bool,
 }
 
-/// The fixes that the user asks for.
+/// The options of a `fix` run that select the fixes to apply.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Selection {
-    /// Rule ids; empty for all.
+    /// The ids of the rules to fix; empty for all rules.
     pub(crate) rules: Vec<String>,
-    /// Workloads as [`name_workload`] names them; empty for all.
+    /// The workloads to fix, as formatted by [`format_workload_argument`]; empty for all workloads.
     pub(crate) workloads: BTreeSet<String>,
-    /// The workloads and rules whose steps count as taken.
+    /// The pairs of workload and rule whose manual precautions count as done, so that their fixes are not withheld.
     pub(crate) released: BTreeSet<(ObjectRef, String)>,
-    /// True for a stream under an older ruleset. It may have been deployed with the changes that are held back today.
+    /// True for standard input under an older ruleset. Only the changes that version 0.6 withheld are withheld then,
+    /// because the others may already be deployed.
     pub(crate) holds_as_in_0_6: bool,
     pub(crate) allows_unsafe: bool,
     pub(crate) suggestions: Option<Suggestions>,
-    /// The bytes of `--memory`.
+    /// The memory limit from `--memory`, in bytes.
     pub(crate) memory: Option<u64>,
-    /// False for a stream. Helm pipes a release through `fix -` at every upgrade, so a fix less would restart its Pods.
+    /// False if standard input is fixed. Helm pipes a release through `fix -` at every upgrade, so omitting an earlier
+    /// fix would restart its Pods.
     pub(crate) edits_files: bool,
-    /// True if the fixes are only counted, so that nobody reads their effects.
+    /// True if the fixes are only counted, so their effects need not be computed.
     pub(crate) is_counted: bool,
-    /// The objects whose own findings are left alone.
+    /// The objects whose own findings are not fixed.
     pub(crate) skipped: BTreeSet<DocumentId>,
-    /// The canonical paths of the files that an overlay outside the run may resize, each with that overlay.
+    /// The files that an overlay outside this run reads and may patch with other sizes: canonical path to overlay name.
     pub(crate) bases: BTreeMap<PathBuf, String>,
 }
 
-/// Names a workload for `--workload`.
+/// Formats a workload as `--workload` takes it: `namespace/name`, or only the name.
 pub(crate) fn name_workload(workload: &ObjectRef) -> String {
     match workload.namespace.as_str() {
         "" => workload.name.clone(),
@@ -56,30 +58,33 @@ pub(crate) fn name_workload(workload: &ObjectRef) -> String {
 }
 
 impl Selection {
-    /// Returns true if the user says that nothing is deployed.
+    /// Returns true if the user passed `--new` to state that nothing is deployed yet.
     pub(super) fn is_new(&self) -> bool {
         self.suggestions.is_some_and(|suggestions| suggestions.is_new)
     }
 
-    /// Returns true if it holds back what would harm a server that runs.
+    /// Returns true if changes that would harm a running server are withheld.
     pub(super) fn protects(&self) -> bool {
         self.suggestions.is_some() && !self.is_new()
     }
 
-    /// Returns true if the user is told what applying the fixes does. A stream may have been applied with them before.
+    /// Returns true if the output describes the effect of applying the fixes. Without `--suggested`, standard input
+    /// gets no prediction, since it may already have been deployed with these fixes.
     pub(super) fn predicts(&self) -> bool {
-        // `--new --rule` follows the step for a server that runs.
+        // `--new --rule` is the follow-up command after a manual precaution, so the server may be running.
         let may_run = !self.is_new() || !self.rules.is_empty();
         !self.is_counted && (self.protects() || (self.edits_files && may_run))
     }
 
-    /// Returns true for a finding that fails `check`.
+    /// Returns true under `--suggested` for a finding that fails `check`.
     pub(super) fn fails(&self, DetailedFinding { judged, fail_adjustments: weight, .. }: &DetailedFinding) -> bool {
-        let fails = |it: Suggestions| it.gate.fails_weighed(judged.finding.severity, judged.action, *weight);
+        let fails =
+            |suggestions: Suggestions| suggestions.gate.fails_weighed(judged.finding.severity, judged.action, *weight);
         judged.suppressed_by.is_none() && self.suggestions.is_some_and(fails)
     }
 
-    /// Returns the least trust of the alternatives that it looks at. It counts the Unsafe ones that it leaves.
+    /// Returns the lowest trust level to look at. Unsafe fixes are always included, so that the skipped ones can be
+    /// counted.
     pub(super) fn least_trust(&self) -> FixTrust {
         if self.suggestions.is_some() { FixTrust::Conditional } else { FixTrust::Unsafe }
     }
@@ -97,7 +102,7 @@ impl Selection {
         self.released.contains(&(finding.workload.clone(), finding.rule.to_string()))
     }
 
-    /// Returns true if it looks for a suggestion, since the finding fails `check`.
+    /// Returns true if the finding should get a suggestion, because it fails `check`.
     pub(super) fn wants_suggestion(&self, fixable: &FixableFinding) -> bool {
         match (self.suggestions.map(|suggestions| suggestions.gate), fixable.action) {
             (Some(Gate::Severity(severity)), Some(_)) => fixable.finding.severity >= severity,
@@ -110,33 +115,36 @@ impl Selection {
         match alternative.trust {
             FixTrust::Safe => true,
             FixTrust::Unsafe => self.allows_unsafe,
-            FixTrust::Suggested => self.suggestions.is_some_and(|it| it.is_new || alternative.precautions.is_empty()),
+            FixTrust::Suggested => {
+                self.suggestions.is_some_and(|options| options.is_new || alternative.precautions.is_empty())
+            }
             FixTrust::Conditional => false,
         }
     }
 
-    /// Returns the first suggestion, if it is trusted. The later ones suit other servers.
+    /// Returns the finding's first suggestion if it is trusted. Later suggestions are meant for other kinds of servers.
     pub(super) fn choose_suggestion<'f>(&self, fixable: &'f FixableFinding) -> Option<&'f Alternative> {
         let first = fixable.suggestions().next()?;
         let is_released = first.trust == FixTrust::Suggested && self.is_released(&fixable.finding);
         (is_released || self.trusts(first)).then_some(first)
     }
 
-    /// Returns the reason to leave out a fix that is trusted.
-    pub(super) fn find_risk(&self, due: &Due) -> Option<Risk> {
+    /// Returns the reason to withhold a fix although its trust level is accepted; `None` if it can be written.
+    pub(super) fn find_risk(&self, pending: &Due) -> Option<Risk> {
         if !self.edits_files {
-            return relies_on_newer_release(due).then_some(Risk::NewerDirective);
+            return relies_on_newer_release(pending).then_some(Risk::NewerDirective);
         }
-        if may_lose_snapshots(due) {
+        if may_lose_snapshots(pending) {
             return Some(Risk::LostSnapshots);
         }
         if self.allows_unsafe {
             return None;
         }
-        LargeStep::find(due, self.memory).map(Risk::LargeStep)
+        LargeStep::find(pending, self.memory).map(Risk::LargeStep)
     }
 
-    /// Says whether a fix is tried as it is, or only with `--unsafe`; `None` if it never is.
+    /// Returns `Safe` if a plain `fix` tries the finding's fix, `Unsafe` if it needs `--unsafe`, and `None` if it is
+    /// never tried.
     pub(crate) fn grade(&self, workload: &ManifestWorkload, fixable: &FixableFinding) -> Option<Applicability> {
         let fix = fixable.automatic_fix().filter(|fix| fix.capacity_shortage.is_none())?;
         let owner = workload.set().find_id(workload, workload.name())?;
@@ -159,20 +167,20 @@ mod tests {
         {plimsoll.dev/purpose: queue}}, spec: {template: {spec: {containers: [{name: redis, image: 'redis:8.2.9', \
         resources: {limits: {memory: 1Gi, cpu: 200m}}}]}}}}";
 
-    fn find(rule: &str, least: FixTrust) -> Option<FixableFinding> {
+    fn find_fixable_finding(rule: &str, least: FixTrust) -> Option<FixableFinding> {
         let policies = Policies::pinned_profile("resilient", Some(Ruleset::V0_4)).unwrap();
         let set = ManifestSet::of_text("jobs.yaml", QUEUE, None);
         set.workloads()[0].find_fixable(&policies, least).into_iter().find(|fixable| fixable.finding.rule == rule)
     }
 
-    fn suggested(gate: Gate, is_new: bool) -> Selection {
+    fn suggested_selection(gate: Gate, is_new: bool) -> Selection {
         Selection { suggestions: Some(Suggestions { gate, is_new }), ..Selection::default() }
     }
 
     #[test]
     fn each_option_adds_one_level_of_trust() {
         let unsafe_ = Selection { allows_unsafe: true, ..Selection::default() };
-        let selections = [Selection::default(), unsafe_, suggested(Gate::Severity(Severity::Medium), true)];
+        let selections = [Selection::default(), unsafe_, suggested_selection(Gate::Severity(Severity::Medium), true)];
         for (trust, expected) in [
             (FixTrust::Safe, [true, true, true]),
             (FixTrust::Unsafe, [false, true, false]),
@@ -185,8 +193,16 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_has_its_fix_and_its_suggestions_in_one_list() {
-        let trusts = |rule, least| Some(find(rule, least)?.alternatives.iter().map(|it| it.trust).collect::<Vec<_>>());
+    fn lists_the_fix_and_the_suggestions_of_a_finding_together() {
+        let trusts = |rule, least| {
+            Some(
+                find_fixable_finding(rule, least)?
+                    .alternatives
+                    .iter()
+                    .map(|alternative| alternative.trust)
+                    .collect::<Vec<_>>(),
+            )
+        };
         assert_eq!(trusts("maxmemory-missing", FixTrust::Unsafe), Some(vec![FixTrust::Safe]));
         assert_eq!(trusts("maxmemory-missing", FixTrust::Suggested), Some(vec![FixTrust::Safe, FixTrust::Suggested]));
         assert_eq!(trusts("auth-missing", FixTrust::Unsafe), None);
@@ -194,23 +210,29 @@ mod tests {
     }
 
     #[test]
-    fn a_suggestion_with_a_precaution_is_only_for_a_new_server() {
-        let claim = find("storage-ephemeral", FixTrust::Suggested).unwrap();
+    fn chooses_a_suggestion_with_a_precaution_only_for_a_new_server() {
+        let claim = find_fixable_finding("storage-ephemeral", FixTrust::Suggested).unwrap();
         let gate = Gate::Severity(Severity::Medium);
-        assert!(suggested(gate, false).choose_suggestion(&claim).is_none());
-        assert!(suggested(gate, true).choose_suggestion(&claim).unwrap().description.contains("PersistentVolumeClaim"));
+        assert!(suggested_selection(gate, false).choose_suggestion(&claim).is_none());
+        assert!(
+            suggested_selection(gate, true)
+                .choose_suggestion(&claim)
+                .unwrap()
+                .description
+                .contains("PersistentVolumeClaim")
+        );
     }
 
     #[test]
-    fn a_later_suggestion_never_stands_in_for_the_first() {
-        let mut fixable = find("storage-ephemeral", FixTrust::Suggested).unwrap();
+    fn chooses_no_suggestion_if_the_first_is_untrusted() {
+        let mut fixable = find_fixable_finding("storage-ephemeral", FixTrust::Suggested).unwrap();
         fixable.alternatives.insert(0, Alternative { trust: FixTrust::Conditional, ..Alternative::default() });
-        assert!(suggested(Gate::Severity(Severity::Medium), true).choose_suggestion(&fixable).is_none());
+        assert!(suggested_selection(Gate::Severity(Severity::Medium), true).choose_suggestion(&fixable).is_none());
     }
 
     #[test]
     fn only_a_finding_that_fails_the_run_gets_a_suggestion() {
-        let mut fixable = find("storage-ephemeral", FixTrust::Suggested).unwrap();
+        let mut fixable = find_fixable_finding("storage-ephemeral", FixTrust::Suggested).unwrap();
         (fixable.finding.severity, fixable.action) = (Severity::Medium, Some(Action::Warn));
         for (gate, expected) in [
             (Gate::Severity(Severity::Medium), true),
@@ -218,8 +240,10 @@ mod tests {
             (Gate::Action(Action::Warn), true),
             (Gate::Action(Action::Deny), false),
         ] {
-            assert_eq!(suggested(gate, false).wants_suggestion(&fixable), expected, "{gate:?}");
-            assert!(!suggested(gate, false).wants_suggestion(&FixableFinding { action: None, ..fixable.clone() }));
+            assert_eq!(suggested_selection(gate, false).wants_suggestion(&fixable), expected, "{gate:?}");
+            assert!(
+                !suggested_selection(gate, false).wants_suggestion(&FixableFinding { action: None, ..fixable.clone() })
+            );
         }
         assert!(!Selection::default().wants_suggestion(&fixable));
     }

@@ -1,4 +1,4 @@
-//! Lists the fixes for people.
+//! Prints the human-readable summary of a `fix` run.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -22,14 +22,14 @@ use crate::rules::{Cost, Edit, MAXMEMORY_POLICY, Stage};
 
 const BOLD: Style = Style::new().bold();
 
-/// Whether the fixes were written.
+/// Selects between "Fixed" for fixes that were written and "Would fix" for a dry run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tense {
     Fixed,
     WouldFix,
 }
 
-/// Writes each fix under its workload, then the totals.
+/// Writes each fix under the name of its workload, and then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
     let Outcome { applied, by_hand, patched, in_refused, over_quota, .. } = outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
@@ -54,7 +54,8 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
     outcome.next_runs.write(page, &outcome.command)
 }
 
-/// Gives each workload two lines, the gravest effect first. Then says once what is held back and what is left.
+/// Writes two lines for each workload, with the most serious effect first. Then writes the totals, and the withheld and
+/// unfixed findings.
 pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
     let Outcome { applied, by_hand, patched, in_refused, .. } = outcome;
     let lists = [(applied, "fixes"), (in_refused, "not fixed:"), (by_hand, "not fixed:"), (patched, "not fixed:")];
@@ -65,7 +66,7 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense:
             let Some(Applied { fixable, file, .. }) = fixes.first() else { continue };
             let effect = find_effect(fixes).map_or(String::new(), |effect| format!(": applying this {}", effect.words));
             page.wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
-            let rules: BTreeSet<&str> = fixes.iter().map(|one| one.fixable.finding.rule.as_str()).collect();
+            let rules: BTreeSet<&str> = fixes.iter().map(|fix| fix.fixable.finding.rule.as_str()).collect();
             page.wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
             write_measures(page, fixes)?;
         }
@@ -92,7 +93,7 @@ fn find_effect(fixes: &[Applied]) -> Option<&Effect> {
     fixes.iter().filter_map(|applied| applied.effect.as_ref()).max()
 }
 
-/// Writes the step before each ceiling that a workload's fixes bring.
+/// Writes, for each new memory limit or maxmemory in `fixes`, how to check that the running server's data fits.
 fn write_measures(page: &mut Page<'_>, fixes: &[Applied]) -> io::Result<()> {
     let measures: BTreeSet<&Measure> = fixes.iter().filter_map(|fix| fix.effect.as_ref()?.measure.as_ref()).collect();
     measures.into_iter().try_for_each(|measure| measure.write_after_edit(page))
@@ -126,28 +127,31 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
     let large_steps = outcome.withheld.iter().filter(|fix| matches!(fix.risk, Risk::LargeStep(_))).count();
     let more = match unsafe_left + large_steps {
         0 => String::new(),
-        left => format!(" --unsafe would fix {left} more."),
+        count => format!(" --unsafe would fix {count} more."),
     };
     page.wrapped(&format!("{total}{more}"), 0)?;
-    let for_size = outcome.waiting.iter().filter(|server| server.obstacle.is_none());
-    let findings: usize = for_size.map(|server| server.rules.len()).sum();
+    let awaiting_size = outcome.waiting.iter().filter(|server| server.obstacle.is_none());
+    let findings: usize = awaiting_size.map(|server| server.rules.len()).sum();
     if findings > 0 {
-        let (left, verb) = (counted(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
+        let (count, verb) = (counted(findings, "finding"), if findings == 1 { "waits" } else { "wait" });
         let advice =
             "give one, as in `--memory 1Gi`. `plimsoll size --data 300mb` computes it from the size of the data";
-        page.wrapped(&format!("{left} {verb} for a memory limit: {advice}."), 0)?;
+        page.wrapped(&format!("{count} {verb} for a memory limit: {advice}."), 0)?;
     }
     if !by_hand.is_empty() {
-        let left = counted(by_hand.len(), "finding");
+        let count = counted(by_hand.len(), "finding");
         let advice = "change their values or patches, or pipe the rendering through `plimsoll fix -`";
-        page.wrapped(&format!("Charts and overlays have {left} left to fix: {advice}."), 0)?;
+        page.wrapped(&format!("Charts and overlays have {count} left to fix: {advice}."), 0)?;
     }
     if !patched.is_empty() {
-        let left = counted(patched.len(), "finding");
+        let count = counted(patched.len(), "finding");
         let advice = "the values above ignore those patches, so adjust them first";
-        page.wrapped(&format!("Objects that Flux or Argo CD may patch have {left} left to fix by hand: {advice}."), 0)?;
+        page.wrapped(
+            &format!("Objects that Flux or Argo CD may patch have {count} left to fix by hand: {advice}."),
+            0,
+        )?;
     }
-    // A workload whose effect is known has a step of its own.
+    // The general warning is only needed if a fix has no predicted effect, which would come with its own instructions.
     if applied.iter().any(|fix| fix.effect.is_none() && sets_ceiling(fix)) {
         page.wrapped(
             "If a server already runs, compare its used_memory with the new maxmemory and limit before you apply this.",
@@ -187,8 +191,8 @@ fn write_waiting(page: &mut Page<'_>, waiting: &Waiting) -> io::Result<()> {
     writeln!(page.out)
 }
 
-fn is_of_one_workload(one: &Applied, other: &Applied) -> bool {
-    one.file == other.file && one.fixable.finding.workload == other.fixable.finding.workload
+fn is_of_one_workload(first: &Applied, second: &Applied) -> bool {
+    first.file == second.file && first.fixable.finding.workload == second.fixable.finding.workload
 }
 
 fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Result<()> {
@@ -224,10 +228,11 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
     writeln!(page.out)
 }
 
-/// Lists the costs of one of a workload's fixes. An eviction policy that is written too decides what a maxmemory costs.
-fn list_costs<'a>(Applied { fixable, chosen, .. }: &'a Applied, all: &[Applied]) -> Vec<&'a Cost> {
+/// Lists the costs of one fix. The costs of a new maxmemory are dropped if another of `workload_fixes` sets the same
+/// server's eviction policy, since that policy decides what happens when memory is full.
+fn list_costs<'a>(Applied { fixable, chosen, .. }: &'a Applied, workload_fixes: &[Applied]) -> Vec<&'a Cost> {
     let mut costs: Vec<&Cost> = chosen.costs.iter().collect();
-    for applied in all {
+    for applied in workload_fixes {
         let (other, mut edits) = (&applied.fixable.finding, applied.chosen.edits.iter());
         let adds_policy = edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY));
         if adds_policy && other.subject == fixable.finding.subject && other.rule != fixable.finding.rule {

@@ -1,4 +1,4 @@
-//! A Kustomize patch that was not written, to be pasted.
+//! Prints a Kustomize patch that could not be verified by a build, for the user to paste.
 
 use std::io;
 
@@ -10,7 +10,8 @@ use crate::report::Page;
 use crate::yaml::print_block;
 
 pub(crate) struct UnprovedPatch {
-    /// The file of the overlay or of its deployer.
+    /// The file to paste the patch into: the kustomization, or the manifest of the Flux or Argo CD object that deploys
+    /// it.
     pub(super) file: String,
     pub(super) target: Value,
     pub(super) content: Value,

@@ -1,4 +1,4 @@
-//! The edits of a Helm release that were not written, with the values to paste.
+//! Prints the fixes of a Helm release that were not written, with Helm values for the user to paste.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,12 +15,13 @@ use crate::yaml::print_block;
 const BOLD: Style = Style::new().bold();
 
 pub(crate) struct Unwritten {
-    /// The release, and the file that defines it.
+    /// The heading that names the Helm release.
     pub(super) title: String,
+    /// The file that defines the Helm release.
     pub(super) file: Arc<str>,
-    /// Rules with the reason that their fix is not written.
+    /// Pairs of a rule id and the reason why that rule's fix is not written.
     pub(super) reasons: Vec<(String, String)>,
-    /// Null if no values would do it.
+    /// The Helm values to paste; null if no values would make the fixes.
     pub(super) values: Value,
 }
 
@@ -28,12 +29,12 @@ impl Unwritten {
     pub(super) fn write(&self, page: &mut Page<'_>) -> io::Result<()> {
         writeln!(page.out, "{BOLD}{}{BOLD:#}  not written, for {}", printable(&self.title), printable(&self.file))?;
         let mut by_reason: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for (rule, why) in &self.reasons {
-            by_reason.entry(why).or_default().insert(rule);
+        for (rule, reason) in &self.reasons {
+            by_reason.entry(reason).or_default().insert(rule);
         }
-        for (why, rules) in by_reason {
+        for (reason, rules) in by_reason {
             page.wrapped(&Vec::from_iter(rules).join(", "), 2)?;
-            page.wrapped(why, 4)?;
+            page.wrapped(reason, 4)?;
         }
         if !self.values.is_null() {
             page.wrapped("Paste these values (not tested):", 2)?;

@@ -1,4 +1,4 @@
-//! Finds the servers that can't be fixed until a person chooses their memory limit.
+//! Finds the servers that can't be fixed until the user chooses their memory limit.
 
 use std::sync::Arc;
 
@@ -9,20 +9,20 @@ use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::rules::{self, Applicability, Finding, Fix, Stage};
 
-/// Any size tells whether a size is all that is missing.
+/// An arbitrary memory limit (1 GiB), used to test whether giving `--memory` would be enough to fix a server.
 const SOME_LIMIT: u64 = 1 << 30;
 
-/// A server without a memory limit.
+/// A server whose fixes wait until the user chooses a memory limit.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Waiting {
     pub(super) workload: ObjectRef,
     pub(super) file: Arc<str>,
     pub(super) server: String,
-    /// The rules whose fixes need the limit.
+    /// The ids of the rules whose fixes need a memory limit.
     pub(super) rules: Vec<String>,
-    /// The advice for a server that `--memory` does not help.
+    /// The advice to print if `--memory` would not give this server a limit.
     pub(super) obstacle: Option<String>,
-    /// True if the user has given a size, which that obstacle holds back.
+    /// True if the user passed `--memory`, but the server still can't get a limit.
     pub(super) refuses_size: bool,
 }
 
@@ -43,7 +43,8 @@ pub(crate) fn find_waiting<'a>(
             };
             let (manual, despite_size) = (list_manual(&workload, policies), list_manual(&workload, &with_size));
             for limit in manual.iter().filter(|finding| stage_of_finding(finding) == Some(Stage::Limit)) {
-                let of_server = manual.iter().filter(|one| one.subject == limit.subject && selection.includes(one));
+                let of_server =
+                    manual.iter().filter(|finding| finding.subject == limit.subject && selection.includes(finding));
                 let is_stuck = despite_size.iter().any(|finding| finding.is_same(limit));
                 let server = Waiting {
                     workload: limit.workload.clone(),
@@ -69,14 +70,14 @@ fn describe_obstacle(fix: &Fix) -> String {
     }
 }
 
-/// Lists the findings on limits, requests and maxmemory that count, and that a person has to fix.
+/// Lists the unsuppressed findings on limits, requests and maxmemory that only the user can fix.
 fn list_manual(workload: &ManifestWorkload, policies: &Policies) -> Vec<Finding> {
     let mut manual = Vec::new();
     for judged in workload.judge(policies) {
         let is_manual = judged.finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Display);
         let is_of_memory =
             matches!(stage_of_finding(&judged.finding), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
-        // An eviction policy is a choice that no limit makes.
+        // The eviction policy's finding is skipped, because a memory limit would not decide that policy.
         let is_choice = rules::entry(&judged.finding.rule).is_some_and(|entry| entry.info.reported_with.is_some());
         if is_manual && is_of_memory && !is_choice && judged.suppressed_by.is_none() {
             manual.push(judged.finding);

@@ -1,4 +1,4 @@
-//! The fixes that suit a new workload, but are not written into files or into a stream.
+//! The fixes that suit a new workload, but are too risky for `fix` to write into files or to standard output.
 
 use std::fmt;
 use std::path::Path;
@@ -24,9 +24,10 @@ pub(crate) struct Withheld {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Risk {
     LargeStep(LargeStep),
-    /// Another reader of the source may mount a volume.
+    /// The fix turns snapshots off, but other Helm values or an overlay may give the server a volume.
     LostSnapshots,
-    /// The server may run unpatched because of a newer directive, so the fix would restart it at a Helm upgrade.
+    /// The server has a directive newer than all known Redis releases, so it may be running without the fix. The fix
+    /// would then restart it at the next Helm upgrade.
     NewerDirective,
 }
 
@@ -57,13 +58,15 @@ impl fmt::Display for Risk {
     }
 }
 
-/// Returns true if a fix turns snapshots off in a source that other values or overlays may build on.
+/// Returns true if a fix turns snapshots off in a chart or Kustomize base, to which other values or overlays may add a
+/// volume.
 pub(super) fn may_lose_snapshots(Due { workload, chosen, .. }: &Due) -> bool {
     chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { name, .. } if name == SAVE))
         && (workload.is_rendered() || workload.files().iter().any(|file| is_in_kustomization(Path::new(file))))
 }
 
-/// Returns true if a fix is derived from a configuration that only a release without a table may take.
+/// Returns true if a fix is derived from a configuration that only a Redis release newer than all known ones could
+/// accept.
 pub(super) fn relies_on_newer_release(Due { workload, fixable, chosen, .. }: &Due) -> bool {
     let reads_config = matches!(stage_of_finding(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
         || chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));

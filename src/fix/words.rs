@@ -1,26 +1,32 @@
-//! A directive in a text: a line of redis.conf, or an option in a script or a variable.
+//! Edits Redis directives in text: lines of redis.conf, or options in a script or an environment variable.
 
 use crate::rules::maxmemory::size;
 
 /// Characters between the name of a directive and its value.
 const SEPARATORS: [char; 6] = [' ', '\t', '"', '\'', '\\', '\n'];
 
-/// Returns true if two values mean the same, as `1gb` and `1024MB` do.
-pub(super) fn means_the_same(one: &str, other: &str) -> bool {
-    one.trim_matches('"').eq_ignore_ascii_case(other.trim_matches('"'))
-        || size::of_directive(one).is_some_and(|bytes| size::of_directive(other) == Some(bytes))
+/// Returns true if two values of a directive are equivalent, such as `1gb` and `1024MB`.
+pub(super) fn means_the_same(first: &str, second: &str) -> bool {
+    first.trim_matches('"').eq_ignore_ascii_case(second.trim_matches('"'))
+        || size::of_directive(first).is_some_and(|bytes| size::of_directive(second) == Some(bytes))
 }
 
-/// Replaces the value `old` of a directive outside comments: everywhere, or only on one line, counted from 1. Returns
-/// `None` if the text has no such value.
-pub(super) fn replace_value(text: &str, line: Option<usize>, name: &str, (old, new): (&str, &str)) -> Option<String> {
+/// Replaces the value `old` of `directive` with `new`, outside comments. If `only_line` (counted from 1) is given, only
+/// that line is searched. Returns `None` if the text has no such value.
+pub(super) fn replace_value(
+    text: &str,
+    only_line: Option<usize>,
+    directive: &str,
+    (old, new): (&str, &str),
+) -> Option<String> {
     let (mut edited, mut copied) = (String::new(), 0);
     let mut start = 0;
     for (index, written) in text.split_inclusive('\n').enumerate() {
-        let is_wanted = line.is_none_or(|line| line == index + 1) && !written.trim_start().starts_with('#');
-        for (at, _) in written.to_ascii_lowercase().match_indices(name).filter(|_| is_wanted) {
+        let is_wanted =
+            only_line.is_none_or(|only_line| only_line == index + 1) && !written.trim_start().starts_with('#');
+        for (at, _) in written.to_ascii_lowercase().match_indices(directive).filter(|_| is_wanted) {
             let before = written.get(..at)?;
-            let rest = text.get(start + at + name.len()..)?;
+            let rest = text.get(start + at + directive.len()..)?;
             let value = rest.trim_start_matches(SEPARATORS);
             let length = value.find(|letter| !is_of_word(letter)).unwrap_or(value.len());
             let is_name = (before.ends_with("--") || !before.ends_with(is_of_word)) && value.len() < rest.len();
@@ -39,7 +45,7 @@ fn is_of_word(letter: char) -> bool {
     letter.is_alphanumeric() || matches!(letter, '-' | '_' | '.')
 }
 
-/// Adds a line after the last one that is not blank, with the line ending that the text has.
+/// Adds `line` after the last non-blank line of `text`, with the line ending that `text` uses.
 pub(super) fn add_line(text: &str, line: &str) -> String {
     let content = text.trim_ascii_end().len();
     if content == 0 {

@@ -1,4 +1,4 @@
-//! The files of overlays that may not be edited.
+//! Decides which files of Kustomize overlays `fix` must not edit.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -11,12 +11,13 @@ use crate::manifests::{Address, Overlays};
 pub(super) struct Locks<'a> {
     /// The canonical paths of the files that the user named.
     pub(super) editable: &'a BTreeSet<PathBuf>,
-    /// Nothing shows what an edit would do to those that can't be built, or are not named.
+    /// The project's overlays. A file is locked if an unbuildable or unnamed overlay reads it, since no build would
+    /// show the edit's effect on that overlay.
     pub(super) overlays: &'a Overlays,
 }
 
 impl Locks<'_> {
-    /// Says why a file is locked; `None` if it is not.
+    /// Returns the reason why the file at `address` must not be edited; `None` if it may be edited.
     pub(super) fn explain(&self, address: &Address) -> Option<String> {
         let Address { file, name, .. } = address;
         if !self.editable.contains(file) {

@@ -1,7 +1,8 @@
 //! Fixes the servers that Kustomize builds, in the user's bases and patches.
 //!
-//! Each build is fixed in memory (`subject`). An `attempt` then edits files until Kustomize builds just that: `in_place`
-//! where the value is written, or else by a `new_patch`. If a build differs, its workload is given up and all start again.
+//! Each overlay's build is first fixed in memory (`subject`). The `attempt` module then edits files until Kustomize
+//! builds exactly that result. It edits a value in the file that sets it (`in_place`), or else adds a patch
+//! (`new_patch`). If a build still differs, the workload's fixes are abandoned and all overlays are tried again.
 
 mod account;
 mod attempt;

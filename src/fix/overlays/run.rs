@@ -1,4 +1,4 @@
-//! Plans the fixes of all overlays, and tries them until every build is as planned.
+//! Plans the fixes of all Kustomize overlays, and retries the file edits until every build matches its plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -18,67 +18,73 @@ use crate::fix::unproved_patch::UnprovedPatch;
 use crate::manifests::{DocumentId, Drafts, Project};
 use crate::policy::Policies;
 
-/// The result for all overlays. A rendering is named by its position in the project.
+/// The result of fixing all overlays. The `usize` in each key is an index into `Project::renderings`.
 #[derive(Default)]
 pub(in crate::fix) struct FixedOverlays {
     pub(in crate::fix) outcome: Outcome,
     done: BTreeSet<(usize, Key)>,
-    /// The reasons that workloads are not fixed.
+    /// The reason why each abandoned workload is not fixed.
     reasons: BTreeMap<(usize, DocumentId), String>,
 }
 
 impl FixedOverlays {
-    /// Returns a fix that is left, with the reason if it is its workload's first; `None` if it was made.
-    pub(in crate::fix) fn find_left(&mut self, rendering: usize, mut needed: Applied) -> Option<Applied> {
-        let finding = &needed.fixable.finding;
-        if self.done.contains(&(rendering, (needed.owner, finding.rule.to_string(), finding.subject.clone()))) {
+    /// Returns `fix` if it was not written to any file; `None` if it was. The first unwritten fix of each workload gets
+    /// a note with the reason.
+    pub(in crate::fix) fn find_left(&mut self, rendering_index: usize, mut fix: Applied) -> Option<Applied> {
+        let finding = &fix.fixable.finding;
+        if self.done.contains(&(rendering_index, (fix.owner, finding.rule.to_string(), finding.subject.clone()))) {
             return None;
         }
-        if let Some(reason) = self.reasons.remove(&(rendering, needed.owner)) {
-            needed.note = Some(needed.note.map_or_else(|| reason.clone(), |note| format!("{reason}. Also, {note}")));
+        if let Some(reason) = self.reasons.remove(&(rendering_index, fix.owner)) {
+            fix.note = Some(fix.note.map_or_else(|| reason.clone(), |note| format!("{reason}. Also, {note}")));
         }
-        Some(needed)
+        Some(fix)
     }
 }
 
-/// `patched` holds, for each rendering, the objects that a deployer may change in ways that were not applied.
+/// Computes the file edits that fix all overlays. `deployer_patched` has, for each rendering, the objects that Flux or
+/// Argo CD may patch in ways that the rendering does not show; these objects are skipped.
 pub(in crate::fix) fn fix_overlays(
     project: &mut Project,
-    editable: &BTreeSet<PathBuf>,
-    patched: &[BTreeSet<DocumentId>],
+    editable_files: &BTreeSet<PathBuf>,
+    deployer_patched: &[BTreeSet<DocumentId>],
     (policies, selection): (&Policies, &Selection),
 ) -> FixedOverlays {
     let mut subjects = Vec::new();
-    for (index, (set, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
+    for (index, (set, deployer_patched)) in project.renderings.iter_mut().zip(deployer_patched).enumerate() {
         let Some(overlay) = project.overlays.find(set).map(Arc::clone) else { continue };
-        let selection = Selection { skipped: patched.clone(), ..selection.clone() };
+        let selection = Selection { skipped: deployer_patched.clone(), ..selection.clone() };
         subjects.push(Subject::new(index, overlay, set, (policies, &selection)));
     }
     subjects.sort_by_cached_key(|subject| subject.overlay.list_inputs().count());
     let mut fixed = FixedOverlays::default();
     fixed.outcome.unsafe_left = count_unsafe(&subjects);
-    let mut limited = BTreeSet::new();
+    let mut newly_limited = BTreeSet::new();
     while subjects.iter().any(|subject| !subject.fixes.applied.is_empty()) {
-        let now: BTreeSet<ServerId> = subjects.iter().flat_map(Subject::list_limited).cloned().collect();
-        let turned: BTreeSet<ServerId> = now.symmetric_difference(&limited).cloned().collect();
-        limited = now;
-        for subject in subjects.iter_mut().filter(|subject| subject.servers.iter().any(|it| turned.contains(&it.id))) {
+        let currently_limited: BTreeSet<ServerId> = subjects.iter().flat_map(Subject::list_limited).cloned().collect();
+        let changed_servers: BTreeSet<ServerId> =
+            currently_limited.symmetric_difference(&newly_limited).cloned().collect();
+        newly_limited = currently_limited;
+        for subject in subjects
+            .iter_mut()
+            .filter(|subject| subject.servers.iter().any(|server| changed_servers.contains(&server.id)))
+        {
             if let Some(set) = project.renderings.get_mut(subject.index) {
-                subject.plan_again(set, (policies, selection), &limited);
+                subject.plan_again(set, (policies, selection), &newly_limited);
             }
         }
-        // A chart may make random passwords.
+        // A chart may generate random passwords, so a second build shows which fields differ without any edit.
         for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_charts()) {
-            if let Ok(again) = subject.build(project, policies, &Drafts::new()) {
-                subject.fixes.proof.allow_random(&again);
+            if let Ok(second_build) = subject.build(project, policies, &Drafts::new()) {
+                subject.fixes.proof.allow_random(&second_build);
             }
         }
-        let locks = Locks { editable, overlays: &project.overlays };
+        let locks = Locks { editable: editable_files, overlays: &project.overlays };
         let attempt = Attempt { project, policies, locks, subjects: &subjects };
         let failure = match attempt.run() {
             Ok(edits) => {
                 let Some(files) = list_files(&edits) else { break };
-                let locks = Locks { editable, overlays: &project.overlays };
+                let locks = Locks { editable: editable_files, overlays: &project.overlays };
                 for subject in &subjects {
                     fixed.outcome.added_memory = fixed.outcome.added_memory.saturating_add(subject.fixes.added_memory);
                     fixed.done.extend(subject.fixes.applied.keys().map(|key| (subject.index, key.clone())));
@@ -94,24 +100,25 @@ pub(in crate::fix) fn fix_overlays(
         }
         for subject in subjects.iter_mut().filter(|subject| culprits.contains(&subject.index)) {
             let Some(set) = project.renderings.get_mut(subject.index) else { continue };
-            let earlier = subject.plan_again(set, (policies, selection), &limited).changed;
-            let dropped = earlier.iter().filter(|old| subject.fixes.changed.iter().all(|kept| kept.id != old.id));
+            let previous_changes = subject.plan_again(set, (policies, selection), &newly_limited).changed;
+            let dropped =
+                previous_changes.iter().filter(|old| subject.fixes.changed.iter().all(|kept| kept.id != old.id));
             fixed.outcome.unproved_patches.extend(dropped.filter_map(|changed| suggest_patch(subject, changed)));
-            fixed.reasons.extend(subject.given_up.iter().map(|(id, why)| ((subject.index, *id), why.clone())));
+            fixed.reasons.extend(subject.given_up.iter().map(|(id, reason)| ((subject.index, *id), reason.clone())));
         }
     }
     fixed
 }
 
-/// Counts the Unsafe fixes, once for the overlays that have the same servers.
+/// Counts the skipped Unsafe fixes. Overlays that build the same servers count only once.
 fn count_unsafe(subjects: &[Subject]) -> usize {
-    let mut most: BTreeMap<(Vec<&ServerId>, Option<usize>), usize> = BTreeMap::new();
+    let mut highest_counts: BTreeMap<(Vec<&ServerId>, Option<usize>), usize> = BTreeMap::new();
     for Subject { index, servers, fixes, .. } in subjects {
         let key = (servers.iter().map(|server| &server.id).collect(), servers.is_empty().then_some(*index));
-        let count = most.entry(key).or_default();
+        let count = highest_counts.entry(key).or_default();
         *count = fixes.unsafe_left.max(*count);
     }
-    most.into_values().sum()
+    highest_counts.into_values().sum()
 }
 
 fn suggest_patch(subject: &Subject, changed: &Changed) -> Option<UnprovedPatch> {
@@ -124,17 +131,17 @@ fn suggest_patch(subject: &Subject, changed: &Changed) -> Option<UnprovedPatch> 
     Some(UnprovedPatch { file: list.address.name.to_string(), target, content })
 }
 
-/// Gives up the fixes of the overlay that failed or, if it has none, of those that share a file with it. Returns the
-/// positions of their renderings.
+/// Abandons the fixes of the overlay that failed. If that overlay has no fixes, abandons those of the overlays that
+/// share a file with it. Returns the rendering indexes of the affected overlays.
 fn give_up(subjects: &mut [Subject], failure: &Failure) -> Vec<usize> {
     let Some(failed) = subjects.get_mut(failure.subject) else { return Vec::new() };
     if failed.give_up(failure.object.as_deref(), &failure.why) {
         return vec![failed.index];
     }
     let overlay = Arc::clone(&failed.overlay);
-    // Only an overlay that it builds on can have changed it by a new patch.
+    // A new patch can only have changed the failed overlay through one of its bases, so the bases are tried first.
     let is_base =
-        |subject: &Subject| subject.overlay.list_inputs().all(|file| overlay.list_inputs().any(|it| it == file));
+        |subject: &Subject| subject.overlay.list_inputs().all(|file| overlay.list_inputs().any(|input| input == file));
     let is_related = |subject: &Subject| overlay.list_inputs().any(|file| subject.reads(file));
     let relations: [&dyn Fn(&Subject) -> bool; 2] = [&is_base, &is_related];
     for is_culprit in relations {

@@ -1,4 +1,4 @@
-//! One overlay: its fixes in memory, and its builds with edited files.
+//! One Kustomize overlay that is being fixed: its planned fixes, and its cached builds with edited files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -16,34 +16,35 @@ use crate::kubernetes::{ObjectRef, strip_hash};
 use crate::manifests::{DocumentId, Drafts, Form, ManifestSet, Overlay, Pieces, Project, is_deployer};
 use crate::policy::Policies;
 
-/// A build, or the reason that it failed.
+/// The output of a Kustomize build, or the error message if the build failed.
 type Build = Result<Arc<Rendering>, String>;
 
 pub(super) struct Subject {
-    /// The position among the project's renderings.
+    /// The overlay's index in `Project::renderings`.
     pub(super) index: usize,
     pub(super) overlay: Arc<Overlay>,
     pub(super) pieces: Pieces,
     pub(super) servers: Vec<Server>,
-    /// The objects that its `helmCharts` make.
+    /// The objects that the overlay's `helmCharts` generate.
     from_charts: Vec<ObjectRef>,
     pub(super) fixes: Fixes,
-    /// The workloads that are not fixed, each with the reason. It is empty for those that a deployer may patch.
+    /// The workloads that are not fixed, each with the reason. The reason is empty for a workload that Flux or Argo CD
+    /// may patch.
     pub(super) given_up: BTreeMap<DocumentId, String>,
-    /// The names of all its objects.
+    /// The names of all objects that the overlay builds.
     names: Vec<ObjectRef>,
     builds: Mutex<BTreeMap<Drafts, Build>>,
 }
 
-/// The fixes of a rendering.
+/// The fixes that are planned for one overlay's build.
 pub(super) struct Fixes {
     pub(super) applied: BTreeMap<Key, Applied>,
     pub(super) changed: Vec<Changed>,
     pub(super) proof: Proof,
-    /// The findings that must be gone.
+    /// The findings that must no longer appear after the files are edited.
     pub(super) gone: Vec<FindingId>,
     pub(super) unsafe_left: usize,
-    /// The bytes that they add to the memory requests.
+    /// The bytes that the fixes add to the memory requests.
     pub(super) added_memory: u64,
 }
 
@@ -57,18 +58,19 @@ pub(super) struct Changed {
 }
 
 impl Fixes {
-    /// Applies the fixes to a set, and takes them back. `limited` are the servers that get a first limit in any overlay.
+    /// Applies the fixes to `set` to record their changes, and then restores `set`. `newly_limited` has the servers
+    /// that get their first memory limit in any overlay.
     fn plan(
         set: &mut ManifestSet,
         (policies, selection): (&Policies, &Selection),
         servers: &[Server],
-        limited: &BTreeSet<ServerId>,
+        newly_limited: &BTreeSet<ServerId>,
     ) -> Self {
         let before = Rendering::of(set, policies);
         let mut plan = PlannedFixes::default();
         plan.run(set, policies, selection);
         for server in servers.iter().filter(|server| !selection.skipped.contains(&server.document)) {
-            let old = server.write_request(set, limited).and_then(|object| set.replace(server.document, object));
+            let old = server.write_request(set, newly_limited).and_then(|object| set.replace(server.document, object));
             if let Some(old) = old {
                 plan.originals.entry(server.document).or_insert(old);
             }
@@ -96,18 +98,21 @@ impl Fixes {
 }
 
 impl Changed {
-    /// Lists the changes that a build still lacks. Other differences, such as a random checksum, are not ours.
+    /// Lists the planned changes that `build` still lacks. Differences in other fields, such as a random checksum, are
+    /// ignored.
     pub(super) fn list_missing(&self, build: &Rendering) -> Vec<Difference> {
         let mut missing = compare(build.object(&self.name).unwrap_or(&self.old), &self.new);
-        missing.retain(|one| self.differences.iter().any(|planned| overlaps(&planned.pointer(), &one.pointer())));
+        missing.retain(|difference| {
+            self.differences.iter().any(|planned| overlaps(&planned.pointer(), &difference.pointer()))
+        });
         missing
     }
 }
 
 impl Subject {
-    /// The objects that `selection` skips are never fixed.
+    /// Plans the fixes of one overlay. The objects in `selection.skipped` are never fixed.
     pub(super) fn new(
-        index: usize,
+        rendering_index: usize,
         overlay: Arc<Overlay>,
         set: &mut ManifestSet,
         (policies, selection): (&Policies, &Selection),
@@ -116,24 +121,34 @@ impl Subject {
         let servers = list_servers(set, &pieces, policies);
         let fixes = Fixes::plan(set, (policies, selection), &servers, &BTreeSet::new());
         let given_up = selection.skipped.iter().map(|id| (*id, String::new())).collect();
-        let made = set.documents().iter().filter(|document| document.find_chart_number().is_some());
-        let from_charts = made.map(|document| document.name.clone()).collect();
-        Self { index, overlay, pieces, servers, from_charts, fixes, given_up, names, builds: Mutex::default() }
+        let chart_documents = set.documents().iter().filter(|document| document.find_chart_number().is_some());
+        let from_charts = chart_documents.map(|document| document.name.clone()).collect();
+        Self {
+            index: rendering_index,
+            overlay,
+            pieces,
+            servers,
+            from_charts,
+            fixes,
+            given_up,
+            names,
+            builds: Mutex::default(),
+        }
     }
 
-    /// Plans its fixes again, without the workloads that are given up. Returns the earlier ones.
+    /// Plans the overlay's fixes again, without the abandoned workloads. Returns the previous plan.
     pub(super) fn plan_again(
         &mut self,
         set: &mut ManifestSet,
         (policies, selection): (&Policies, &Selection),
-        limited: &BTreeSet<ServerId>,
+        newly_limited: &BTreeSet<ServerId>,
     ) -> Fixes {
         let selection = Selection { skipped: self.given_up.keys().copied().collect(), ..selection.clone() };
-        let fixes = Fixes::plan(set, (policies, &selection), &self.servers, limited);
+        let fixes = Fixes::plan(set, (policies, &selection), &self.servers, newly_limited);
         std::mem::replace(&mut self.fixes, fixes)
     }
 
-    /// Lists the servers that get a first memory limit.
+    /// Lists the servers that get their first memory limit from the planned fixes.
     pub(super) fn list_limited(&self) -> impl Iterator<Item = &ServerId> {
         let limited = self.servers.iter().filter(|server| {
             let changed = self.fixes.changed.iter().find(|changed| changed.id == server.document);
@@ -146,22 +161,22 @@ impl Subject {
         self.overlay.list_inputs().any(|input| input == file)
     }
 
-    /// Gives up the workload of this name, or those whose fixes change that object, or else all.
-    /// Returns false if it had no fixes left.
-    pub(super) fn give_up(&mut self, name: Option<&ObjectRef>, why: &str) -> bool {
+    /// Abandons the fixes of the workload `failed_object`, or else of the workloads whose fixes change that object, or
+    /// else of all workloads. Returns false if there was nothing more to abandon.
+    pub(super) fn give_up(&mut self, failed_object: Option<&ObjectRef>, reason: &str) -> bool {
         let mut owners: BTreeSet<DocumentId> = self.fixes.applied.values().map(|applied| applied.owner).collect();
-        let named = self.fixes.changed.iter().find(|changed| Some(&changed.name) == name);
+        let named = self.fixes.changed.iter().find(|changed| Some(&changed.name) == failed_object);
         if let Some(named) = named.filter(|named| owners.contains(&named.id)) {
             owners = BTreeSet::from([named.id]);
         } else {
-            let readers = self.fixes.applied.values().filter(|applied| Some(&applied.changed_object) == name);
+            let readers = self.fixes.applied.values().filter(|applied| Some(&applied.changed_object) == failed_object);
             let readers: BTreeSet<DocumentId> = readers.map(|applied| applied.owner).collect();
             if !readers.is_empty() {
                 owners = readers;
             }
         }
         owners.retain(|owner| !self.given_up.contains_key(owner));
-        self.given_up.extend(owners.iter().map(|owner| (*owner, why.to_owned())));
+        self.given_up.extend(owners.iter().map(|owner| (*owner, reason.to_owned())));
         !owners.is_empty()
     }
 
@@ -169,20 +184,22 @@ impl Subject {
         self.from_charts.contains(&changed.name)
     }
 
-    /// Returns true for a chart's object that gets no new patch: the user patches it nowhere, or it would repeat the chart.
+    /// Returns true if an object from `helmCharts` should be fixed in the chart's values and not by a new patch: either
+    /// the user has no patch for it yet, or the patch would have to repeat the chart's output.
     pub(super) fn belongs_in_values(&self, changed: &Changed, differences: &[Difference]) -> bool {
         let mut sources = self.pieces.list_sources(&changed.old).into_iter();
         let is_patched = sources.any(|piece| matches!(piece.form, Form::MergePatch | Form::Operation));
         self.is_from_chart(changed) && (!is_patched || differences.iter().any(Difference::repeats_source))
     }
 
-    /// Returns true if a patch would hold a `${X}`. The source may have escaped it, and no build shows that.
+    /// Returns true if a patch would contain a `${X}` that the deployer substitutes. The source may have escaped the
+    /// variable, which no build reveals.
     pub(super) fn would_expand(&self, differences: &[Difference]) -> bool {
         let mut repeated = differences.iter().filter(|difference| difference.repeats_source());
         self.overlay.has_variables() && repeated.any(|difference| difference.new.to_string().contains("${"))
     }
 
-    /// Returns the name by which a patch of the outermost kustomization finds an object.
+    /// Returns the name that a patch in the outermost kustomization must target to match the `rendered` object.
     pub(super) fn name_target(&self, rendered: &ObjectRef, [prefix, suffix]: &[String; 2]) -> ObjectRef {
         let is_generated = rendered.kind == "ConfigMap" && self.pieces.find_base(rendered).is_none();
         let name = strip_hash(&rendered.name).filter(|_| is_generated).unwrap_or(&rendered.name);
@@ -192,31 +209,32 @@ impl Subject {
         ObjectRef::new(&rendered.api_version, &rendered.kind, namespace, name)
     }
 
-    /// Builds it with those of the drafts that it reads.
+    /// Builds the overlay with the edited files in `drafts` that it reads. Each build is cached.
     pub(super) fn build(&self, project: &Project, policies: &Policies, drafts: &Drafts) -> Build {
         let is_beside = |file: &Path| self.overlay.list_inputs().any(|input| input.parent() == file.parent());
-        let mut own = drafts.clone();
-        own.retain(|file, _| if file.exists() { self.reads(file) } else { is_beside(file) });
-        if own.is_empty() && !self.overlay.uses_charts() {
+        let mut relevant_drafts = drafts.clone();
+        relevant_drafts.retain(|file, _| if file.exists() { self.reads(file) } else { is_beside(file) });
+        if relevant_drafts.is_empty() && !self.overlay.uses_charts() {
             return Ok(Arc::new(self.fixes.proof.before.clone()));
         }
         let mut builds = self.builds.lock().unwrap_or_else(PoisonError::into_inner);
-        let build = builds.entry(own).or_insert_with_key(|own| {
-            let text = project.build_again(&self.overlay, own.clone())?;
+        let build = builds.entry(relevant_drafts).or_insert_with_key(|relevant_drafts| {
+            let text = project.build_again(&self.overlay, relevant_drafts.clone())?;
             Ok(Arc::new(Rendering::of(&self.read_build(project, text), policies)))
         });
         build.clone()
     }
 
-    /// Reads a build, with the names that generated ConfigMaps had before, and with the deployers as they were.
+    /// Parses a build's output. Generated ConfigMaps get their former hashed names back, and Flux Kustomizations and
+    /// Argo CD Applications their former content.
     fn read_build(&self, project: &Project, mut text: String) -> ManifestSet {
         let mut set = project.overlays.read_build(&self.overlay, &text);
         let names: Vec<ObjectRef> = set.list_objects().map(|(name, _)| name.clone()).collect();
         let mut is_renamed = false;
         for new in names.iter().filter(|name| name.kind == "ConfigMap" && !self.names.contains(name)) {
-            let mut gone = self.names.iter().filter(|old| old.kind == new.kind && !names.contains(old));
+            let mut removed = self.names.iter().filter(|old| old.kind == new.kind && !names.contains(old));
             if let Some(old) =
-                gone.find(|old| strip_hash(&old.name).is_some_and(|it| strip_hash(&new.name) == Some(it)))
+                removed.find(|old| strip_hash(&old.name).is_some_and(|stem| strip_hash(&new.name) == Some(stem)))
             {
                 text = text.replace(&new.name, &old.name);
                 is_renamed = true;
@@ -225,7 +243,7 @@ impl Subject {
         if is_renamed {
             set = project.overlays.read_build(&self.overlay, &text);
         }
-        // An edit of a deployer is proved by the build of the folder that it deploys.
+        // An edit of a Kustomization or Application is verified by building the folder that it deploys.
         for id in set.ids_of_kind("Kustomization").chain(set.ids_of_kind("Application")).collect::<Vec<_>>() {
             let name = set.document(id).map(|document| &document.name).filter(|name| is_deployer(name));
             if let Some(old) = name.and_then(|name| self.fixes.proof.before.object(name)) {

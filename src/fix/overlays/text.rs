@@ -1,4 +1,4 @@
-//! Writes a value into the text of a file, also inside an inline patch, and parses the result again.
+//! Writes a value into a YAML file's text, also inside an inline patch, and verifies the edit by parsing the result.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -8,14 +8,15 @@ use serde_json::{Value, json};
 use crate::manifests::{Hop, read_file};
 use crate::yaml::{self, Change, read_part, split_parts};
 
-/// The key that appends to a list, as in a JSON patch.
+/// The path key that appends an item to a list, as in a JSON patch.
 pub(super) const APPEND: &str = "-";
 
 pub(super) fn read_text(file: &Path) -> Option<String> {
     yaml::decode(read_file(file).ok()?).ok().map(|(text, _)| text)
 }
 
-/// Returns a text with a value at the end of the hops; `None` if its layout or an anchor forbids that.
+/// Returns `text` with `value` written at the path `hops`; `None` if the layout or a YAML anchor prevents the edit.
+/// Each hop after the first leads into YAML that is embedded in a string.
 pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<String> {
     let Some((hop, inner)) = hops.split_first() else { return value.as_str().map(str::to_owned) };
     let unnamed = Arc::from("");
@@ -48,7 +49,8 @@ pub(super) fn write_value(text: &str, hops: &[Hop], value: &Value) -> Option<Str
     None
 }
 
-/// Turns a new inline patch into a block. The editor quotes it before a blank line or a comment.
+/// Rewrites a new, quoted inline patch as a YAML block scalar. The YAML editor quotes a patch that precedes a blank
+/// line or a comment.
 fn unquote_patch(document: &str, patch: &str) -> Option<String> {
     let (before, after) = document.split_once(&format!("patch: {}", Value::from(patch)))?;
     let newline = if document.contains("\r\n") { "\r\n" } else { "\n" };
@@ -58,7 +60,7 @@ fn unquote_patch(document: &str, patch: &str) -> Option<String> {
     Some(format!("{before}patch: |{block}{after}"))
 }
 
-/// Returns the value under a key, which is added if it is absent.
+/// Returns the child of `value` at `key`. A missing key of a map is inserted as null, and `APPEND` adds a list item.
 fn enter<'a>(value: &'a mut Value, key: &str) -> Option<&'a mut Value> {
     if value.is_null() {
         *value = if key == APPEND { json!([]) } else { json!({}) };
@@ -81,18 +83,21 @@ fn read_values(text: &str) -> Vec<Value> {
     parts.flat_map(|part| read_part(&unnamed, text.as_bytes(), part).items).map(|item| item.value).collect()
 }
 
-/// Returns the document once for each block that reads `old`, with `new` in its place.
-fn replace_block(document: &str, old: &str, new: &str) -> Vec<String> {
-    let (old, new) = (old.trim_matches('\n'), new.trim_matches('\n'));
+/// Returns one candidate document for each block of lines that equals `old_block`, with that block replaced by
+/// `new_block`.
+fn replace_block(document: &str, old_block: &str, new_block: &str) -> Vec<String> {
+    let (old_block, new_block) = (old_block.trim_matches('\n'), new_block.trim_matches('\n'));
     let lines: Vec<&str> = document.split_inclusive('\n').collect();
-    let (count, first) = (old.lines().count(), old.lines().next().unwrap_or_default());
+    let (count, first) = (old_block.lines().count(), old_block.lines().next().unwrap_or_default());
     let mut candidates = Vec::new();
     for (start, block) in lines.windows(count.max(1)).enumerate() {
         let indent = block.first().and_then(|line| line.trim_end_matches(['\r', '\n']).strip_suffix(first));
-        let is_same = block.iter().map(|line| line.trim()).eq(old.lines().map(str::trim));
+        let is_same = block.iter().map(|line| line.trim()).eq(old_block.lines().map(str::trim));
         let (Some(indent), Some(last)) = (indent.filter(|_| is_same), block.last()) else { continue };
-        let indented: Vec<String> =
-            new.lines().map(|line| if line.is_empty() { String::new() } else { format!("{indent}{line}") }).collect();
+        let indented: Vec<String> = new_block
+            .lines()
+            .map(|line| if line.is_empty() { String::new() } else { format!("{indent}{line}") })
+            .collect();
         let mut edited: String = lines.iter().take(start).copied().collect();
         edited.push_str(&indented.join(if document.contains("\r\n") { "\r\n" } else { "\n" }));
         edited.push_str(last.get(last.trim_end_matches(['\r', '\n']).len()..).unwrap_or_default());
