@@ -1,4 +1,4 @@
-//! `plimsoll adopt`: the plan that gives running servers a maxmemory, and the one command that writes to them.
+//! `plimsoll adopt`: plans a maxmemory for running servers and applies it. No other command writes to running servers.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::process::ExitCode;
@@ -68,7 +68,7 @@ pub(crate) struct Adopt {
 }
 
 impl Adopt {
-    /// Makes the plan, acts on it if asked to, and prints the state that the servers are left in.
+    /// Makes the plan, carries it out under `--apply` or `--undo`, and prints the servers' resulting state.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let writes = self.apply || self.undo;
         if writes && !self.yes && !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
@@ -80,7 +80,7 @@ impl Adopt {
         }
         let (access, mut credentials) = self.access.read()?;
         credentials.reads_secrets = self.live_secrets;
-        let (mut plan, is_whole) = self.make_plan(&access, &credentials)?;
+        let (mut plan, is_complete) = self.make_plan(&access, &credentials)?;
         let timing = if self.now { Timing::Now } else { Timing::AtRollout };
         let change = if self.undo { plan.describe_undo() } else { plan.describe_apply(timing) };
         if self.apply && !self.undo {
@@ -107,10 +107,10 @@ impl Adopt {
             })?;
         }
         print_report(self.output, &plan)?;
-        Ok(if is_whole && !plan.has_failures() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        Ok(if is_complete && !plan.has_failures() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
     }
 
-    /// Returns the plan, and whether all kinds of workloads could be listed.
+    /// Returns the adoption plan, and true if all kinds of workloads could be listed.
     fn make_plan(&self, access: &Access, credentials: &Credentials) -> Result<(Plan, bool), Failure> {
         let name = self.target.as_deref().map(WorkloadName::parse).transpose()?;
         let policies = self.settings.load(&self.policies)?;
@@ -120,7 +120,8 @@ impl Adopt {
             all_namespaces: self.all_namespaces,
             selector: self.selector.clone(),
         };
-        let LiveObjects { set, is_whole, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
+        let LiveObjects { set, is_whole: is_complete, namespace, installed, .. } =
+            LiveObjects::read(&self.cluster, scope)?;
         let (policies, settings) = policies.beside(installed.as_ref(), &set);
         if matches!(self.output, Format::Text) {
             let mut printed = Ok(());
@@ -142,10 +143,10 @@ impl Adopt {
             let (survey, reader) = self.connect(access, credentials).await?;
             Plan::make(&survey, &reader, &policies, workloads, options).await.map_err(|error| pods_unlisted(&error))
         })?;
-        Ok((if self.undo { plan.into_undo() } else { plan }, is_whole))
+        Ok((if self.undo { plan.into_undo() } else { plan }, is_complete))
     }
 
-    /// Returns the command that reaches the same servers again. It has no flag that writes or consents.
+    /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.
     fn repeat(&self, namespace: Option<&str>) -> String {
         let mut words = vec!["plimsoll adopt".to_owned()];
         words.extend(self.target.as_deref().map(shell_word));
@@ -167,11 +168,11 @@ impl Adopt {
     }
 }
 
-/// Shows the plan on the terminal, and asks whether to make the change.
-fn confirm(plan: &Plan, change: &str) -> io::Result<bool> {
+/// Prints the plan on the terminal, and returns true if the user confirms the change.
+fn confirm(plan: &Plan, question: &str) -> io::Result<bool> {
     let mut terminal = anstream::AutoStream::auto(io::stderr());
     plan.write_text(&mut Page::new(&mut terminal, Some(textwrap::termwidth())))?;
-    write!(terminal, "\n{change}? [y/N] ")?;
+    write!(terminal, "\n{question}? [y/N] ")?;
     terminal.flush()?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;

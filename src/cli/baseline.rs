@@ -1,4 +1,4 @@
-//! Reads the baseline of `check`.
+//! Reads the baseline of `check`: a saved report whose findings are accepted.
 
 use std::path::Path;
 

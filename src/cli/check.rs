@@ -1,4 +1,4 @@
-//! `plimsoll check`: what is wrong with manifests that nobody has applied yet.
+//! `plimsoll check`: reports the findings of manifests before they are applied to a cluster.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -57,7 +57,7 @@ pub(crate) struct Check {
 }
 
 impl Check {
-    /// Checks, prints, and says by the exit code how bad it is.
+    /// Checks the manifests, prints the report, and returns the exit code for its findings.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         self.threshold.gate.refuse_outage()?;
         let outputs = self.outputs.resolve()?;
@@ -100,8 +100,9 @@ impl Check {
             let editable = input.find_editable(&mut project, &settings);
             report.rehearsal = Some(rehearse_fix(&mut project, &editable, &policies, GateArgs::of_file(&settings)));
         }
-        drop(project); // The report says all, and a format may take as much memory again.
-        // With only some of the findings, an exception would look unused.
+        drop(project); // Free the project first: only the report is needed now, and formatting it takes memory.
+        // Unused exceptions are only reported for a full run. With partial findings, a used exception would look
+        // unused.
         if input.options.changed.is_none() && earlier.is_none() {
             report.exceptions = locate_exceptions(&policies, &report, policy_args.files());
         }
@@ -112,14 +113,14 @@ impl Check {
         report.put_fatal_first();
         report.settings = Some(settings.trace(&policies));
         threshold.record(&mut report);
-        outputs.write_findings(&report, threshold.gate())?;
+        outputs.write_findings(&report, threshold.failure_threshold())?;
         note_newer_ruleset(policies.newest_ruleset());
         let code = threshold.code(&report, is_whole);
-        std::mem::forget(report); // The process ends, and a large report is slow to free.
+        std::mem::forget(report); // The process is about to exit, and a large report is slow to free.
         Ok(ExitCode::from(code))
     }
 
-    /// Reports the present state, or the change since an earlier one.
+    /// Builds the report for the present state, or for the change since `earlier` if that is given.
     fn report(&self, present: &Present, earlier: Option<&EarlierProject>) -> RunReport {
         let Present { input, check, .. } = present;
         let workloads = check.find_workloads();
@@ -148,7 +149,8 @@ impl Check {
     }
 }
 
-/// Prints the mistakes that are no findings. Returns those for which the API server refuses an object.
+/// Prints the mistakes in manifests that are not findings. Returns those for which the API server would refuse the
+/// object.
 fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Diagnostic> {
     let unknown: Vec<Diagnostic> = workloads.iter().flat_map(ManifestWorkload::unknown_rules).collect();
     print_diagnostics(&merge_repeats(&unknown));
@@ -159,7 +161,8 @@ fn print_mistakes(workloads: &[ManifestWorkload], policies: &Policies) -> Vec<Di
     refused
 }
 
-/// Returns the command of this run with `--allow-download`. The values of `--set` may be secrets, and are left out.
+/// Returns this run's command line with `--allow-download` added. The values of `--set` are masked, since they may be
+/// secrets.
 fn write_download_command() -> String {
     let mut words = vec!["plimsoll".to_owned()];
     for argument in std::env::args_os().skip(1) {

@@ -1,4 +1,4 @@
-//! The arguments that name a cluster, alike for every command that reads one, and as kubectl has them.
+//! The kubectl-style arguments that select a cluster, shared by every command that reads a cluster.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -42,20 +42,20 @@ pub(crate) struct ClusterArgs {
     request_timeout: Timeout,
 }
 
-/// How long one answer may take; nothing for any time.
+/// The time limit for one response; `None` for no limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Timeout(pub(super) Option<Duration>);
 
-/// A cluster that can be asked.
+/// The API clients for a cluster, with its default namespace.
 pub(crate) struct Cluster {
     pub(crate) client: Client,
     pub(crate) reader: ClusterReader,
-    /// The namespace of the context.
+    /// The namespace of the kubeconfig's context.
     pub(crate) namespace: String,
 }
 
 impl ClusterArgs {
-    /// A client for the cluster. Nothing is asked yet.
+    /// Creates the API clients for the cluster. No request is sent yet.
     pub(crate) async fn connect(&self) -> Result<Cluster, Failure> {
         let client = self.connection().connect().await.map_err(|error| Failure::Usage(error.to_string()))?;
         let namespace = client.default_namespace().to_owned();
@@ -63,15 +63,16 @@ impl ClusterArgs {
         Ok(Cluster { client, reader, namespace })
     }
 
-    /// Names the cluster for people; `None` for the cluster that this program runs in.
+    /// Returns the cluster's name for messages; `None` if this program runs inside the cluster.
     pub(crate) fn name(&self) -> Option<String> {
         self.connection().name()
     }
 
-    /// Repeats the options that choose the cluster and the user, for a suggested command. Each starts with a space.
+    /// Formats the options that select the cluster and the user, for a suggested command. Each option starts with a
+    /// space.
     pub(crate) fn repeat(&self) -> String {
         let kubeconfig = self.kubeconfig.as_ref().map(|path| path.display().to_string());
-        // A password in the address is not repeated.
+        // The `user:password@` part of the URL is removed, so that no password is printed.
         let server = self.server.as_ref().map(|server| {
             let address = server.to_string();
             let user = server.authority().and_then(|authority| authority.as_str().rsplit_once('@'));
@@ -104,7 +105,7 @@ impl ClusterArgs {
     }
 }
 
-/// Runs what asks an API server to its end.
+/// Runs `work` to completion on a new single-threaded Tokio runtime.
 pub(crate) fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     start_runtime()?.block_on(work)
 }
@@ -114,12 +115,12 @@ pub(super) fn start_runtime() -> Result<tokio::runtime::Runtime, Failure> {
     runtime.map_err(|error| Failure::Run(format!("no runtime can be started: {error}")))
 }
 
-/// A text that is not a timeout.
+/// The error for an argument that is not a valid timeout.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not a duration; write 5s, 2m or 1h")]
 pub(super) struct TimeoutError(String);
 
-/// As kubectl reads it: a number with its unit, or seconds.
+/// Parses a timeout as kubectl does: a number with a unit, or plain seconds. Zero means no limit.
 pub(super) fn parse_timeout(text: &str) -> Result<Timeout, TimeoutError> {
     let seconds = text.parse::<u32>().map(|seconds| Duration::from_secs(seconds.into()));
     let time = match seconds {
@@ -138,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_as_kubectl_reads_them() {
+    fn parses_timeouts_as_kubectl_does() {
         for (text, seconds) in [("5s", Some(5)), ("2m", Some(120)), ("1h", Some(3600)), ("7", Some(7)), ("0", None)] {
             assert_eq!(parse_timeout(text), Ok(Timeout(seconds.map(Duration::from_secs))), "{text}");
         }

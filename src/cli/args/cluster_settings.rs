@@ -1,4 +1,5 @@
-//! Chooses the ruleset and the profile of `audit`, `adopt` and `size`: by flags, by plimsoll.toml, or as the webhook has them.
+//! Chooses the ruleset and the profile for `audit`, `adopt` and `size`: from flags, from plimsoll.toml, or from the
+//! cluster's webhook.
 
 use clap::Args;
 
@@ -26,15 +27,16 @@ pub(crate) struct ClusterSettingsArgs {
     no_config: bool,
 }
 
-/// The policies of a run before the cluster is read.
+/// The policies from flags and plimsoll.toml, before the cluster's settings and policies are added.
 pub(crate) struct LocalPolicies {
     policies: Policies,
-    /// Without a path if no plimsoll.toml is followed.
+    /// The settings from plimsoll.toml. `path` is `None` if no such file is used.
     settings: Settings,
 }
 
 impl ClusterSettingsArgs {
-    /// Returns the profile and the ruleset of the flags, else of the file, else of the installation. Says which they are.
+    /// Returns the profile and the ruleset from the flags, else from plimsoll.toml, else from the installed webhook.
+    /// Prints a note that names them, unless both were given as options.
     pub(crate) fn load_defaults(&self, flags: &DefaultsArgs, installed: Option<Defaults>) -> Defaults {
         let mut source = if installed.is_some() { WEBHOOK } else { "the defaults" }.to_owned();
         let mut defaults = installed.unwrap_or_default();
@@ -56,7 +58,7 @@ impl ClusterSettingsArgs {
         used
     }
 
-    /// Loads the policies of the flags over plimsoll.toml.
+    /// Loads the policies that `flags` select, with plimsoll.toml as the fallback for missing flags.
     pub(crate) fn load(&self, flags: &PolicyArgs) -> Result<LocalPolicies, Failure> {
         let mut settings = self.read_shared().unwrap_or_default();
         settings.given = self.given.clone();
@@ -64,7 +66,7 @@ impl ClusterSettingsArgs {
         Ok(LocalPolicies { policies, settings })
     }
 
-    /// Returns the profile of plimsoll.toml, and says so if there is one.
+    /// Returns the profile that plimsoll.toml names, if any, and prints a note that it is used.
     pub(crate) fn load_profile(&self) -> Option<String> {
         let settings = self.read_shared()?;
         let profile = settings.file.profile.clone()?;
@@ -79,7 +81,7 @@ impl ClusterSettingsArgs {
         match Settings::load_rules(&self.given) {
             Ok(settings) if shares_settings(settings.file.ruleset) => Some(settings),
             Ok(_) => None,
-            // The file may name an older ruleset, under which it fails no audit.
+            // An invalid file is only a note: it may name an older ruleset, under which audits don't read the file.
             Err(failure) => {
                 print_note(format!("{failure}; this run ignores the file"));
                 None
@@ -89,31 +91,33 @@ impl ClusterSettingsArgs {
 }
 
 impl LocalPolicies {
-    /// Completes them with the settings of the cluster's webhook and with its policies, and says if the settings still differ.
+    /// Adds the installed webhook's settings and the cluster's policies. Prints a note if this run's settings still
+    /// differ from the webhook's.
     pub(crate) fn beside(self, installed: Option<&Installed>, set: &ManifestSet) -> (Policies, RunSettings) {
         let Self { mut policies, settings } = self;
-        let (own, are_files) = (settings.trace(&policies), settings.is_given(&["policy"]));
-        let lends = installed.is_some_and(|installed| lends_settings(installed.defaults.ruleset)) && !are_files;
+        let (local, has_policy_files) = (settings.trace(&policies), settings.is_given(&["policy"]));
+        let inherits_from_webhook =
+            installed.is_some_and(|installed| lends_settings(installed.defaults.ruleset)) && !has_policy_files;
         if let Some(Installed { defaults: webhook, .. }) = installed {
             let mut used = policies.defaults();
-            if lends {
-                used.profile = if own.profile_from.is_some() { used.profile } else { webhook.profile.clone() };
+            if inherits_from_webhook {
+                used.profile = if local.profile_from.is_some() { used.profile } else { webhook.profile.clone() };
                 used.ruleset = used.ruleset.or(webhook.ruleset);
                 used.default_memory = used.default_memory.or(webhook.default_memory);
                 used.images = if used.images.is_empty() { webhook.images.clone() } else { used.images };
             }
-            // plimsoll.toml has no key for these two.
-            if (lends || settings.path.is_some()) && !settings.is_given(&["write_to"]) {
+            // plimsoll.toml has no key for `write_to` or `exceptions_in`, so the webhook's values fill them in.
+            if (inherits_from_webhook || settings.path.is_some()) && !settings.is_given(&["write_to"]) {
                 used.write_to = webhook.write_to;
             }
             used.exceptions_in = used.exceptions_in.or(webhook.exceptions_in.clone());
             policies = policies.with_defaults(&used);
         }
         note_other_settings(&policies, installed);
-        let policies = if are_files { policies } else { add_policies_of(set, &policies) };
+        let policies = if has_policy_files { policies } else { add_policies_of(set, &policies) };
         let mut used = RunSettings::new(&policies);
-        used.profile_from = own.profile_from.or(lends.then(|| WEBHOOK.to_owned()));
-        used.ruleset_from = own.ruleset_from.or(lends.then(|| WEBHOOK.to_owned()));
+        used.profile_from = local.profile_from.or(inherits_from_webhook.then(|| WEBHOOK.to_owned()));
+        used.ruleset_from = local.ruleset_from.or(inherits_from_webhook.then(|| WEBHOOK.to_owned()));
         (policies.with_namespaces(set.namespaces()), used)
     }
 }

@@ -25,7 +25,7 @@ pub(crate) struct DefaultsArgs {
 }
 
 impl DefaultsArgs {
-    /// Returns the settings; `None` if no flag is given.
+    /// Returns the webhook settings that the flags describe; `None` if no flag is given.
     pub(crate) fn given(&self) -> Option<Defaults> {
         if self.profile.is_none() && self.ruleset.is_none() && self.write_to.is_none() && self.default_memory.is_none()
         {
@@ -34,7 +34,7 @@ impl DefaultsArgs {
         Some(self.over(Defaults::default()))
     }
 
-    /// Replaces each setting for which a flag is given.
+    /// Returns `defaults` with each setting replaced for which a flag is given.
     pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
         warn_of_unknown(self.ruleset);
         Defaults {

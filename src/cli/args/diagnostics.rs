@@ -1,4 +1,4 @@
-//! What is wrong with files, on standard error.
+//! Prints errors and notes about input files to standard error.
 
 use std::io::{self, Write as _};
 
@@ -6,30 +6,30 @@ use crate::cli::progress;
 use crate::kubernetes::printable;
 use crate::yaml::Diagnostic;
 
-/// Whoever checks a folder of templates has read the first few.
+/// The most diagnostics printed from one list. A folder of templates can produce many that are alike.
 const MAX_PRINTED: usize = 20;
 
-/// Says on standard error what is wrong with what was given.
+/// Prints at most `MAX_PRINTED` diagnostics to standard error, and counts the rest.
 pub(crate) fn print_diagnostics(diagnostics: &[Diagnostic]) {
     progress::suspend(|| write_diagnostics(diagnostics, MAX_PRINTED));
 }
 
-/// Prints a message that concerns no place in a file.
+/// Prints a message without a file location to standard error.
 pub(crate) fn print_note(message: String) {
     print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
 }
 
-/// Prints every one, however many there are.
+/// Prints all diagnostics to standard error, without a limit.
 pub(crate) fn print_all_diagnostics(diagnostics: &[Diagnostic]) {
     progress::suspend(|| write_diagnostics(diagnostics, usize::MAX));
 }
 
-fn write_diagnostics(diagnostics: &[Diagnostic], most: usize) {
+fn write_diagnostics(diagnostics: &[Diagnostic], max_printed: usize) {
     let mut stderr = io::stderr().lock();
-    for diagnostic in diagnostics.iter().take(most) {
+    for diagnostic in diagnostics.iter().take(max_printed) {
         let _ = writeln!(stderr, "plimsoll: {}", printable(&diagnostic.to_string()));
     }
-    if diagnostics.len() > most {
-        let _ = writeln!(stderr, "plimsoll: and {} more like these", diagnostics.len() - most);
+    if diagnostics.len() > max_printed {
+        let _ = writeln!(stderr, "plimsoll: and {} more like these", diagnostics.len() - max_printed);
     }
 }

@@ -1,4 +1,5 @@
-//! File names that look like options. A hook or a shell's `*` puts them on the command line, and their author chose them.
+//! Guards against file names that look like options. A pre-commit hook or a shell's `*` puts such names on the command
+//! line, so a repository's author could inject options.
 
 use std::ffi::OsString;
 use std::io::{self, Write as _};
@@ -7,13 +8,14 @@ use std::path::Path;
 use crate::cli::failure::Failure;
 use crate::kubernetes::printable;
 
-/// The commands that are run on other people's files.
+/// The subcommands that are run on untrusted files.
 const COMMANDS: [&str; 3] = ["check", "fix", "inspect"];
 
-/// Returns the arguments of the process with no file left that could be taken for an option. After `--changed`, such a
-/// name is a file. Elsewhere it is refused, since a file called `--strict` must not cancel that option either.
+/// Returns the process's arguments, making sure that no file name is parsed as an option. After `--changed`, such a
+/// name gets the prefix `./`. Elsewhere it is an error, since a file called `--strict` must not cancel that option
+/// either.
 pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
-    // Only `--max-file-size SIZE` may come before the command.
+    // Only `--max-file-size SIZE` may precede the subcommand, so the subcommand is among the first four arguments.
     let is_concerned = arguments.iter().take(4).any(|argument| COMMANDS.iter().any(|command| argument == command));
     let is_separated = arguments.iter().any(|argument| argument == "--" && !is_file_like_option(argument));
     if !is_concerned || is_separated {
@@ -21,7 +23,7 @@ pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, 
     }
     let changed = arguments.iter().position(|argument| argument == "--changed");
     let mut files = Vec::new();
-    // A hook appends each file once, so an earlier one of that name is the user's option.
+    // A hook appends each file name once, so an earlier argument with the same text is a real option.
     for (index, argument) in arguments.iter_mut().enumerate().skip(1).rev() {
         if !is_file_like_option(argument) || files.contains(argument) {
             continue;

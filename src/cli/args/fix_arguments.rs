@@ -1,4 +1,4 @@
-//! The arguments of `check` or `fix` that a printed `fix` command needs too, to repair the same findings.
+//! Captures the arguments of `check` or `fix` that a suggested `fix` command must repeat to repair the same findings.
 
 use std::path::PathBuf;
 
@@ -9,12 +9,13 @@ use super::policies::PolicyArgs;
 use super::project::ProjectArgs;
 use crate::kubernetes::shell_word;
 
-/// The options as they were typed. Flatten it first: clap takes each argument out of the matches as it reads it.
+/// The project and policy options as the user typed them. Flatten this field first, because clap removes each argument
+/// from the matches as it reads it.
 #[derive(Debug)]
 pub(crate) struct FixArguments(Vec<String>);
 
 impl FixArguments {
-    /// Writes paths and options for a shell. Each starts with a space.
+    /// Formats `paths` and the captured options, quoted for a shell. Each starts with a space.
     pub(crate) fn write(&self, paths: &[PathBuf]) -> String {
         let mut words = vec![String::new()];
         for path in paths {
@@ -44,7 +45,7 @@ impl FromArgMatches for FixArguments {
             for value in matches.get_raw(id).into_iter().flatten() {
                 let value = value.to_string_lossy();
                 options.push(match value.split_once('=') {
-                    // The value may be a secret.
+                    // The value of `--set` may be a secret, so it is replaced by a placeholder.
                     Some((key, _)) if name == "set" => format!("--set {}=VALUE", shell_word(key)),
                     _ => format!("--{name} {}", shell_word(&value)),
                 });

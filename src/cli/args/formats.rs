@@ -1,4 +1,4 @@
-//! The options of single formats.
+//! The options that apply only to certain output formats, such as SARIF, HTML and CSV.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,8 @@ impl FormatArgs {
     }
 }
 
-/// Finds the repository around the current folder: GitLab's checkout, the nearest one of Git, or else that folder itself.
+/// Finds the repository root for the current folder: GitLab's `CI_PROJECT_DIR`, else the nearest git repository, else
+/// the current folder.
 fn find_checkout() -> Checkout {
     let current = env::current_dir().unwrap_or_default();
     let project = env::var_os("CI_PROJECT_DIR").map(PathBuf::from).filter(|root| current.starts_with(root));

@@ -1,9 +1,9 @@
-//! The arguments that say which findings fail a run.
+//! The arguments `--threshold` and `--fail-on`, which select the findings that fail a run.
 
 use clap::Args;
 
 use super::settings::Settings;
-use super::settings_file::{FailOn, Level};
+use super::settings_file::{FailOn, SeverityArg};
 use crate::cli::failure::Failure;
 use crate::policy::Action;
 use crate::report::Gate;
@@ -13,28 +13,28 @@ use crate::rules::Severity;
 #[derive(Debug, Args)]
 pub(crate) struct GateArgs {
     /// The lowest severity that makes the exit code 11 (info), 12 (low), 13 (medium) or 14 (high).
-    #[arg(long, value_name = "LEVEL", value_enum, default_value_t = Level::Low)]
-    threshold: Level,
+    #[arg(long, value_name = "LEVEL", value_enum, default_value_t = SeverityArg::Low)]
+    threshold: SeverityArg,
     /// Make the exit code follow what admission does, whatever the severity.
     #[arg(long, value_name = "ACTION", value_enum, conflicts_with = "threshold")]
     fail_on: Option<FailOn>,
 }
 
 impl GateArgs {
-    /// Returns the gate of a `check` without options.
+    /// Returns the failure threshold that `check` uses without flags: the one in plimsoll.toml, or else `low`.
     pub(crate) fn of_file(settings: &Settings) -> Gate {
-        Self { threshold: settings.file.threshold.unwrap_or(Level::Low), fail_on: settings.file.fail_on }.gate()
+        Self { threshold: settings.file.threshold.unwrap_or(SeverityArg::Low), fail_on: settings.file.fail_on }.gate()
     }
 
-    /// Takes the gate of the settings, unless a flag chose one.
+    /// Returns these arguments with the threshold from plimsoll.toml, unless `--threshold` or `--fail-on` was given.
     pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
         if settings.is_given(&["threshold", "fail_on"]) {
             return Self { ..*self };
         }
         let mut threshold = settings.file.threshold.unwrap_or(self.threshold);
-        // A change fails for harm, and a minor finding is none.
-        if settings.is_given(&["before"]) && matches!(threshold, Level::Info | Level::Low) {
-            threshold = Level::Medium;
+        // `--before` fails only for harmful changes, and findings below medium don't count as harm.
+        if settings.is_given(&["before"]) && matches!(threshold, SeverityArg::Info | SeverityArg::Low) {
+            threshold = SeverityArg::Medium;
         }
         Self { threshold, fail_on: settings.file.fail_on }
     }
@@ -43,7 +43,7 @@ impl GateArgs {
         matches!(self.fail_on, Some(FailOn::Outage))
     }
 
-    /// Refuses `--fail-on outage` for a command that sees no outages, and so would always pass.
+    /// Rejects `--fail-on outage`. A command that detects no outages would always pass with it.
     pub(crate) fn refuse_outage(&self) -> Result<(), Failure> {
         if self.fails_on_outage() {
             return Err(Failure::Usage("only `plimsoll audit` takes --fail-on outage".to_owned()));
@@ -51,15 +51,15 @@ impl GateArgs {
         Ok(())
     }
 
-    /// What a finding has to be to fail a run.
+    /// Returns the lowest severity or action with which a finding fails the run.
     pub(crate) fn gate(&self) -> Gate {
         match (self.fail_on, self.threshold) {
             (Some(FailOn::Deny), _) => Gate::Action(Action::Deny),
             (Some(FailOn::Warn), _) => Gate::Action(Action::Warn),
-            (_, Level::Info) => Gate::Severity(Severity::Info),
-            (_, Level::Low) => Gate::Severity(Severity::Low),
-            (_, Level::Medium) => Gate::Severity(Severity::Medium),
-            (_, Level::High) => Gate::Severity(Severity::High),
+            (_, SeverityArg::Info) => Gate::Severity(Severity::Info),
+            (_, SeverityArg::Low) => Gate::Severity(Severity::Low),
+            (_, SeverityArg::Medium) => Gate::Severity(Severity::Medium),
+            (_, SeverityArg::High) => Gate::Severity(Severity::High),
         }
     }
 }

@@ -1,11 +1,12 @@
-//! Links among the paths of a command line. The user chose their names, but a repository's author chose their targets.
+//! Rejects unsafe symbolic links in command-line paths. The user chose the paths, but a repository's author chose the
+//! links' targets.
 
 use std::path::{Path, PathBuf};
 
 use crate::cli::failure::Failure;
 use crate::manifests::find_link_out;
 
-/// Refuses a path that goes through a link out of its git repository.
+/// Fails if any path passes through a symbolic link that leads out of its git repository.
 pub(crate) fn refuse_links_out<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<(), Failure> {
     match paths.into_iter().find_map(|path| find_link_out(path)) {
         Some(link) => Err(refuse(&link, "this link leads out of the repository")),
@@ -13,19 +14,19 @@ pub(crate) fn refuse_links_out<'a>(paths: impl IntoIterator<Item = &'a PathBuf>)
     }
 }
 
-/// Refuses a report's file if it is a link, or lies behind one that may belong to the checked files.
+/// Fails if a report's output file is a symbolic link, or is below a link that the checked repository may control.
 pub(super) fn refuse_report_link(file: &PathBuf) -> Result<(), Failure> {
-    // `/dev/stdout` and a shell's `>(…)` are links.
+    // Links under `/dev` are allowed, for `/dev/stdout` and a shell's `>(…)`.
     if file.starts_with("/dev") {
         return Ok(());
     }
-    let is_own = |path: &&Path| *path == file || (path.is_relative() && !path.starts_with(".."));
-    match file.ancestors().filter(is_own).find(|path| path.is_symlink()) {
+    let may_be_untrusted = |path: &&Path| *path == file || (path.is_relative() && !path.starts_with(".."));
+    match file.ancestors().filter(may_be_untrusted).find(|path| path.is_symlink()) {
         Some(link) => Err(refuse(link, "a report is not written through a link")),
         None => refuse_links_out([file]),
     }
 }
 
-fn refuse(link: &Path, why: &str) -> Failure {
-    Failure::Usage(format!("{}: {why}; name its target if you mean that", link.display()))
+fn refuse(link: &Path, reason: &str) -> Failure {
+    Failure::Usage(format!("{}: {reason}; name its target if you mean that", link.display()))
 }

@@ -1,4 +1,4 @@
-//! What a cluster runs, for every command that judges it.
+//! Reads a cluster's objects, for every command that judges the workloads in a cluster.
 
 use serde_json::Value;
 
@@ -13,36 +13,36 @@ use crate::manifests::ManifestSet;
 use crate::policy::{Defaults, Installed, Policies};
 use crate::yaml::Diagnostic;
 
-/// Which workloads of a cluster are judged.
+/// The namespaces and labels that select which of a cluster's workloads are judged.
 pub(crate) struct LiveScope {
-    /// Empty for the namespace of the context.
+    /// The namespaces to read; empty for the namespace of the kubeconfig's context.
     pub(crate) namespaces: Vec<String>,
-    /// All namespaces, whatever `namespaces` says.
+    /// True to read all namespaces and ignore `namespaces`.
     pub(crate) all_namespaces: bool,
-    /// Their labels, as kubectl takes them by `-l`; empty for all.
+    /// A label selector as for `kubectl -l`; empty for all workloads.
     pub(crate) selector: String,
 }
 
-/// The objects of a cluster.
+/// The objects that were read from a cluster or from a dump of it.
 pub(crate) struct LiveObjects {
     pub(crate) set: ManifestSet,
-    /// How much of it could not be read; standard error has said what.
+    /// The errors for the kinds or files that could not be read. They are already printed to standard error.
     pub(crate) unread: Vec<Diagnostic>,
-    /// Whether all kinds of workloads, or all paths, could be read.
+    /// True if all kinds of workloads, or all paths of a dump, could be read.
     pub(crate) is_whole: bool,
-    /// The memory of the nodes, where all Pods were listed.
+    /// The memory of the nodes; `None` unless all Pods were listed.
     pub(crate) nodes: Option<NodeMemory>,
-    /// The one namespace that was read; nothing where there is no such bound.
+    /// The only namespace that was read from a cluster; `None` for several namespaces, for all, or for a dump.
     pub(crate) namespace: Option<String>,
     pub(crate) pods: Pods,
     /// The settings of the cluster's webhook, if they can be read.
     pub(crate) installed: Option<Installed>,
-    /// `None` unless a cluster was read.
+    /// The connection for further API requests; `None` unless a cluster was read.
     pub(crate) session: Option<Session>,
 }
 
 impl LiveObjects {
-    /// Reads a cluster, and says on standard error what could not be read.
+    /// Reads a cluster's objects, and prints to standard error which kinds could not be read.
     pub(crate) fn read(cluster: &ClusterArgs, scope: LiveScope) -> Result<Self, Failure> {
         let runtime = start_runtime()?;
         let cluster = runtime.block_on(cluster.connect())?;
@@ -56,42 +56,43 @@ impl LiveObjects {
             namespaces.push(cluster.namespace);
         }
         let scope = AuditScope { namespaces, selector: scope.selector };
-        let found = runtime.block_on(scan(&cluster.reader, &scope));
-        let found = found.map_err(|error| Failure::Run(format!("can't list workloads: {error}")))?;
-        let mut diagnostics = Vec::with_capacity(found.unread.len());
-        for (kind, error) in &found.unread {
+        let scanned = runtime.block_on(scan(&cluster.reader, &scope));
+        let scanned = scanned.map_err(|error| Failure::Run(format!("can't list workloads: {error}")))?;
+        let mut diagnostics = Vec::with_capacity(scanned.unread.len());
+        for (kind, error) in &scanned.unread {
             let message =
                 format!("{} can't be read, so the facts that depend on them are unknown: {error}", kind.plural);
             diagnostics.push(Diagnostic { message, ..Diagnostic::default() });
         }
         print_diagnostics(&diagnostics);
-        let namespaces = found.objects.namespaces();
+        let namespaces = scanned.objects.namespaces();
         if let Some(name) = scope.namespaces.iter().find(|name| !namespaces.contains_key(*name))
             && !namespaces.is_empty()
         {
             return Err(Failure::Usage(format!("the cluster has no namespace {name}")));
         }
-        let is_whole = !found.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_optional());
+        let is_whole = !scanned.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_optional());
         Ok(Self {
-            set: found.objects,
+            set: scanned.objects,
             unread: diagnostics,
             is_whole,
-            nodes: found.nodes,
+            nodes: scanned.nodes,
             namespace: if let [only] = scope.namespaces.as_slice() { Some(only.clone()) } else { None },
-            pods: found.pods,
-            installed: found.installed,
+            pods: scanned.pods,
+            installed: scanned.installed,
             session: Some(Session { reader: cluster.reader, runtime }),
         })
     }
 }
 
-/// The policies and exceptions of the cluster over these, as at admission.
+/// Returns `policies` with the cluster's RedisPolicies and exceptions added, as the webhook would use them. Prints the
+/// errors of invalid ones.
 pub(crate) fn add_policies_of(set: &ManifestSet, policies: &Policies) -> Policies {
     let (policies, refused) = policies.of_objects(policy_objects(set));
     let mut diagnostics = Vec::new();
     for refused in refused {
-        for wrong in refused.diagnostics {
-            let message = format!("{} can't be used: {wrong}", refused.object);
+        for diagnostic in refused.diagnostics {
+            let message = format!("{} can't be used: {diagnostic}", refused.object);
             diagnostics.push(Diagnostic { message, ..Diagnostic::default() });
         }
     }
@@ -104,7 +105,7 @@ pub(crate) fn policy_objects(set: &ManifestSet) -> impl Iterator<Item = &Value> 
     set.of_kind("RedisPolicy").chain(set.of_kind("RedisPolicyException"))
 }
 
-/// Says on standard error which of these settings the cluster's policies lower.
+/// Prints a warning for each setting in `defaults` that a RedisPolicy of the cluster weakens.
 pub(crate) fn note_lowering(set: &ManifestSet, defaults: &Defaults) {
     let mut notes = Vec::new();
     for policy in set.of_kind("RedisPolicy") {

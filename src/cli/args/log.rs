@@ -1,4 +1,4 @@
-//! The log of a process that runs on and on.
+//! Sets up logging for the long-running commands.
 
 use std::io::{self, IsTerminal as _};
 use std::panic::PanicHookInfo;
@@ -39,7 +39,8 @@ enum LogLevel {
 }
 
 impl LogArgs {
-    /// Only Plimsoll's own lines are logged: those of libraries might quote an object.
+    /// Installs the logger and the panic hook. Events from libraries are not logged, because they might quote an
+    /// object.
     pub(crate) fn start(&self) {
         let level = match self.log_level {
             LogLevel::Error => LevelFilter::ERROR,
@@ -58,7 +59,7 @@ impl LogArgs {
     }
 }
 
-/// A panic's message may quote what was being read: the place is enough.
+/// Logs only the source location of a panic, because its message may quote the input.
 fn log_panic(info: &PanicHookInfo<'_>) {
     let at = info.location().map_or_else(String::new, ToString::to_string);
     tracing::error!(at, "internal error");

@@ -11,19 +11,19 @@ use crate::kubernetes::{is_label, is_subdomain};
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ManagedCertificateArgs {
     /// Issue and renew the serving certificate in this Secret, instead of reading files. Create it empty.
-    #[arg(long, env = "PLIMSOLL_TLS_SECRET", value_name = "NAME", value_parser = parse_subdomain)]
+    #[arg(long, env = "PLIMSOLL_TLS_SECRET", value_name = "NAME", value_parser = parse_dns_subdomain)]
     #[arg(requires_all = ["tls_service", "webhook_configuration"], conflicts_with_all = ["tls_cert", "tls_key"])]
     tls_secret: Option<String>,
     /// The Service through which the API server calls the webhook; the certificate is issued for its name.
-    #[arg(long, env = "PLIMSOLL_TLS_SERVICE", value_name = "NAME", value_parser = parse_label)]
+    #[arg(long, env = "PLIMSOLL_TLS_SERVICE", value_name = "NAME", value_parser = parse_dns_label)]
     #[arg(requires = "tls_secret", conflicts_with_all = ["tls_cert", "tls_key"])]
     tls_service: Option<String>,
     /// The name of the mutating and the validating webhook configuration, whose `caBundle` is kept current.
-    #[arg(long, env = "PLIMSOLL_WEBHOOK_CONFIGURATION", value_name = "NAME", value_parser = parse_subdomain)]
+    #[arg(long, env = "PLIMSOLL_WEBHOOK_CONFIGURATION", value_name = "NAME", value_parser = parse_dns_subdomain)]
     #[arg(requires = "tls_secret", conflicts_with_all = ["tls_cert", "tls_key"])]
     webhook_configuration: Option<String>,
     /// The namespace of that Secret and Service; without it the Pod's own, or that of the kubeconfig's context.
-    #[arg(long, env = "PLIMSOLL_NAMESPACE", value_name = "NAMESPACE", value_parser = parse_label)]
+    #[arg(long, env = "PLIMSOLL_NAMESPACE", value_name = "NAMESPACE", value_parser = parse_dns_label)]
     namespace: Option<String>,
 }
 
@@ -32,7 +32,7 @@ impl ManagedCertificateArgs {
         self.tls_secret.is_some()
     }
 
-    /// Returns `None` if the certificate comes from files.
+    /// Returns the names of the certificate's Kubernetes objects; `None` if the certificate comes from files.
     pub(crate) fn names(&self, default_namespace: &str) -> Option<CertificateNames> {
         Some(CertificateNames {
             namespace: self.namespace.as_deref().unwrap_or(default_namespace).to_owned(),
@@ -43,15 +43,15 @@ impl ManagedCertificateArgs {
     }
 }
 
-/// A name that the API server would refuse.
+/// The error for an argument that is not a valid Kubernetes name.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("write a Kubernetes name: lower-case letters, digits and hyphens")]
 struct NameError;
 
-fn parse_label(text: &str) -> Result<String, NameError> {
+fn parse_dns_label(text: &str) -> Result<String, NameError> {
     if is_label(text) { Ok(text.to_owned()) } else { Err(NameError) }
 }
 
-fn parse_subdomain(text: &str) -> Result<String, NameError> {
+fn parse_dns_subdomain(text: &str) -> Result<String, NameError> {
     if is_subdomain(text) { Ok(text.to_owned()) } else { Err(NameError) }
 }

@@ -1,4 +1,4 @@
-//! The arguments that name manifests, alike for every command that reads them.
+//! The arguments that name manifest files, shared by every command that reads manifests.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::PathBuf;
@@ -25,12 +25,12 @@ pub(crate) struct ManifestArgs {
 }
 
 impl ManifestArgs {
-    /// Files and folders that a command names in another way.
+    /// Creates the arguments for a command that gets its paths from elsewhere than `PATH`.
     pub(crate) fn new(paths: Vec<PathBuf>, namespace: Option<String>) -> Self {
         Self { paths, namespace }
     }
 
-    /// The paths that were named.
+    /// Returns the paths from the command line.
     pub(crate) fn paths(&self) -> &[PathBuf] {
         &self.paths
     }
@@ -39,7 +39,7 @@ impl ManifestArgs {
         self.namespace.as_deref()
     }
 
-    /// The paths that were named, or else `-` if something is piped in.
+    /// Returns the paths from the command line, or else `-` if standard input is not a terminal.
     pub(crate) fn paths_or_stdin(&self) -> Result<Vec<PathBuf>, Failure> {
         if !self.paths.is_empty() {
             return Ok(self.paths.clone());
@@ -52,7 +52,7 @@ impl ManifestArgs {
         Ok(vec![PathBuf::from("-")])
     }
 
-    /// Reads all of it, and says on standard error what could not be read.
+    /// Reads all manifests, and prints to standard error which could not be read.
     pub(crate) fn read(&self) -> Result<ManifestSet, Failure> {
         let manifests = ManifestSet::read(&self.paths_or_stdin()?, self.namespace.as_deref());
         print_notes(&manifests);
@@ -63,7 +63,7 @@ impl ManifestArgs {
     }
 }
 
-/// Says on standard error what could not be read or is not judged.
+/// Prints to standard error the notes and errors about manifests that could not be read or are not judged.
 pub(crate) fn print_notes(manifests: &ManifestSet) {
     print_diagnostics(&manifests.find_own_objects());
     print_diagnostics(&name_unjudged(&manifests.unjudged));

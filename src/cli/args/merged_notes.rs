@@ -5,17 +5,17 @@ use std::collections::{BTreeSet, HashMap};
 use crate::manifests::{ManifestSet, name_unjudged};
 use crate::yaml::Diagnostic;
 
-/// The most other files that a note names.
+/// The maximum number of other files that a merged note lists by name.
 const MAX_LISTED: usize = 3;
 
-/// Notes in groups that say the same, in their order.
+/// Notes grouped by equal message, in the order of their first appearance.
 #[derive(Default)]
 struct Groups {
     by_topic: HashMap<String, usize>,
     all: Vec<Vec<Diagnostic>>,
 }
 
-/// Returns the notes of renderings, each once.
+/// Returns the notes of all renderings, with duplicates merged into one note.
 pub(super) fn merge_notes(renderings: &[ManifestSet]) -> Vec<Diagnostic> {
     let mut groups = Groups::default();
     for set in renderings {
@@ -34,7 +34,7 @@ pub(super) fn merge_notes(renderings: &[ManifestSet]) -> Vec<Diagnostic> {
     groups.merge()
 }
 
-/// Overlays put one object into different namespaces.
+/// Removes the namespaces from a note's text, because overlays put the same object into different namespaces.
 fn without_namespaces(topic: &str, namespaces: &BTreeSet<&str>) -> String {
     let mut topic = topic.to_owned();
     for namespace in namespaces {
@@ -43,7 +43,7 @@ fn without_namespaces(topic: &str, namespaces: &BTreeSet<&str>) -> String {
     topic
 }
 
-/// Returns each of some notes once.
+/// Merges notes with the same message into one note that names the other files.
 pub(crate) fn merge_repeats(notes: &[Diagnostic]) -> Vec<Diagnostic> {
     let mut groups = Groups::default();
     for note in notes {

@@ -1,4 +1,4 @@
-//! Where findings go, and in which formats, alike for every command that reports them.
+//! The arguments that choose the formats and destinations of findings, shared by every command that reports findings.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -22,7 +22,7 @@ use crate::report::{
 };
 use crate::rules::Severity;
 
-/// The name of the text format with one line a finding.
+/// The name of the text format that prints one line per finding.
 const SHORT: &str = "short";
 
 /// The formats of findings.
@@ -60,17 +60,17 @@ pub(crate) struct DifferenceOutputArgs {
     formats: FormatArgs,
 }
 
-/// One format with its destination.
+/// One output format with its destination.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Output {
     format: FindingsFormat,
-    /// True for `short`, which is a form of the text.
+    /// True for the `short` format, which is a variant of `FindingsFormat::Text`.
     is_short: bool,
-    /// Nothing for standard output.
+    /// The file to write; `None` for standard output.
     file: Option<PathBuf>,
 }
 
-/// Where findings go: at most one format to standard output.
+/// The validated formats and destinations of a run. At most one format goes to standard output.
 pub(crate) struct Outputs {
     targets: Vec<Output>,
     pub(crate) shows_all: bool,
@@ -79,13 +79,14 @@ pub(crate) struct Outputs {
 }
 
 impl OutputArgs {
-    /// Refuses what would mix two formats or write through a link, before any work is done.
+    /// Validates the outputs before any work is done. Fails if two formats would go to standard output, or a file would
+    /// be written through a symbolic link.
     pub(crate) fn resolve(&self) -> Result<Outputs, Failure> {
         let printed: Vec<&Output> = self.output.iter().filter(|output| output.file.is_none()).collect();
         if let [_, second, ..] = printed.as_slice() {
             let name = if second.is_short { SHORT.to_owned() } else { name_format(second.format) };
-            let what = format!("only one format can be printed; write the other to a file: `-o {name}=FILE`");
-            return Err(Failure::Usage(what));
+            let message = format!("only one format can be printed; write the other to a file: `-o {name}=FILE`");
+            return Err(Failure::Usage(message));
         }
         let mut outputs = self.output.clone();
         match outputs.iter_mut().find(|output| output.file.is_none()) {
@@ -115,7 +116,7 @@ impl DifferenceOutputArgs {
 }
 
 impl Outputs {
-    /// What has to be found out for these formats.
+    /// Returns how much detail the check must compute for the chosen formats.
     pub(crate) fn detail(&self) -> Detail {
         let shows_edits = self
             .targets
@@ -129,7 +130,7 @@ impl Outputs {
         }
     }
 
-    /// Returns false if only `short` is written.
+    /// Returns true if any output includes advice, which all formats but `short` do.
     pub(crate) fn shows_advice(&self) -> bool {
         self.targets.iter().any(|output| !output.is_short)
     }
@@ -138,12 +139,12 @@ impl Outputs {
         self.targets.iter().any(Output::is_full_text)
     }
 
-    /// Returns true if the text goes to standard output.
+    /// Returns true if the full text format goes to standard output.
     pub(crate) fn prints_text(&self) -> bool {
         self.targets.iter().any(|output| output.is_full_text() && output.file.is_none())
     }
 
-    /// Returns true if the text leaves out minor findings. A threshold of info asks for them.
+    /// Returns true if the text format only counts minor findings. `--all` and `--threshold info` list them instead.
     fn is_folded(&self, gate: Gate) -> bool {
         !self.shows_all && gate != Gate::Severity(Severity::Info)
     }
@@ -154,9 +155,9 @@ impl Outputs {
             && self.targets.iter().all(|output| output.is_short || output.is_full_text())
     }
 
-    /// Writes what a command has found.
+    /// Writes the report to every output.
     pub(crate) fn write_findings(&self, report: &RunReport, gate: Gate) -> Result<(), Failure> {
-        // The table of a large audit has no room for details.
+        // `--details` implies `--all` for a large audit, because its summary table can't show details.
         let is_folded = self.is_folded(gate) && !(self.shows_details && report.is_of_fleet());
         let text = ReportText { report, is_folded, is_brief: report.is_brief() && !self.shows_details, gate };
         if self.targets.iter().all(Output::is_full_text) {
@@ -172,7 +173,7 @@ impl Outputs {
         Ok(())
     }
 
-    /// Writes what was saved. `previous` is the report before it.
+    /// Writes a saved report to every output. `previous` is the preceding report, against which progress is shown.
     pub(crate) fn write_saved(&self, overview: &Overview, previous: Option<&SavedReport>) -> Result<(), Failure> {
         let mut options = self.options.clone();
         options.progress = previous.map(|previous| Progress::new(&Difference::new(previous, overview.report)));
@@ -193,18 +194,19 @@ impl Outputs {
         })
     }
 
-    /// Files first: whoever closes a pipe early still gets them.
-    fn write(&self, write: impl Fn(&Output, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
+    /// Calls `write_output` for every output. Files come first, so that they are written even if standard output is a
+    /// pipe that closes early.
+    fn write(&self, write_output: impl Fn(&Output, &mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
         progress::finish();
         for output in &self.targets {
             let Some(file) = &output.file else { continue };
             let mut out = anstream::StripStream::new(Vec::new());
-            let written = write(output, &mut Page::new(&mut out, None));
+            let written = write_output(output, &mut Page::new(&mut out, None));
             let written = written.and_then(|()| fs::write(file, out.into_inner()));
             written.map_err(|error| Failure::Run(format!("{}: {error}", file.display())))?;
         }
         match self.targets.iter().find(|output| output.file.is_none()) {
-            Some(output) => print(|page| write(output, page)),
+            Some(output) => print(|page| write_output(output, page)),
             None => Ok(()),
         }
     }
@@ -238,7 +240,7 @@ impl Output {
     }
 }
 
-/// Reads `FORMAT` and `FORMAT=FILE`; help and shells list the formats.
+/// The clap parser for `FORMAT` and `FORMAT=FILE`. It also lists the formats for `--help` and shell completion.
 #[derive(Debug, Clone, Copy)]
 struct OutputParser;
 

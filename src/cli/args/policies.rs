@@ -1,4 +1,4 @@
-//! The flags that choose policies, alike for every command that judges.
+//! The flags that choose policies, shared by every command that judges workloads.
 
 use std::path::PathBuf;
 
@@ -83,16 +83,17 @@ pub(crate) enum WriteTo {
 }
 
 impl Mode {
-    /// As a flag takes it.
+    /// Returns the mode's name as `--mode` takes it.
     pub(crate) fn name(self) -> &'static str {
         policy::Mode::from(self).name()
     }
 
-    /// Refuses `--enforce-label` under `enforce`: its user expects other namespaces to be spared, and none would be.
+    /// Rejects `--enforce-label` with `--mode enforce`. The user would expect unlabelled namespaces to be exempt, but
+    /// all would be enforced.
     pub(crate) fn check_beside(self, label: Option<&EnforceLabel>) -> Result<(), Failure> {
         if label.is_some() && matches!(self, Self::Enforce) {
-            let what = "--enforce-label needs --mode observe or --mode warn for the other namespaces; to enforce in all, leave it out";
-            return Err(Failure::Usage(what.to_owned()));
+            let message = "--enforce-label needs --mode observe or --mode warn for the other namespaces; to enforce in all, leave it out";
+            return Err(Failure::Usage(message.to_owned()));
         }
         Ok(())
     }
@@ -118,7 +119,7 @@ impl From<Mode> for policy::Mode {
 }
 
 impl PolicyArgs {
-    /// Repeats the options that choose the rules, for a suggested command. Each starts with a space.
+    /// Formats the options that choose the rules, for a suggested command. Each option starts with a space.
     pub(crate) fn repeat(&self) -> String {
         let mut options = Vec::from_iter(self.ruleset.map(|ruleset| format!(" --ruleset {ruleset}")));
         if self.profile != "baseline" {
@@ -134,7 +135,8 @@ impl PolicyArgs {
         options.concat()
     }
 
-    /// Also repeats the options that only matter beside a plimsoll.toml.
+    /// Formats the options that choose the rules, plus `--profile baseline` and `--no-config` if given, which override
+    /// plimsoll.toml.
     pub(crate) fn repeat_given(&self, given: &Given) -> String {
         let mut options = self.repeat();
         if self.profile == "baseline" && given.contains("profile") {
@@ -146,8 +148,9 @@ impl PolicyArgs {
         options
     }
 
-    /// Fills in the defaults of the settings. A flag that chooses a profile replaces their policy files, and the reverse,
-    /// unless the settings name a ruleset under which policies inherit.
+    /// Returns these flags with defaults from plimsoll.toml. A `--profile` or `--ruleset` flag disables the file's
+    /// policies, and `--policy` disables the file's profile and ruleset, unless policies inherit under the file's
+    /// ruleset.
     pub(crate) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
         let mut merged = self.clone();
         let inherits = policies_inherit(settings.file.ruleset);
@@ -167,7 +170,7 @@ impl PolicyArgs {
         Ok(merged)
     }
 
-    /// How to call them, such as `profile baseline`.
+    /// Describes the chosen policies for messages, such as `profile baseline`.
     pub(crate) fn name(&self) -> String {
         let files: Vec<String> = self.policy.iter().map(|path| path.display().to_string()).collect();
         let mut name =
@@ -181,7 +184,7 @@ impl PolicyArgs {
         }
     }
 
-    /// Reads and checks them.
+    /// Loads and validates the chosen profile and policy files.
     pub(crate) fn load(&self) -> Result<Policies, Failure> {
         let defaults = self.over(Defaults { profile: self.profile.clone(), ..Defaults::default() });
         let policies = if self.policy.is_empty() {
@@ -196,12 +199,12 @@ impl PolicyArgs {
         Ok(policies.capped(self.mode.into()).at(Timestamp::now()))
     }
 
-    /// Lists the images of the flags before others, since the first match counts.
+    /// Returns the `--image-like` aliases followed by `others`. The flags come first, since the first match wins.
     fn add_images(&self, others: &[ImageAlias]) -> Vec<ImageAlias> {
         self.image_like.iter().chain(others.iter().filter(|other| !self.image_like.contains(other))).cloned().collect()
     }
 
-    /// Replaces each of these settings but the profile where a flag gives it, and adds the flags' images.
+    /// Returns `defaults` with the flags' settings and image aliases applied. The profile is not changed.
     pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
         Defaults {
             ruleset: self.ruleset.or(defaults.ruleset),
@@ -217,12 +220,12 @@ impl PolicyArgs {
         self.mode
     }
 
-    /// The files that hold them; none for a profile.
+    /// Returns the `--policy` files; empty if only a profile is used.
     pub(crate) fn files(&self) -> &[PathBuf] {
         &self.policy
     }
 
-    /// Whether policies come from files, and not from the cluster over a profile.
+    /// Returns true if policies come from `--policy` files, and not from the cluster and a profile.
     pub(crate) fn are_files(&self) -> bool {
         !self.policy.is_empty()
     }

@@ -1,4 +1,4 @@
-//! The arguments of the commands that render what they find.
+//! The arguments of the commands that read manifests and render the Kustomize overlays and Helm charts among them.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -66,36 +66,42 @@ pub(crate) struct ProjectArgs {
     no_render: bool,
 }
 
-/// The input of a run.
+/// The paths that a run reads, with the options for rendering them.
 pub(crate) struct Input {
     paths: Vec<PathBuf>,
     pub(crate) options: RenderOptions,
-    /// The canonical paths of the files that configure the run, and are no manifests.
+    /// The canonical paths of the files that configure the run, and must not be read as manifests.
     own_files: BTreeSet<PathBuf>,
-    /// True if each overlay or chart that is skipped gets a line.
+    /// True to print a separate note for each skipped overlay or chart, instead of merging the notes.
     pub(crate) shows_all: bool,
 }
 
-/// The use that a command makes of a project's files.
+/// Distinguishes a command that only reads a project's files from one that edits them.
 #[derive(Clone, Copy)]
 pub(crate) enum FileAccess {
     Read,
     Edit,
 }
 
-/// A project, and the policies with all that its files add to them.
+/// A rendered project, and the policies extended by the project's ignored rules, Namespaces and purposes.
 pub(crate) struct LoadedProject {
     pub(crate) project: Project,
     pub(crate) policies: Policies,
-    /// The canonical files of overlays and charts that may be edited.
+    /// The canonical paths of the overlay and chart files that may be edited.
     pub(crate) editable: BTreeSet<PathBuf>,
 }
 
 impl ProjectArgs {
-    /// Returns the arguments of `check .` with these two options.
-    pub(crate) fn of_working_directory(charts: Vec<PathBuf>, allow_download: bool) -> Self {
+    /// Returns the arguments of `check .` with the given `--charts` and `--allow-download`.
+    pub(crate) fn of_working_directory(chart_folders: Vec<PathBuf>, allow_download: bool) -> Self {
         let manifests = ManifestArgs::new(vec![PathBuf::from(".")], None);
-        Self { manifests, charts, allow_download, download_timeout: Downloads::DEFAULT_SECONDS, ..Self::default() }
+        Self {
+            manifests,
+            charts: chart_folders,
+            allow_download,
+            download_timeout: Downloads::DEFAULT_SECONDS,
+            ..Self::default()
+        }
     }
 
     pub(crate) fn names_paths(&self) -> bool {
@@ -106,17 +112,17 @@ impl ProjectArgs {
         self.settings.load(self.manifests.paths())
     }
 
-    /// Reads the settings of the working directory, whatever paths were named.
+    /// Reads the plimsoll.toml nearest to the working directory, regardless of the paths on the command line.
     pub(crate) fn load_settings_here(&self) -> Result<Settings, Failure> {
         self.settings.load(&[])
     }
 
-    /// Returns true if the working directory is read, because nothing is named and nothing is piped in.
+    /// Returns true if the working directory is read, because no path is given and nothing is piped in.
     pub(crate) fn falls_back_to_here(&self, settings: &Settings) -> bool {
         !self.names_paths() && settings.file.paths.is_empty() && io::stdin().is_terminal()
     }
 
-    /// Returns the input with the paths that were named, or else with those of the settings.
+    /// Returns the input for the paths on the command line, or else for the `paths` in plimsoll.toml.
     pub(crate) fn resolve(&self, settings: &Settings) -> Result<Input, Failure> {
         let paths = if self.falls_back_to_here(settings) {
             vec![PathBuf::from(".")]
@@ -128,28 +134,28 @@ impl ProjectArgs {
         self.with_paths(paths, settings)
     }
 
-    /// Returns the whole project as the input; the paths that were named are the files that changed.
-    pub(crate) fn resolve_changed(&self, settings: &Settings, own_files: &[PathBuf]) -> Result<Input, Failure> {
+    /// Returns the input for `--changed`: the whole project, with the command line's paths marked as changed.
+    pub(crate) fn resolve_changed(&self, settings: &Settings, policy_files: &[PathBuf]) -> Result<Input, Failure> {
         let mut paths = settings.file.paths.clone();
         if paths.is_empty() {
             paths.push(settings.path.as_deref().map_or_else(|| PathBuf::from("."), folder_of));
         }
         let mut input = self.with_paths(paths, settings)?;
         let mut changed = canonicalize_all(self.manifests.paths());
-        // A link changes the chart that holds it, wherever it leads.
+        // A changed symbolic link counts as a change in its own folder, so that the chart that contains it is checked.
         for link in self.manifests.paths().iter().filter(|path| path.is_symlink()) {
             changed.extend(
                 fs::canonicalize(folder_of(link)).map(|folder| folder.join(link.file_name().unwrap_or_default())),
             );
         }
-        // Other settings or policies may change any finding.
-        let is_general = !changed.is_disjoint(&canonicalize_all(own_files.iter().chain(&settings.path)))
+        // A change to the settings, the policies or a vendored chart may affect any finding.
+        let affects_everything = !changed.is_disjoint(&canonicalize_all(policy_files.iter().chain(&settings.path)))
             || changed.iter().any(|file| input.options.vendored.iter().any(|folder| file.starts_with(folder)));
-        input.options.changed = (!is_general).then(|| Arc::new(ChangedFiles::named(changed)));
+        input.options.changed = (!affects_everything).then(|| Arc::new(ChangedFiles::named(changed)));
         Ok(input)
     }
 
-    /// Reads and renders the project of these settings, and prints nothing.
+    /// Reads and renders the project that `settings` describes, without printing its notes.
     pub(crate) fn read_quietly(&self, settings: &Settings) -> Result<Project, Failure> {
         let paths = if settings.file.paths.is_empty() { self.manifests.paths() } else { &settings.file.paths[..] };
         let mut input = self.with_paths(paths.to_vec(), settings)?;
@@ -161,8 +167,8 @@ impl ProjectArgs {
         refuse_links_out(&self.values)?;
         for file in &self.values {
             if !file.is_file() {
-                let why = text_file::why(&io::ErrorKind::NotFound.into(), file.is_dir(), "a file with Helm values");
-                return Err(Failure::Usage(format!("{}: {why}", file.display())));
+                let reason = text_file::why(&io::ErrorKind::NotFound.into(), file.is_dir(), "a file with Helm values");
+                return Err(Failure::Usage(format!("{}: {reason}", file.display())));
             }
         }
         if self.set.iter().any(|assignment| !assignment.contains('=')) {
@@ -174,8 +180,8 @@ impl ProjectArgs {
         let folders = if self.charts.is_empty() && !is_off { &settings.file.chart_folders } else { &self.charts };
         refuse_links_out(folders)?;
         let store =
-            ChartStore::open(folders, find_cache()).map_err(|why| Failure::Usage(format!("--charts: {why}")))?;
-        // A path that is named inside such a folder is meant to be judged.
+            ChartStore::open(folders, find_cache()).map_err(|reason| Failure::Usage(format!("--charts: {reason}")))?;
+        // A `--charts` folder counts as vendored unless the user named a path inside it, which must then be judged.
         let (named, mut vendored) = (canonicalize_all(&paths), Vec::from_iter(canonicalize_all(folders)));
         vendored.retain(|folder| !named.iter().any(|path| path.starts_with(folder)));
         let mut charts = settings.file.charts.clone();
@@ -190,7 +196,7 @@ impl ProjectArgs {
             kube_version: self.kube_version.clone().or_else(|| written.kube_version.clone()),
             api_versions: [written.api_versions.as_slice(), &self.api_versions].concat(),
         };
-        // The paths of the settings stand for the project around them.
+        // If the paths come from plimsoll.toml, the folder of that file also belongs to the project.
         let project = settings.path.as_deref().filter(|_| paths == settings.file.paths).map(folder_of);
         let options = RenderOptions {
             namespace: namespace.clone().or_else(|| settings.file.namespace.clone()),
@@ -220,7 +226,8 @@ impl ProjectArgs {
     }
 }
 
-/// Finds the folders of the charts that the settings name. A run without `--charts` still judges all else.
+/// Finds the folder of each `[[chart]]` entry that selects its chart by name. A missing chart only gets a note, so that
+/// a run without `--charts` still judges everything else.
 fn find_stored_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, ChartValues)> {
     let mut charts = Vec::new();
     for (name, values) in &settings.file.stored_charts {
@@ -236,8 +243,8 @@ fn find_stored_charts(settings: &Settings, store: &ChartStore) -> Vec<(PathBuf, 
 }
 
 impl Input {
-    /// Reads and renders the project, and adds its ignored rules, Namespaces and purposes to the policies. Standard error
-    /// names what could not be read, and the mistakes in annotations.
+    /// Reads and renders the project, and adds its ignored rules, Namespaces and purposes to the policies. Unreadable
+    /// input and invalid annotations are reported on standard error.
     pub(crate) fn load(
         &self,
         settings: &Settings,
@@ -252,7 +259,8 @@ impl Input {
         Ok(LoadedProject { editable, ..self.complete(project, settings, policies) })
     }
 
-    /// Does the same beside an earlier state, of which it prints nothing. Returns that state too.
+    /// Loads the project as [`Self::load`] does, together with its earlier state for `--before`. Notes are printed only
+    /// for the present state.
     pub(crate) fn load_beside(
         &self,
         settings: &Settings,
@@ -278,17 +286,17 @@ impl Input {
         LoadedProject { project, policies, editable: BTreeSet::new() }
     }
 
-    /// Sets the ruleset, which decides whether files that nobody deploys are read.
-    pub(crate) fn set_ruleset(&mut self, named: Option<Ruleset>) {
-        self.options.ruleset = named;
+    /// Sets the ruleset, which decides whether files that nothing deploys are read.
+    pub(crate) fn set_ruleset(&mut self, ruleset: Option<Ruleset>) {
+        self.options.ruleset = ruleset;
     }
 
-    /// Keeps a file that configures the run from being read as a manifest.
+    /// Excludes a file that configures the run, such as the baseline, from the manifests.
     pub(crate) fn leave_out(&mut self, file: Option<&PathBuf>) {
         self.own_files.extend(canonicalize_all(file));
     }
 
-    /// Reads and renders everything, and says on standard error what could not be.
+    /// Reads and renders the project, and prints to standard error what could not be read or rendered.
     fn read(&self, settings: &Settings) -> Result<Project, Failure> {
         self.read_sources(self.find_sources(&settings.excludes))
     }
@@ -297,8 +305,8 @@ impl Input {
         &self.paths
     }
 
-    /// Reads as [`Self::read`] does, and lists the canonical files that may be edited. Patches and templates are never
-    /// taken for manifests, also if nothing is rendered.
+    /// Reads the project as [`Self::read_and_render`] does, and also returns the canonical paths of the editable files.
+    /// Patches and templates are never treated as manifests, even if rendering is off.
     fn read_to_edit(&self, settings: &Settings) -> Result<(Project, BTreeSet<PathBuf>), Failure> {
         let mut sources = find_deployed(find_sources, &self.paths, &settings.excludes, &self.options);
         if self.options.is_off && !(sources.overlays.is_empty() && sources.charts.is_empty()) {
@@ -316,7 +324,8 @@ impl Input {
         Ok((project, editable))
     }
 
-    /// Lists the canonical files that `fix` may edit, and tells the project of the other overlays that read them.
+    /// Returns the canonical paths of the files that `fix` may edit. Also records in `project` which overlays outside
+    /// this run read those files.
     pub(crate) fn find_editable(&self, project: &mut Project, settings: &Settings) -> BTreeSet<PathBuf> {
         if project.renderings.is_empty() && !self.paths.iter().any(|path| path.is_file() && is_in_kustomization(path)) {
             return BTreeSet::new();
@@ -330,7 +339,8 @@ impl Input {
         named
     }
 
-    /// Reads as [`Self::read`] does but prints nothing, and returns every plain object too.
+    /// Reads the project as [`Self::read_and_render`] does, but prints nothing. Also returns all objects of the plain
+    /// manifests.
     pub(crate) fn read_to_apply(&self, settings: &Settings) -> Result<(Project, Manifests), Failure> {
         let find = if self.options.is_off { list_sources } else { find_sources };
         let mut sources = find(&self.paths, &settings.excludes, &self.options.boundary);
@@ -343,14 +353,14 @@ impl Input {
         Ok((read_project(sources, &self.options), plain))
     }
 
-    /// Returns the same input in another checkout. The paths that are not there are left out.
+    /// Returns this input with its paths mapped into `checkout`. Paths that the checkout lacks are dropped.
     pub(crate) fn in_checkout(&self, checkout: &BaseCheckout) -> Self {
         let paths: Vec<PathBuf> = self.paths.iter().filter_map(|path| checkout.find(path)).collect();
         let own_files = self.own_files.iter().map(|file| checkout.redirect(file)).collect();
         Self { options: self.options.in_checkout(checkout, &paths), paths, own_files, shows_all: false }
     }
 
-    /// Returns the input of another path, with the same options.
+    /// Returns an input that reads `path` with the same options.
     pub(crate) fn of_other_path(&self, path: &Path) -> Self {
         let paths = vec![path.to_owned()];
         let options = RenderOptions { boundary: Boundary::around(&paths), ..self.options.clone() };
@@ -383,7 +393,7 @@ impl Input {
         Ok(project)
     }
 
-    /// Says on standard error what is left out, and what could not be read or rendered.
+    /// Prints to standard error which input is skipped, and which could not be read or rendered.
     fn print_gaps(&self, project: &Project, mut undeployed: Vec<PathBuf>) {
         undeployed.retain(|folder| self.options.is_changed(folder));
         print_diagnostics(name_undeployed(&undeployed, project).as_slice());
@@ -414,7 +424,7 @@ impl Input {
     }
 }
 
-/// Says in one line that folders of test data are left out.
+/// Returns one note that the test data in `folders` is not fixed; `None` if `folders` is empty.
 fn name_test_data(folders: &[PathBuf]) -> Option<Diagnostic> {
     let (first, others) = folders.split_first()?;
     let more = if others.is_empty() { String::new() } else { format!(" (and in {} more)", others.len()) };
@@ -423,7 +433,8 @@ fn name_test_data(folders: &[PathBuf]) -> Option<Diagnostic> {
     Some(note.with_help("name a folder to fix it"))
 }
 
-/// Returns the folder for downloaded charts. A relative path would lead into the checked repository.
+/// Returns the cache folder for downloaded charts. A relative `XDG_CACHE_HOME` or `HOME` is ignored, because it would
+/// lead into the checked repository.
 fn find_cache() -> Option<PathBuf> {
     let read = |name: &str| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     Some(read("XDG_CACHE_HOME").or_else(|| Some(read("HOME")?.join(".cache")))?.join("plimsoll/charts"))

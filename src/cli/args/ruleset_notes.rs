@@ -1,4 +1,4 @@
-//! Notes on standard error about the ruleset of a run. They change no exit code.
+//! Prints notes about a run's ruleset to standard error. The notes don't affect the exit code.
 
 use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
@@ -6,19 +6,19 @@ use std::io::{self, IsTerminal as _};
 use super::diagnostics::print_note;
 use crate::rules::Ruleset;
 
-/// Warns once of each ruleset that this version does not have.
-pub(crate) fn warn_of_unknown(named: impl IntoIterator<Item = Ruleset>) {
-    for warning in BTreeSet::from_iter(named).into_iter().filter_map(Ruleset::warn_if_unknown) {
+/// Prints one warning for each ruleset that this version of Plimsoll does not know.
+pub(crate) fn warn_of_unknown(rulesets: impl IntoIterator<Item = Ruleset>) {
+    for warning in BTreeSet::from_iter(rulesets).into_iter().filter_map(Ruleset::warn_if_unknown) {
         print_note(warning);
     }
 }
 
-/// Tells a person at a terminal that a newer ruleset exists. Scripts and pipes get nothing.
-pub(crate) fn note_newer_ruleset(named: Option<Ruleset>) {
+/// Prints a note if a newer ruleset exists, but only at a terminal, so that scripts and pipes don't get it.
+pub(crate) fn note_newer_ruleset(used_ruleset: Option<Ruleset>) {
     let newest = Ruleset::CURRENT;
-    if named >= Some(newest) || !io::stdout().is_terminal() || !io::stderr().is_terminal() {
+    if used_ruleset >= Some(newest) || !io::stdout().is_terminal() || !io::stderr().is_terminal() {
         return;
     }
-    let own = named.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
-    print_note(format!("this run names {own}; the newest is {newest} (`--ruleset latest`)"));
+    let current = used_ruleset.map_or("no ruleset".to_owned(), |ruleset| format!("ruleset {ruleset}"));
+    print_note(format!("this run names {current}; the newest is {newest} (`--ruleset latest`)"));
 }

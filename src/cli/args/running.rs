@@ -1,4 +1,4 @@
-//! Whether running servers are queried, how they are reached, and with which credentials.
+//! The `--live` arguments, which select the running Redis servers to query, and the credentials for them.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -71,7 +71,7 @@ pub(crate) struct AccessArgs {
 }
 
 impl RunningArgs {
-    /// Returns true if only servers without a workload are queried: then no cluster has to be read.
+    /// Returns true if only `--live-address` servers without a workload are queried, so that no cluster has to be read.
     pub(crate) fn are_standalone(&self) -> bool {
         let mut addresses = self.live_address.iter();
         !self.live && !self.live_address.is_empty() && addresses.all(|address| !address.contains('='))
@@ -82,17 +82,19 @@ impl RunningArgs {
         self.live
     }
 
-    /// Parses the addresses. A wrong one may hold a password, so it is not quoted.
+    /// Parses the `--live-address` values. An invalid value is not quoted in the error, because it may contain a
+    /// password.
     pub(crate) fn addresses(&self) -> Result<Vec<ServerAddress>, Failure> {
         let addresses = self.live_address.iter().map(|text| ServerAddress::parse(text));
         let addresses: Option<Vec<ServerAddress>> = addresses.collect();
         addresses.ok_or_else(|| {
-            let what = "write HOST:PORT, or NAMESPACE/NAME=HOST:PORT for the server of a workload";
-            Failure::Usage(format!("--live-address: {what}; a password goes into a file (--live-password-file)"))
+            let hint = "write HOST:PORT, or NAMESPACE/NAME=HOST:PORT for the server of a workload";
+            Failure::Usage(format!("--live-address: {hint}; a password goes into a file (--live-password-file)"))
         })
     }
 
-    /// Queries the servers of workloads and adds the answers to them. Servers without a workload are returned as workloads.
+    /// Queries the running servers, and adds their answers to `workloads`. Each address without a workload is returned
+    /// as a workload of its own.
     pub(crate) fn ask(
         &self,
         cluster: Option<&ClusterArgs>,
@@ -122,14 +124,14 @@ impl RunningArgs {
             let survey = Survey { asker: Asker { access, cluster }, credentials, forwards: self.live };
             survey.run(&queries, &saved).await.map_err(|error| Failure::Run(format!("can't list Pods: {error}")))
         })?;
-        let of_objects = workloads.iter_mut().map(|workload| &mut *workload.workload);
-        for (workload, observation) in of_objects.chain(&mut alone).zip(observations) {
+        let models = workloads.iter_mut().map(|workload| &mut *workload.workload);
+        for (workload, observation) in models.chain(&mut alone).zip(observations) {
             observation.add_to(workload);
         }
         Ok(Queried { alone, verdicts })
     }
 
-    /// Returns the options with which suggested commands log in as this audit did.
+    /// Returns the options with which suggested commands log in to the servers as this audit did.
     pub(crate) fn repeat(&self) -> Commands {
         let access = &self.access;
         let mut tls = Vec::new();
@@ -139,7 +141,7 @@ impl RunningArgs {
             tls.extend(path.iter().map(|path| format!(" {option} {}", shell_word(&path.to_string_lossy()))));
         }
         let password = match &access.live_password_file {
-            // An audit's own user may change nothing.
+            // Suggested commands don't reuse the audit's own ACL user, which may not change anything.
             _ if access.live_user.is_some() || access.live_credentials.is_some() => OwnPassword::Unknown,
             Some(path) if path.is_file() => OwnPassword::File(path.to_string_lossy().into_owned()),
             Some(_) => OwnPassword::Unknown,
@@ -150,7 +152,7 @@ impl RunningArgs {
         Commands { login, addresses, tls: tls.concat(), password, ..Commands::default() }
     }
 
-    /// Returns the settings for `--watch`; `None` if no server is queried.
+    /// Returns the query settings for `--watch`; `None` if no server is queried.
     pub(crate) fn for_watch(&self) -> Result<Option<LiveQueries>, Failure> {
         if !self.is_wanted() {
             return Ok(None);
@@ -182,7 +184,7 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 impl AccessArgs {
-    /// Repeats the options that log in, for a suggested command. Each starts with a space.
+    /// Formats the login options for a suggested command. Each option starts with a space.
     pub(crate) fn repeat(&self) -> String {
         let mut options = Vec::new();
         options.extend(self.live_user.iter().map(|user| format!(" --live-user {}", shell_word(user))));
@@ -198,9 +200,10 @@ impl AccessArgs {
         options.concat()
     }
 
-    /// Asks the server at an address for its `INFO` and these directives. A refused directive is left out.
+    /// Queries the server at `address` for its `INFO` and the values of `directives`. Directives that the server
+    /// refuses are omitted.
     pub(crate) fn ask_one(&self, address: &str, directives: &[&str]) -> Result<Answers, Failure> {
-        // A wrong address may hold a password, so it is not quoted.
+        // An invalid address is not quoted in the error, because it may contain a password.
         if !is_host_and_port(address) {
             let hint = "write HOST:PORT; a password goes into a file (--live-password-file)";
             return Err(Failure::Usage(format!("--live-address: {hint}")));
@@ -213,8 +216,8 @@ impl AccessArgs {
         let asker = Asker { access, cluster: None };
         let (answers, refusals) = block_on(async { Ok(asker.ask(&target).await) })?;
         match refusals.first() {
-            Some(Refusal::ConnectionRefused(why) | Refusal::Unreachable(why)) => {
-                Err(Failure::Run(format!("can't reach {address}: {why}")))
+            Some(Refusal::ConnectionRefused(reason) | Refusal::Unreachable(reason)) => {
+                Err(Failure::Run(format!("can't reach {address}: {reason}")))
             }
             Some(refusal) if answers == Answers::default() || answers.is_out_of_connections() => {
                 Err(Failure::Run(format!("measuring the server requires {}", refusal.requirement(address))))
@@ -227,7 +230,7 @@ impl AccessArgs {
         Ok((Access { tls: self.tls()?, timeout: self.live_timeout.0 }, self.credentials()?))
     }
 
-    /// Returns false if a file is a pipe, which is empty the second time.
+    /// Returns false if any credential file is a pipe, which would be empty on a second read.
     fn can_be_read_again(&self) -> bool {
         let files = [&self.live_password_file, &self.live_credentials, &self.live_ca, &self.live_cert, &self.live_key];
         files.into_iter().flatten().all(|path| path.is_file() || !path.exists())
@@ -236,7 +239,8 @@ impl AccessArgs {
     fn credentials(&self) -> Result<Credentials, Failure> {
         let password = match &self.live_password_file {
             Some(path) => Some(read_password(path)?),
-            // A variable left over from redis-cli must not reach the servers that the file leaves out.
+            // With `--live-credentials`, a leftover `REDISCLI_AUTH` must not be sent to the servers that the file
+            // omits.
             None if self.live_credentials.is_some() => None,
             None => std::env::var(PASSWORD_VARIABLE).ok().filter(|password| !password.is_empty()).map(Password::from),
         };

@@ -39,21 +39,21 @@ pub(crate) struct SettingsArgs {
     settings_from: Option<PathBuf>,
 }
 
-/// The defaults of a run. Paths are relative to the working directory.
+/// The settings of a run, from plimsoll.toml and the flags that affect it. Paths are relative to the working directory.
 #[derive(Debug, Default)]
 pub(crate) struct Settings {
-    /// `None` if there is no file.
+    /// The path of plimsoll.toml; `None` if no such file is used.
     pub(crate) path: Option<PathBuf>,
     pub(crate) file: SettingsFile,
-    /// From the file and from `--exclude`.
+    /// The exclusion patterns from plimsoll.toml and from `--exclude`.
     pub(crate) excludes: Excludes,
-    /// From `--settings-from`.
+    /// The checkout that `--settings-from` names.
     base: Option<BaseCheckout>,
     pub(crate) given: Given,
 }
 
 impl SettingsArgs {
-    /// Reads the file that is nearest to the first of `paths`, or else to the working directory.
+    /// Reads the plimsoll.toml that is nearest to the first of `paths`, or else to the working directory.
     pub(crate) fn load(&self, paths: &[PathBuf]) -> Result<Settings, Failure> {
         refuse_links_out(paths)?;
         let mut settings = Settings { given: self.given.clone(), ..Settings::default() };
@@ -63,8 +63,8 @@ impl SettingsArgs {
         if let Some(folder) = &self.settings_from {
             refuse_links_out([folder])?;
             let base = BaseCheckout::new(folder, named.as_deref().unwrap_or(Path::new("."))).map_err(|error| {
-                let why = text_file::why(&error, false, "a folder with a checkout of the repository");
-                Failure::Usage(format!("--settings-from: {}: {why}", folder.display()))
+                let reason = text_file::why(&error, false, "a folder with a checkout of the repository");
+                Failure::Usage(format!("--settings-from: {}: {reason}", folder.display()))
             })?;
             settings.excludes.set_base(&base);
             settings.base = Some(base);
@@ -82,22 +82,22 @@ impl SettingsArgs {
         let source = settings.source_of(&path);
         refuse_links_out([&source])?;
         let folder = folder_of(&path);
-        let reach =
+        let resolver =
             Reach { boundary: Boundary::around(paths.iter().chain([&folder])), base: settings.base.as_ref(), folder };
-        if self.config.is_none() && !reach.boundary.holds_named(&source) && settings.base.is_none() {
+        if self.config.is_none() && !resolver.boundary.holds_named(&source) && settings.base.is_none() {
             return Err(Failure::Usage(format!(
                 "{}: this link leads out of its folder; name its target with --config",
                 path.display()
             )));
         }
-        settings.file = SettingsFile::read(&source, &reach, &mut settings.excludes)?;
+        settings.file = SettingsFile::read(&source, &resolver, &mut settings.excludes)?;
         settings.path = Some(path);
         Ok(settings)
     }
 }
 
 impl Settings {
-    /// Reads only the profile and the ruleset of the file that is nearest to the working directory.
+    /// Reads the plimsoll.toml nearest to the working directory, but only the settings that the webhook also has.
     pub(super) fn load_rules(given: &Given) -> Result<Self, Failure> {
         let mut settings = Self { given: given.clone(), ..Self::default() };
         settings.path = settings.find_file(Path::new("."));
@@ -108,8 +108,9 @@ impl Settings {
         Ok(settings)
     }
 
-    /// Reads the purposes that a checkout's own file declares, or the working tree's. Their paths lead into the working tree.
-    /// Returns `None` if the run uses no such file, or if it is invalid.
+    /// Reads the purposes declared in the plimsoll.toml of `checkout`, or of the working tree if `checkout` is `None`.
+    /// The returned paths point into the working tree. Returns `None` under `--config` or `--no-config`, or if the file
+    /// is invalid.
     pub(crate) fn read_purposes_of(
         &self,
         checkout: Option<&BaseCheckout>,
@@ -125,37 +126,39 @@ impl Settings {
         let source = other.source_of(&path);
         refuse_links_out([&source]).ok()?;
         let folder = folder_of(&path);
-        let reach = Reach { boundary: Boundary::around(paths.iter().chain([&folder])), base: checkout, folder };
-        Some(SettingsFile::read(&source, &reach, &mut other.excludes).ok()?.purposes)
+        let resolver = Reach { boundary: Boundary::around(paths.iter().chain([&folder])), base: checkout, folder };
+        Some(SettingsFile::read(&source, &resolver, &mut other.excludes).ok()?.purposes)
     }
 
-    /// Returns true if one of these arguments was given as a flag or a variable. Ids are the names of fields.
-    pub(crate) fn is_given(&self, ids: &[&str]) -> bool {
-        ids.iter().any(|id| self.given.contains(id))
+    /// Returns true if any of these arguments was given as a flag or an environment variable. An id is the name of a
+    /// clap field.
+    pub(crate) fn is_given(&self, argument_ids: &[&str]) -> bool {
+        argument_ids.iter().any(|id| self.given.contains(id))
     }
 
     pub(super) fn name_file(&self) -> Option<String> {
         self.path.as_ref().map(|path| path.strip_prefix(".").unwrap_or(path).display().to_string())
     }
 
-    /// Returns the settings of policies that were loaded over this file, with the origins of their profile and ruleset.
+    /// Returns the settings of `policies` for the report, with the source of the profile and of the ruleset.
     pub(crate) fn trace(&self, policies: &Policies) -> RunSettings {
         let used = policies.defaults();
-        let of_profile = self.name_file().filter(|_| self.file.profile.as_ref() == Some(&used.profile));
-        let of_ruleset = self.name_file().filter(|_| used.ruleset.is_some() && used.ruleset == self.file.ruleset);
+        let profile_file = self.name_file().filter(|_| self.file.profile.as_ref() == Some(&used.profile));
+        let ruleset_file = self.name_file().filter(|_| used.ruleset.is_some() && used.ruleset == self.file.ruleset);
         let mut settings = RunSettings::new(policies);
-        settings.profile_from = self.given.name_origin("profile").or(of_profile);
-        settings.ruleset_from = self.given.name_origin("ruleset").or(of_ruleset);
+        settings.profile_from = self.given.name_origin("profile").or(profile_file);
+        settings.ruleset_from = self.given.name_origin("ruleset").or(ruleset_file);
         settings
     }
 
-    /// Returns true if these paths hold all that the file speaks of.
+    /// Returns true if `paths` cover the whole project that plimsoll.toml describes.
     pub(crate) fn is_whole_project(&self, paths: &[PathBuf]) -> bool {
         let folder = self.path.as_deref().and_then(|file| fs::canonicalize(folder_of(file)).ok()).unwrap_or_default();
         paths == self.file.paths || paths.iter().flat_map(fs::canonicalize).any(|path| folder.starts_with(path))
     }
 
-    /// Returns the place from which a policy, a baseline or the settings are read.
+    /// Returns the path from which to read a policy, baseline or settings file: in the `--settings-from` checkout, if
+    /// there is one.
     pub(crate) fn source_of(&self, file: &Path) -> PathBuf {
         match &self.base {
             Some(base) if file.as_os_str() != "-" => base.redirect(file),
@@ -163,7 +166,7 @@ impl Settings {
         }
     }
 
-    /// Searches a folder and those above it, up to the top of the repository.
+    /// Searches for plimsoll.toml in `folder` and its ancestors, up to the root of the git repository.
     fn find_file(&self, folder: &Path) -> Option<PathBuf> {
         let mut named = folder.to_owned();
         for real in fs::canonicalize(folder).ok()?.ancestors() {
@@ -180,18 +183,22 @@ impl Settings {
     }
 }
 
-/// The arguments whose value is not a default, by id.
+/// The arguments that the user gave as a flag or an environment variable, by clap id.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Given(BTreeMap<String, ValueSource>);
 
 impl Given {
-    pub(crate) fn contains(&self, id: &str) -> bool {
-        self.0.contains_key(id)
+    pub(crate) fn contains(&self, argument_id: &str) -> bool {
+        self.0.contains_key(argument_id)
     }
 
-    fn name_origin(&self, id: &str) -> Option<String> {
-        let is_variable = *self.0.get(id)? == ValueSource::EnvVariable;
-        Some(if is_variable { format!("PLIMSOLL_{}", id.to_uppercase()) } else { "the command line".to_owned() })
+    fn name_origin(&self, argument_id: &str) -> Option<String> {
+        let is_variable = *self.0.get(argument_id)? == ValueSource::EnvVariable;
+        Some(if is_variable {
+            format!("PLIMSOLL_{}", argument_id.to_uppercase())
+        } else {
+            "the command line".to_owned()
+        })
     }
 }
 

@@ -1,5 +1,5 @@
-//! The format of `plimsoll.toml`. Anybody who can open a pull request can write it, so it can't allow downloads, and
-//! its paths stay in the repository.
+//! Parses and validates `plimsoll.toml`. Any author of a pull request can change that file, so it can't allow
+//! downloads, and its paths must stay in the repository.
 
 use std::fs;
 use std::ops::Range;
@@ -21,7 +21,7 @@ use crate::rules::Ruleset;
 use crate::rules::ruleset::policies_inherit;
 use crate::yaml::Position;
 
-/// The checked contents. Paths are relative to the working directory.
+/// The validated contents of plimsoll.toml. Paths are relative to the working directory.
 #[derive(Debug, Default)]
 pub(crate) struct SettingsFile {
     pub(crate) paths: Vec<PathBuf>,
@@ -30,18 +30,18 @@ pub(crate) struct SettingsFile {
     pub(crate) policy: Vec<PathBuf>,
     pub(crate) ruleset: Option<Ruleset>,
     pub(crate) default_memory: Option<MemorySize>,
-    pub(crate) threshold: Option<Level>,
+    pub(crate) threshold: Option<SeverityArg>,
     pub(crate) fail_on: Option<FailOn>,
     pub(crate) strict: bool,
     pub(crate) require_workloads: bool,
     pub(crate) baseline: Option<PathBuf>,
     pub(crate) no_render: bool,
-    /// The folders of `--charts`.
+    /// The folders from the key `charts`, which is the default for `--charts`.
     pub(crate) chart_folders: Vec<PathBuf>,
     pub(crate) capabilities: Capabilities,
-    /// By the canonical folder of the chart.
+    /// The Helm values of each `[[chart]]` entry with a `path`, by the chart's canonical folder.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
-    /// By the name of a chart of `--charts`.
+    /// The Helm values of each `[[chart]]` entry with a `name`, which selects a chart in the `--charts` folders.
     pub(crate) stored_charts: Vec<(String, ChartValues)>,
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) purposes: Vec<Declaration>,
@@ -50,7 +50,7 @@ pub(crate) struct SettingsFile {
 
 #[derive(Debug, Clone, Copy, ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Level {
+pub(crate) enum SeverityArg {
     Info,
     Low,
     Medium,
@@ -79,7 +79,7 @@ struct Written {
     policy: Vec<Spanned<String>>,
     ruleset: Option<Spanned<toml::Value>>,
     default_memory: Option<Spanned<String>>,
-    threshold: Option<Level>,
+    threshold: Option<SeverityArg>,
     fail_on: Option<Spanned<FailOn>>,
     strict: bool,
     require_workloads: bool,
@@ -144,27 +144,27 @@ struct WrittenChart {
     api_versions: Vec<String>,
 }
 
-/// A message, and the bytes of the file that it is about.
+/// An error in plimsoll.toml: the byte range that it concerns, and the message.
 type Mistake = (Range<usize>, String);
 
-/// The places that the paths of a file may lead to.
+/// Resolves the paths in plimsoll.toml, and rejects those that lead out of the repository.
 pub(super) struct Reach<'a> {
-    /// The folder at which they start.
+    /// The folder of plimsoll.toml, to which its paths are relative.
     pub(super) folder: PathBuf,
     pub(super) boundary: Boundary,
-    /// The checkout that holds the policies and the baseline.
+    /// The `--settings-from` checkout, from which the policies and the baseline are read.
     pub(super) base: Option<&'a BaseCheckout>,
 }
 
 impl SettingsFile {
-    /// Reads a file, and adds its patterns to `excludes`.
-    pub(super) fn read(path: &Path, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Failure> {
+    /// Reads and validates a plimsoll.toml, and adds its `exclude` patterns to `excludes`.
+    pub(super) fn read(path: &Path, resolver: &Reach, excludes: &mut Excludes) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
-        let checked = parse(&text).and_then(|written| Self::check(written, &text, reach, excludes));
+        let checked = parse(&text).and_then(|written| Self::check(written, &text, resolver, excludes));
         checked.map_err(|mistake| locate(&name, &text, mistake))
     }
 
-    /// Reads only the settings that a webhook has too, so that an outdated path in the file stops no audit.
+    /// Reads only the settings that the webhook also has, so that an outdated path in the file doesn't stop an audit.
     pub(super) fn read_rules(path: &Path) -> Result<Self, Failure> {
         let (name, text) = text_file::read(path, "a TOML file with settings")?;
         let located = |mistake| locate(&name, &text, mistake);
@@ -175,7 +175,7 @@ impl SettingsFile {
         Ok(Self { profile: written.profile, ruleset, default_memory, images, ..Self::default() })
     }
 
-    /// Returns the settings of a webhook that agrees with this file.
+    /// Returns the webhook settings that correspond to this file.
     pub(crate) fn defaults(&self) -> Defaults {
         let unset = Defaults::default();
         let profile = self.profile.clone().unwrap_or(unset.profile);
@@ -183,13 +183,13 @@ impl SettingsFile {
         Defaults { profile, ruleset: self.ruleset, default_memory: self.default_memory, images, ..unset }
     }
 
-    fn check(written: Written, text: &str, reach: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
+    fn check(written: Written, file_text: &str, resolver: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
         if let Some(fail_on) = written.fail_on.as_ref().filter(|_| written.threshold.is_some()) {
             return Err((fail_on.span(), "set either `fail-on` or `threshold`".to_owned()));
         }
-        let of_profile = written.profile.as_ref().map(Spanned::span).or(written.ruleset.as_ref().map(Spanned::span));
-        let ruleset = written.ruleset.as_ref().map(|ruleset| parse_ruleset(ruleset, text)).transpose()?;
-        if let Some(span) = of_profile
+        let profile_span = written.profile.as_ref().map(Spanned::span).or(written.ruleset.as_ref().map(Spanned::span));
+        let ruleset = written.ruleset.as_ref().map(|ruleset| parse_ruleset(ruleset, file_text)).transpose()?;
+        if let Some(span) = profile_span
             && !written.policy.is_empty()
             && !policies_inherit(ruleset)
         {
@@ -204,13 +204,13 @@ impl SettingsFile {
         let mut patterns = Vec::new();
         for pattern in &written.exclude {
             patterns.push(pattern.get_ref().clone());
-            excludes.set_written(&reach.folder, &patterns).map_err(|error| (pattern.span(), error))?;
+            excludes.set_written(&resolver.folder, &patterns).map_err(|error| (pattern.span(), error))?;
         }
         let (mut charts, mut stored_charts) = (Vec::new(), Vec::new());
         for entry in written.chart {
             let (span, chart) = (entry.span(), entry.into_inner());
-            let folder = chart.path.as_ref().map(|path| check_chart_folder(path, reach)).transpose()?;
-            let (files, release) = (reach.resolve_all(&chart.values, None)?, chart.release_name);
+            let folder = chart.path.as_ref().map(|path| check_chart_folder(path, resolver)).transpose()?;
+            let (files, release) = (resolver.resolve_all(&chart.values, None)?, chart.release_name);
             let capabilities = check_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
             let values = ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
             match (folder, chart.name) {
@@ -220,39 +220,43 @@ impl SettingsFile {
             }
         }
         Ok(Self {
-            paths: reach.resolve_all(&written.paths, None)?,
+            paths: resolver.resolve_all(&written.paths, None)?,
             namespace: written.namespace,
             profile: written.profile.map(Spanned::into_inner),
-            policy: reach.resolve_all(&written.policy, reach.base)?,
+            policy: resolver.resolve_all(&written.policy, resolver.base)?,
             ruleset,
             default_memory: check_default_memory(written.default_memory)?,
             threshold: written.threshold,
             fail_on: written.fail_on.map(Spanned::into_inner),
             strict: written.strict,
             require_workloads: written.require_workloads,
-            baseline: written.baseline.map(|file| reach.resolve(&file)).transpose()?,
+            baseline: written.baseline.map(|file| resolver.resolve(&file)).transpose()?,
             no_render: written.render == Some(false),
-            chart_folders: reach.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
+            chart_folders: resolver.resolve_all(&written.charts.map(list_folders).unwrap_or_default(), None)?,
             capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
             stored_charts,
             images: check_images(written.image)?,
-            purposes: written.purpose.iter().map(|purpose| check_purpose(purpose, reach)).collect::<Result<_, _>>()?,
-            ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, reach)).collect::<Result<_, _>>()?,
+            purposes: written
+                .purpose
+                .iter()
+                .map(|purpose| check_purpose(purpose, resolver))
+                .collect::<Result<_, _>>()?,
+            ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, resolver)).collect::<Result<_, _>>()?,
         })
     }
 }
 
-/// Returns the canonical folder of a chart.
-fn check_chart_folder(path: &Spanned<String>, reach: &Reach) -> Result<PathBuf, Mistake> {
-    let real = fs::canonicalize(reach.resolve(path)?).ok();
+/// Returns the canonical path of a chart's folder. Fails if the folder has no Chart.yaml.
+fn check_chart_folder(path: &Spanned<String>, resolver: &Reach) -> Result<PathBuf, Mistake> {
+    let real = fs::canonicalize(resolver.resolve(path)?).ok();
     real.filter(|real| real.join("Chart.yaml").is_file())
         .ok_or_else(|| (path.span(), format!("{} is not a folder with a Chart.yaml", path.get_ref())))
 }
 
-fn locate(name: &str, text: &str, (span, message): Mistake) -> Failure {
-    let Position { line, column, .. } = Position::START.after(text.get(..span.start).unwrap_or_default());
-    Failure::Usage(format!("{name}:{line}:{column}: {message}"))
+fn locate(file_name: &str, file_text: &str, (span, message): Mistake) -> Failure {
+    let Position { line, column, .. } = Position::START.after(file_text.get(..span.start).unwrap_or_default());
+    Failure::Usage(format!("{file_name}:{line}:{column}: {message}"))
 }
 
 fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
@@ -285,7 +289,7 @@ fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<Memor
     }
 }
 
-fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mistake> {
+fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<Ignored, Mistake> {
     let (span, rule) = (written.rule.span(), rules::resolve_alias(written.rule.get_ref()));
     if !engine::is_ignorable_rule_id(rule) {
         return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
@@ -299,23 +303,23 @@ fn check_ignore(written: &WrittenIgnore, reach: &Reach) -> Result<Ignored, Mista
         if listed.get_ref().is_empty() {
             return Err((listed.span(), "`paths` is empty; leave it out to ignore the rule everywhere".to_owned()));
         }
-        paths = canonicalize_listed(listed.get_ref(), reach)?;
+        paths = canonicalize_listed(listed.get_ref(), resolver)?;
     }
     Ok(Ignored { rule: rule.to_owned(), by: format!("plimsoll.toml: {reason}"), paths, matches_findings: false })
 }
 
-fn check_purpose(written: &WrittenPurpose, reach: &Reach) -> Result<Declaration, Mistake> {
-    let word = written.value.get_ref();
-    let value = word
+fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<Declaration, Mistake> {
+    let text = written.value.get_ref();
+    let value = text
         .parse::<Purpose>()
-        .map_err(|error| (written.value.span(), format!("`{word}` is not a purpose; {error}")))?;
+        .map_err(|error| (written.value.span(), format!("`{text}` is not a purpose; {error}")))?;
     let purpose = KnownPurpose::declared(value, PurposeSource::Settings);
     let mut declaration = Declaration { purpose, paths: Vec::new(), workloads: Vec::new() };
     if let Some(paths) = &written.paths {
         if paths.get_ref().is_empty() {
             return Err((paths.span(), "`paths` is empty; leave it out to mean all files".to_owned()));
         }
-        declaration.paths = canonicalize_listed(paths.get_ref(), reach)?;
+        declaration.paths = canonicalize_listed(paths.get_ref(), resolver)?;
     }
     if let Some(workloads) = &written.workloads {
         if workloads.get_ref().is_empty() {
@@ -335,14 +339,14 @@ fn check_images(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<ImageAlias>, Mi
     Ok(images)
 }
 
-fn canonicalize_listed(listed: &[Spanned<String>], reach: &Reach) -> Result<Vec<PathBuf>, Mistake> {
+fn canonicalize_listed(listed: &[Spanned<String>], resolver: &Reach) -> Result<Vec<PathBuf>, Mistake> {
     let mut paths = Vec::new();
     for path in listed {
-        // With `--settings-from`, a pull request may have deleted the path.
-        let resolved = reach.resolve(path)?;
+        // With `--settings-from`, a missing path is no error, since the pull request may have deleted it.
+        let resolved = resolver.resolve(path)?;
         match fs::canonicalize(&resolved) {
             Ok(real) => paths.push(real),
-            Err(_) if reach.base.is_some() => paths.push(resolved),
+            Err(_) if resolver.base.is_some() => paths.push(resolved),
             Err(_) => return Err((path.span(), format!("{} does not exist", resolved.display()))),
         }
     }
@@ -360,13 +364,13 @@ fn list_folders(written: Spanned<Folders>) -> Vec<Spanned<String>> {
 
 fn check_capabilities(version: Option<&Spanned<String>>, api_versions: Vec<String>) -> Result<Capabilities, Mistake> {
     let checked =
-        version.map(|text| Capabilities::check_kube_version(text.get_ref()).map_err(|why| (text.span(), why)));
+        version.map(|text| Capabilities::check_kube_version(text.get_ref()).map_err(|error| (text.span(), error)));
     Ok(Capabilities { kube_version: checked.transpose()?, api_versions })
 }
 
-fn parse_ruleset(ruleset: &Spanned<toml::Value>, text: &str) -> Result<Ruleset, Mistake> {
-    // A number is read as it is written: as floats, 0.10 and 0.1 are equal.
-    let written = ruleset.get_ref().as_str().or(text.get(ruleset.span())).unwrap_or_default();
+fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Ruleset, Mistake> {
+    // An unquoted version is taken from the file's text, because 0.10 and 0.1 are equal as floats.
+    let written = ruleset.get_ref().as_str().or(file_text.get(ruleset.span())).unwrap_or_default();
     Ruleset::parse_or_latest(written).map_err(|error| (ruleset.span(), error.to_string()))
 }
 
@@ -374,15 +378,15 @@ impl Reach<'_> {
     fn resolve(&self, written: &Spanned<String>) -> Result<PathBuf, Mistake> {
         let path = normalize(&self.folder.join(written.get_ref()));
         if !self.boundary.holds_named(&path) {
-            let why = format!("{} leads out of the repository; name it on the command line", path.display());
-            return Err((written.span(), why));
+            let message = format!("{} leads out of the repository; name it on the command line", path.display());
+            return Err((written.span(), message));
         }
-        // Never `-`, which is standard input.
-        let bare: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
+        // The leading `./` is dropped, unless that would leave an empty path or `-`, which means standard input.
+        let bare: PathBuf = path.components().filter(|component| *component != Component::CurDir).collect();
         Ok(if bare.as_os_str().is_empty() || bare.as_os_str() == "-" { path } else { bare })
     }
 
-    /// Resolves paths that must exist: in `base` if there is one.
+    /// Resolves paths, and fails if one does not exist. If `base` is given, existence is checked in that checkout.
     fn resolve_all(&self, paths: &[Spanned<String>], base: Option<&BaseCheckout>) -> Result<Vec<PathBuf>, Mistake> {
         let mut resolved = Vec::with_capacity(paths.len());
         for written in paths {

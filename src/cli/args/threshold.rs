@@ -1,4 +1,4 @@
-//! The arguments that say how bad a finding has to be, alike for every command that reports findings.
+//! The arguments that turn findings into an exit code, shared by every command that reports findings.
 
 use clap::Args;
 
@@ -7,13 +7,14 @@ use super::settings::Settings;
 use crate::report::{Gate, RunReport, SavedGate, Strictness};
 use crate::rules::Severity;
 
-/// Part of what was named could not be read, and nothing else is wrong: it must not look like a clean bill.
+/// The exit code if nothing fails, but part of the input could not be read. Such a run must not look clean.
 const INCOMPLETE: u8 = 2;
-/// Nothing readable, or no workload where one is required.
+/// The exit code if no object could be read, or if `--require-workloads` finds no workload.
 const NOTHING: u8 = 3;
-/// A document that may hold Redis could not be read; under ruleset 0.3, a Redis was not judged; under `--strict`, anything could not be read or determined.
+/// The exit code if a document that may contain Redis could not be read. It is also used if a Redis was not judged
+/// under ruleset 0.3, or if anything could not be read or determined under `--strict`.
 const UNSEEN: u8 = 1;
-/// Under `--fail-on outage`, a Redis does not serve.
+/// The exit code under `--fail-on outage` if a Redis does not serve clients.
 const OUTAGE: u8 = 15;
 
 /// How findings become an exit code.
@@ -37,7 +38,8 @@ pub(crate) struct ThresholdArgs {
 }
 
 impl ThresholdArgs {
-    /// Fills in the defaults of the settings. A run over the changed files alone need not find a workload.
+    /// Returns these arguments with defaults from plimsoll.toml. Under `--changed`, the file's `require-workloads` is
+    /// ignored.
     pub(crate) fn with_settings(&self, settings: &Settings) -> Self {
         let requires_workloads = settings.file.require_workloads && !settings.is_given(&["changed"]);
         Self {
@@ -48,36 +50,37 @@ impl ThresholdArgs {
         }
     }
 
-    /// Returns true if the exit code depends on inputs that a change does not reach.
+    /// Returns true if the exit code also depends on the inputs that a change does not affect.
     pub(crate) fn needs_all_inputs(&self) -> bool {
         self.strict || self.require_workloads
     }
 
-    /// What a finding has to be to count.
-    pub(crate) fn gate(&self) -> Gate {
+    /// Returns the lowest severity or action with which a finding fails the run.
+    pub(crate) fn failure_threshold(&self) -> Gate {
         self.gate.gate()
     }
 
-    /// Writes the gate into a report, so that the saved report fails as this run does.
+    /// Stores the failure threshold in `report`, so that the saved report fails in the same cases as this run.
     pub(crate) fn record(&self, report: &mut RunReport) {
-        report.gate = Some(SavedGate::new(self.gate(), self.is_incomplete(report)));
+        report.gate = Some(SavedGate::new(self.failure_threshold(), self.is_incomplete(report)));
     }
 
     fn is_incomplete(&self, report: &RunReport) -> bool {
         report.fails_as_incomplete(if self.strict { Strictness::Strict } else { Strictness::Usual })
     }
 
-    /// The exit code of a report. `is_whole` says that all paths and all kinds of workloads could be read.
-    pub(crate) fn code(&self, report: &RunReport, is_whole: bool) -> u8 {
+    /// Returns the exit code for `report`. `has_read_all_input` is true if all paths and all kinds of workloads could
+    /// be read.
+    pub(crate) fn code(&self, report: &RunReport, has_read_all_input: bool) -> u8 {
         if self.no_exit_codes {
             return 0;
         }
         if self.gate.fails_on_outage() && report.has_outage() {
             return OUTAGE;
         }
-        let highest = report.find_highest(self.gate()).filter(|_| !self.gate.fails_on_outage());
+        let highest = report.find_highest(self.failure_threshold()).filter(|_| !self.gate.fails_on_outage());
         match &report.comparison {
-            // Proven harm says more than a part that is not compared.
+            // A change with proven harm gets that severity's exit code, even if part of the input was not compared.
             Some(_) if highest >= Some(Severity::Medium) => return exit_code(highest, 0),
             Some(comparison) if !comparison.is_complete() => return UNSEEN,
             _ => {}
@@ -88,14 +91,14 @@ impl ThresholdArgs {
         if (report.objects == 0 && !self.may_be_empty) || (self.require_workloads && report.workloads.is_empty()) {
             return NOTHING;
         }
-        exit_code(highest, if is_whole { 0 } else { INCOMPLETE })
+        exit_code(highest, if has_read_all_input { 0 } else { INCOMPLETE })
     }
 }
 
-/// The exit code for the highest severity that counts; `clean` where none does.
-pub(crate) fn exit_code(highest: Option<Severity>, clean: u8) -> u8 {
+/// Returns the exit code for the highest failing severity, or `clean_code` if no finding fails.
+pub(crate) fn exit_code(highest: Option<Severity>, clean_code: u8) -> u8 {
     match highest {
-        None => clean,
+        None => clean_code,
         Some(Severity::Info) => 11,
         Some(Severity::Low) => 12,
         Some(Severity::Medium) => 13,

@@ -1,4 +1,4 @@
-//! The arguments that name one workload, or all that hold Plimsoll's values, in a cluster or in files.
+//! The arguments that select workloads in a cluster or in files: one by name, or all that have owned values.
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -18,7 +18,7 @@ use crate::patch::plan;
 use crate::report::MarkedWorkload;
 use crate::workload::{Reading, Workload};
 
-/// The workloads whose surroundings are read side by side.
+/// The number of workloads whose referenced objects are fetched concurrently.
 const AT_ONCE: usize = 8;
 
 /// Which workload is meant.
@@ -55,7 +55,7 @@ pub(crate) struct GivenWorkloads {
 }
 
 impl GivenWorkloads {
-    /// Fails if a workload may be missing. An uninstall relies on the list.
+    /// Fails if the list may lack a workload. An uninstall relies on a complete list.
     pub(crate) fn check_complete(&self) -> Result<(), Failure> {
         if self.unread.is_empty() {
             return Ok(());
@@ -71,7 +71,7 @@ pub(crate) struct WorkloadName {
 }
 
 impl WorkloadArgs {
-    /// The Redis workloads that are meant; says on standard error where there are none.
+    /// Reads the selected Redis workloads, and prints a note to standard error if there are none.
     pub(crate) fn read(&self) -> Result<GivenWorkloads, Failure> {
         if let Some(target) = &self.target {
             return Ok(GivenWorkloads { found: self.read_named(target)?, unread: Vec::new() });
@@ -94,29 +94,29 @@ impl WorkloadArgs {
         if name.is_none() {
             paths.push(PathBuf::from("-"));
         }
-        let found = match &name {
+        let workloads = match &name {
             Some(name) if paths.is_empty() => block_on(self.read_cluster(name))?.into_iter().collect(),
             _ => self.read_files(&paths, name.as_ref()),
         };
-        if found.is_empty() {
+        if workloads.is_empty() {
             let named = if name.is_some() { " of that name" } else { "" };
             let _ = writeln!(io::stderr().lock(), "plimsoll: there is no Redis workload{named}");
         }
-        Ok(found)
+        Ok(workloads)
     }
 
     fn read_files(&self, paths: &[PathBuf], name: Option<&WorkloadName>) -> Vec<GivenWorkload> {
         let objects = GivenObjects::read(paths);
-        let mut found = Vec::new();
+        let mut workloads = Vec::new();
         for object in &objects.all {
             if !self.is_meant(name, &ObjectRef::of(object)) {
                 continue;
             }
             if let Some(workload) = read_resource(object, &objects).or_else(|| Workload::read(object, &objects)) {
-                found.push(GivenWorkload { object: Arc::clone(object), workload });
+                workloads.push(GivenWorkload { object: Arc::clone(object), workload });
             }
         }
-        found
+        workloads
     }
 
     fn is_meant(&self, name: Option<&WorkloadName>, object: &ObjectRef) -> bool {
@@ -140,7 +140,7 @@ impl WorkloadArgs {
     }
 }
 
-/// Lists the workloads of a cluster that hold Plimsoll's values.
+/// Lists the cluster's workloads that have owned values.
 async fn list_marked(cluster: &ClusterArgs) -> Result<GivenWorkloads, Failure> {
     let cluster = cluster.connect().await?;
     let (mut given, mut objects) = (GivenWorkloads::default(), Vec::new());
@@ -159,16 +159,16 @@ async fn list_marked(cluster: &ClusterArgs) -> Result<GivenWorkloads, Failure> {
             Err(error) => return Err(Failure::Run(format!("can't list {}: {error}", kind.plural))),
         }
     }
-    for some in objects.chunks(AT_ONCE) {
-        let workloads = join_all(some.iter().map(|object| read_with_surroundings(&cluster, object))).await;
+    for batch in objects.chunks(AT_ONCE) {
+        let workloads = join_all(batch.iter().map(|object| read_with_surroundings(&cluster, object))).await;
         given
             .found
-            .extend(some.iter().zip(workloads).map(|(object, workload)| GivenWorkload::marked(object, workload)));
+            .extend(batch.iter().zip(workloads).map(|(object, workload)| GivenWorkload::marked(object, workload)));
     }
     Ok(given)
 }
 
-/// Lists the workloads in files that hold Plimsoll's values.
+/// Lists the workloads in these files that have owned values.
 fn read_marked(paths: &[PathBuf]) -> GivenWorkloads {
     let objects = GivenObjects::read(paths);
     let mut given = GivenWorkloads::default();
@@ -182,7 +182,8 @@ fn read_marked(paths: &[PathBuf]) -> GivenWorkloads {
     given
 }
 
-/// Returns true for a workload whose mark has a value or can't be read. Controllers copy the mark to the objects that they make.
+/// Returns true for a workload whose mark has an owned value or can't be parsed. An object that another workload
+/// controls is skipped, because controllers copy the mark to the objects that they create.
 fn holds_values(object: &Value) -> bool {
     let is_workload = |name: &ObjectRef| Kind::of(name).is_some_and(Kind::is_judged);
     if !is_workload(&ObjectRef::of(object)) || controller(object).is_some_and(|owner| is_workload(&owner)) {
@@ -192,19 +193,20 @@ fn holds_values(object: &Value) -> bool {
     marked.is_unreadable || !marked.values.is_empty()
 }
 
-/// Returns a model without containers.
+/// Returns a placeholder model that has the object's name and no containers.
 fn name_only(object: &Value) -> Workload {
     Workload { object: ObjectRef::of(object), ..Workload::of_address("") }
 }
 
 impl GivenWorkload {
-    /// `workload` is `None` if only a policy's `images` make it a Redis.
+    /// Pairs a marked object with its model. `workload` is `None` if only a policy's `images` identify the object as
+    /// Redis; a placeholder is used then.
     fn marked(object: &Arc<Value>, workload: Option<Workload>) -> Self {
         Self { object: Arc::clone(object), workload: workload.unwrap_or_else(|| name_only(object)) }
     }
 }
 
-/// Reads the servers of an operator's resource, under the resource's name; `None` for any other object.
+/// Builds the model of an operator's custom resource, under the resource's name; `None` for any other object.
 fn read_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> {
     let expansion = operators::expand(object, inventory)?;
     let component = expansion.components.first()?;
@@ -214,7 +216,7 @@ fn read_resource(object: &Value, inventory: &dyn Inventory) -> Option<Workload> 
     Some(workload)
 }
 
-/// Reads an object of a cluster with all that it names.
+/// Builds the model of `object`, fetching the objects that it references from the cluster.
 async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Workload> {
     let (mut seen, mut rounds) = (Snapshot::new(), LookupRounds::default());
     loop {
@@ -237,8 +239,8 @@ impl WorkloadName {
     pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let parts = text.split_once('/').and_then(|(kind, name)| Some((Kind::named(kind)?, name)));
         let Some((kind, name)) = parts else {
-            let what = "does not name a workload; write sts/NAME, deploy/NAME, ds/NAME or pod/NAME";
-            return Err(Failure::Usage(format!("`{text}` {what}")));
+            let hint = "does not name a workload; write sts/NAME, deploy/NAME, ds/NAME or pod/NAME";
+            return Err(Failure::Usage(format!("`{text}` {hint}")));
         };
         Ok(Self { kind, name: name.to_owned() })
     }
@@ -248,14 +250,14 @@ impl WorkloadName {
     }
 }
 
-/// The objects that were given; whatever else there is can't be seen.
+/// An inventory of the objects in the given files. Every other look-up is unknown.
 struct GivenObjects {
     all: Vec<Arc<Value>>,
     are_complete: bool,
 }
 
 impl GivenObjects {
-    /// Reads them, and says on standard error what could not be read.
+    /// Reads the objects in `paths`, and prints to standard error what could not be read.
     fn read(paths: &[PathBuf]) -> Self {
         let mut manifests = Manifests::read(paths);
         for diagnostic in manifests.take_notes().iter().chain(&manifests.diagnostics) {

@@ -1,4 +1,5 @@
-//! `plimsoll audit`: what is wrong with the Redis that a cluster runs already, and what enforcing policies would do to it.
+//! `plimsoll audit`: reports the findings of the Redis workloads in a cluster, and what enforcing the policies would
+//! change.
 
 mod selection;
 
@@ -34,14 +35,14 @@ use crate::rules;
 /// The arguments.
 #[derive(Debug, Args)]
 pub(crate) struct Audit {
-    // First, since clap takes each argument out of the matches as it reads it.
+    // This field must come first, because clap removes each argument from the matches as it reads it.
     #[command(flatten)]
     settings: ClusterSettingsArgs,
     /// Audit only these workloads, such as `sts/cache` or `cache`.
     #[arg(value_name = "[KIND/]NAME", conflicts_with = "watch")]
     names: Vec<String>,
     /// Report only the findings of this rule, and the workloads that have them; may be repeated.
-    #[arg(long, value_name = "RULE", value_delimiter = ',', value_parser = parse_rule, conflicts_with = "watch")]
+    #[arg(long, value_name = "RULE", value_delimiter = ',', value_parser = parse_rule_id, conflicts_with = "watch")]
     rule: Vec<String>,
     /// The namespace to audit; without one that of the context. May be repeated.
     #[arg(short, long, value_name = "NAMESPACE", value_delimiter = ',')]
@@ -81,7 +82,7 @@ pub(crate) struct Audit {
 }
 
 impl Audit {
-    /// Reads, judges, prints, and says by the exit code how bad it is.
+    /// Audits the workloads, prints the report, and returns the exit code for its findings.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let outputs = self.outputs.resolve()?;
         self.running.addresses()?;
@@ -93,9 +94,10 @@ impl Audit {
         let _progress = Progress::start();
         let objects = self.read_objects()?;
         let is_whole = objects.is_whole;
-        let is_folded =
-            outputs.is_only_folded_text(self.threshold.gate()) && self.rule.is_empty() && !self.server_dry_run;
-        let fleet_advice = if is_folded { ShownAdvice::Urgent } else { ShownAdvice::All };
+        let hides_minor_findings = outputs.is_only_folded_text(self.threshold.failure_threshold())
+            && self.rule.is_empty()
+            && !self.server_dry_run;
+        let fleet_advice = if hides_minor_findings { ShownAdvice::Urgent } else { ShownAdvice::All };
         let mut report = self.report(objects, policies, names, fleet_advice)?;
         if self.server_dry_run {
             progress::stage("Trying fixes in a dry run");
@@ -105,7 +107,7 @@ impl Audit {
             })?;
         }
         self.threshold.record(&mut report);
-        outputs.write_findings(&report, self.threshold.gate())?;
+        outputs.write_findings(&report, self.threshold.failure_threshold())?;
         if self.threshold.gate.fails_on_outage()
             && let Some(unknown) = report.describe_unknown_sets()
         {
@@ -157,19 +159,19 @@ impl Audit {
         }
         selection.narrow(&mut report);
         selection.note_labelled_namespaces(&policies);
-        // The summary names the one namespace that was read.
+        // With a single namespace no note is needed, because the summary names that namespace.
         if namespace.is_none() {
             selection.note_absent_namespaces(&policies, &report);
         }
-        // Under settings that are only guessed, every plan would seem to be lost.
+        // Without the webhook's real `writeTo` setting, every plan annotation would wrongly seem to be lost.
         if installed.is_none() && !self.settings.given.contains("write_to") && !self.policies.are_files() {
             report.side_effects.clear();
         }
         report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
         report.selection = self.describe_selection(namespace.as_deref());
         report.namespace = namespace;
-        let (own, forecast) = (policies.defaults(), enforced.defaults());
-        if own.profile != forecast.profile || own.ruleset != forecast.ruleset {
+        let (used, forecast) = (policies.defaults(), enforced.defaults());
+        if used.profile != forecast.profile || used.ruleset != forecast.ruleset {
             settings.forecast_options = Some(forecast.to_options());
         }
         report.settings = Some(settings);
@@ -178,18 +180,19 @@ impl Audit {
         Ok(report)
     }
 
-    /// Describes the options that narrow the audit, apart from the one namespace that was `read` from a cluster.
-    fn describe_selection(&self, read: Option<&str>) -> Vec<String> {
-        let namespaces: &[String] = if read.is_some() { &[] } else { self.named_namespaces() };
+    /// Describes the options that narrow the audit. `only_namespace`, the single namespace read from a cluster, is not
+    /// mentioned.
+    fn describe_selection(&self, only_namespace: Option<&str>) -> Vec<String> {
+        let namespaces: &[String] = if only_namespace.is_some() { &[] } else { self.named_namespaces() };
         let noun = if namespaces.len() == 1 { "namespace" } else { "namespaces" };
         let mut conditions = Vec::new();
-        for (words, names) in
+        for (label, names) in
             [(noun, namespaces), ("workloads named", &self.names[..]), ("the findings of", &self.rule[..])]
         {
             let mut names = names.to_vec();
             names.sort();
             if !names.is_empty() {
-                conditions.push(format!("{words} {}", names.join(", ")));
+                conditions.push(format!("{label} {}", names.join(", ")));
             }
         }
         if !self.selector.is_empty() {
@@ -201,12 +204,13 @@ impl Audit {
         conditions
     }
 
-    /// `read` is the only namespace that was read from a cluster.
-    fn select<'a>(&'a self, names: Vec<Name<'a>>, read: Option<&'a String>) -> AuditSelection<'a> {
+    /// Builds the selection of workloads to audit. `only_namespace` is set if a single namespace was read from a
+    /// cluster.
+    fn select<'a>(&'a self, names: Vec<Name<'a>>, only_namespace: Option<&'a String>) -> AuditSelection<'a> {
         AuditSelection {
             names,
             namespaces: self.named_namespaces(),
-            searched: read.map_or(self.named_namespaces(), std::slice::from_ref),
+            searched: only_namespace.map_or(self.named_namespaces(), std::slice::from_ref),
             selector: &self.selector,
             shard: self.shard,
             running: &self.running,
@@ -219,30 +223,31 @@ impl Audit {
         if self.all_namespaces { &[] } else { &self.namespace }
     }
 
-    /// Returns the policies under `enforce`, over the installed settings. Each option that is given replaces its setting.
+    /// Returns the policies that the webhook would apply in `enforce` mode. They use the installed settings, except
+    /// those that a flag overrides.
     fn policies_to_forecast(
         &self,
-        own: &Policies,
+        audit_policies: &Policies,
         installed: Option<&Installed>,
         set: &ManifestSet,
     ) -> Result<Policies, Failure> {
         let mut defaults = match installed {
             Some(installed) if !self.policies.are_files() => self.policies.over(installed.defaults.clone()),
-            _ => return Ok(own.clone().capped(Mode::Enforce)),
+            _ => return Ok(audit_policies.clone().capped(Mode::Enforce)),
         };
         if self.settings.given.contains("profile") {
-            defaults.profile = own.defaults().profile;
+            defaults.profile = audit_policies.defaults().profile;
         }
         let profile = Policies::of_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
         let (policies, _refused) = profile.of_objects(policy_objects(set));
         Ok(policies.with_namespaces(set.namespaces()).at(Timestamp::now()))
     }
 
-    /// Returns true if a namespace is audited. `read` is the only one that was read from a cluster.
-    fn covers(&self, namespace: &str, read: Option<&str>) -> bool {
+    /// Returns true if `namespace` is audited. `only_namespace` is set if a single namespace was read from a cluster.
+    fn covers(&self, namespace: &str, only_namespace: Option<&str>) -> bool {
         let named = self.named_namespaces();
-        let is_chosen = match read {
-            Some(read) => read == namespace,
+        let is_chosen = match only_namespace {
+            Some(only_namespace) => only_namespace == namespace,
             None => named.is_empty() || named.iter().any(|name| name == namespace),
         };
         is_chosen && self.shard.is_none_or(|shard| shard.holds(namespace))
@@ -253,11 +258,11 @@ impl Audit {
     }
 
     fn parse_names(&self) -> Result<Vec<Name<'_>>, Failure> {
-        // `--from-dump` takes all the words that follow it.
+        // `--from-dump` consumes all following arguments, so a workload's name after it is mistaken for a path.
         for path in self.from_dump.iter().skip(1).filter(|path| !path.exists()) {
-            let word = path.to_string_lossy();
-            if path.extension().is_none() && WorkloadName::parse(&word).is_ok() {
-                return Err(Failure::Usage(format!("{word} is no file; name a workload before --from-dump")));
+            let argument = path.to_string_lossy();
+            if path.extension().is_none() && WorkloadName::parse(&argument).is_ok() {
+                return Err(Failure::Usage(format!("{argument} is no file; name a workload before --from-dump")));
             }
         }
         self.names.iter().map(|name| Name::parse(name)).collect()
@@ -277,7 +282,7 @@ impl Audit {
         self.watch.run(&self.cluster, watched)
     }
 
-    /// Returns the options that suggested commands need to see what this audit saw.
+    /// Returns the options that suggested commands need to read the same cluster or dump with the same policies.
     fn repeat_options(&self) -> Commands {
         let paths: Vec<String> = self.from_dump.iter().map(|path| shell_word(&path.display().to_string())).collect();
         let running = self.running.repeat();
@@ -296,7 +301,8 @@ impl Audit {
         }
     }
 
-    /// Returns false for a dump, and if only standalone servers are queried and no objects are selected.
+    /// Returns false for `--from-dump`, and if only addresses without a workload are queried and no objects are
+    /// selected.
     fn reads_cluster(&self) -> bool {
         let names_objects =
             self.all_namespaces || !self.namespace.is_empty() || !self.selector.is_empty() || !self.names.is_empty();
@@ -340,7 +346,7 @@ impl Audit {
         print_diagnostics(&name_unjudged(&set.unjudged));
         print_diagnostics(&set.notes);
         print_diagnostics(&set.diagnostics);
-        // Only who saved them knows whether these are all Pods, and says so by -A.
+        // Node memory needs all Pods. Only the user knows whether the dump has them all, and confirms that with `-A`.
         let nodes = if self.all_namespaces && self.selector.is_empty() { measure_saved_nodes(&set) } else { None };
         let pods = Pods::of_saved(&set);
         let installed = find_saved_installed(&set);
@@ -357,7 +363,7 @@ impl Audit {
     }
 }
 
-fn parse_rule(text: &str) -> Result<String, String> {
+fn parse_rule_id(text: &str) -> Result<String, String> {
     if text.starts_with("custom/") || rules::entry(text).is_some() {
         return Ok(rules::resolve_alias(text).to_owned());
     }

@@ -21,30 +21,30 @@ pub(super) struct AuditSelection<'a> {
     pub(super) names: Vec<Name<'a>>,
     /// The namespaces of `-n`, unless `-A` overrides them.
     pub(super) namespaces: &'a [String],
-    /// The namespaces that are named if a workload is not found.
+    /// The namespaces that the error message lists if a named workload is not found.
     pub(super) searched: &'a [String],
     pub(super) selector: &'a str,
     pub(super) shard: Option<Shard>,
     pub(super) running: &'a RunningArgs,
-    /// `None` for a dump.
+    /// The cluster's arguments; `None` if a dump is audited.
     pub(super) cluster: Option<&'a ClusterArgs>,
 }
 
 impl AuditSelection<'_> {
-    /// Drops the parts of a report that reach beyond the selection.
+    /// Removes the parts of `report` that concern workloads outside the selection.
     pub(super) fn narrow(&self, report: &mut RunReport) {
-        report.exceptions.retain(|found| self.is_in_shard(&found.finding().workload));
+        report.exceptions.retain(|exception| self.is_in_shard(&exception.finding().workload));
         if !self.names.is_empty() {
             let named: BTreeSet<&ObjectRef> = report.workloads.iter().map(|checked| &checked.workload.object).collect();
-            report.exceptions.retain(|found| named.contains(&found.finding().workload));
+            report.exceptions.retain(|exception| named.contains(&exception.finding().workload));
         }
-        // A part of the workloads does not tell what all add to the nodes.
+        // The memory that fixes add to the nodes can't be computed from only some of the workloads.
         if self.shard.is_some() || !self.names.is_empty() {
             report.nodes = None;
         }
     }
 
-    /// Names the namespaces that have the labels of `-l`.
+    /// Prints a hint if the `-l` selector matches namespaces, since `-l` selects only by the labels of workloads.
     pub(super) fn note_labelled_namespaces(&self, policies: &Policies) {
         let Ok(selector) = parse_selector(self.selector) else { return };
         let labelled = policies.namespaces().iter().filter(|(_, labels)| selector.matches(labels));
@@ -58,7 +58,7 @@ impl AuditSelection<'_> {
         }
     }
 
-    /// Names each namespace of `-n` that is not known to exist.
+    /// Prints a note for each `-n` namespace that has no audited workload and is not known to exist.
     pub(super) fn note_absent_namespaces(&self, policies: &Policies, report: &RunReport) {
         for name in self.namespaces.iter().filter(|name| !policies.namespaces().contains_key(*name)) {
             if !report.workloads.iter().any(|checked| checked.workload.object.namespace == *name) {
@@ -102,10 +102,10 @@ impl AuditCommand for AuditSelection<'_> {
     }
 }
 
-/// A workload as the command line names it.
+/// A `[KIND/]NAME` argument that selects workloads to audit.
 pub(super) struct Name<'a> {
     text: &'a str,
-    /// `None` for a name without a kind.
+    /// The parsed `KIND/NAME`; `None` for a name without a kind.
     with_kind: Option<WorkloadName>,
 }
 
@@ -114,24 +114,29 @@ impl<'a> Name<'a> {
         Ok(Self { text, with_kind: text.contains('/').then(|| WorkloadName::parse(text)).transpose()? })
     }
 
-    /// A component of an operator's resource has the resource's name and its own.
+    /// Returns true if this argument names `workload`. A component matches by its own name or by its custom resource's.
     fn matches(&self, workload: &ManifestWorkload) -> bool {
         let mut objects = [workload.name(), &workload.workload.object].into_iter();
         objects.any(|object| self.with_kind.as_ref().map_or(object.name == self.text, |name| name.matches(object)))
     }
 }
 
-/// Keeps the workloads of these names, if any are given. A name without a workload is an error, not a clean audit.
-fn keep_named(workloads: &mut Vec<ManifestWorkload>, names: &[Name], namespaces: &[String]) -> Result<(), Failure> {
+/// Keeps only the workloads that `names` select, if any names are given. A name that matches nothing is an error, so
+/// that it doesn't pass as a clean audit.
+fn keep_named(
+    workloads: &mut Vec<ManifestWorkload>,
+    names: &[Name],
+    searched_namespaces: &[String],
+) -> Result<(), Failure> {
     if let Some(name) = names.iter().find(|name| !workloads.iter().any(|workload| name.matches(workload))) {
-        let place = match namespaces {
+        let place = match searched_namespaces {
             [] => String::new(),
-            _ => format!(" in namespace {}; `-A` looks in all", namespaces.join(" or ")),
+            _ => format!(" in namespace {}; `-A` looks in all", searched_namespaces.join(" or ")),
         };
         return Err(Failure::Usage(printable(&format!("there is no Redis workload {}{place}", name.text))));
     }
     if !names.is_empty() {
-        // The components of a resource are judged together.
+        // Naming one component keeps all components of its custom resource, because they are judged together.
         let named = workloads.iter().filter(|workload| names.iter().any(|name| name.matches(workload)));
         let named: BTreeSet<ObjectRef> = named.map(|workload| workload.name().clone()).collect();
         workloads.retain(|workload| named.contains(workload.name()));

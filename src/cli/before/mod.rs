@@ -21,22 +21,23 @@ use crate::policy::Policies;
 use crate::report::{ChangeKind, RunReport};
 use crate::yaml::Diagnostic;
 
-/// The state that `--before` names.
+/// The git revision, folder or file that `--before` names.
 pub(super) struct EarlierState {
     name: String,
-    /// The folder that stands for the checked one, or for its repository. Without it, `name` is read by itself.
+    /// The earlier copy of the checked folder or of its repository. If it is `None`, the `--before` path is read on its
+    /// own.
     checkout: Option<BaseCheckout>,
     revision: Option<Revision>,
 }
 
-/// The files of a run, as they are now.
+/// The input, settings and rendered project of the present state, which `--before` compares with the earlier state.
 pub(super) struct Present<'a> {
     pub(super) input: &'a Input,
     pub(super) settings: &'a Settings,
     pub(super) check: ProjectCheck<'a>,
 }
 
-/// The earlier state, read and rendered.
+/// The project that `--before` names, after it was read and rendered.
 pub(super) struct EarlierProject {
     state: EarlierState,
     input: Input,
@@ -44,46 +45,47 @@ pub(super) struct EarlierProject {
 }
 
 impl EarlierProject {
-    /// Reports what the change does to the workloads.
+    /// Reports the effect on `workloads` of the change from the earlier state to `present`.
     pub(super) fn report(&self, present: &Present, workloads: Vec<ManifestWorkload>) -> RunReport {
         self.state.report(&self.project, &self.input, present, workloads)
     }
 }
 
 impl EarlierState {
-    /// Tells a revision from a file or folder, which is then left out of the search of `paths`.
-    pub(super) fn find(name: &str, paths: &[PathBuf], settings: &mut Settings) -> Result<Self, Failure> {
-        refuse_empty(name)?;
-        let path = PathBuf::from(name);
+    /// Resolves the `--before` argument to a git revision, a folder or a file. A folder or file is excluded from the
+    /// search of `paths`.
+    pub(super) fn find(argument: &str, paths: &[PathBuf], settings: &mut Settings) -> Result<Self, Failure> {
+        refuse_empty(argument)?;
+        let path = PathBuf::from(argument);
         let first = paths.first().cloned().unwrap_or_default();
         let reads_stdin = paths.iter().any(|path| path.as_os_str() == "-");
-        let real = fs::canonicalize(&first).or_else(|_| fs::canonicalize(".")).unwrap_or_default();
-        let repository = find_repository(&real);
-        let unreadable = |error| Failure::Usage(format!("--before: {name}: {error}"));
-        let mut state = Self { name: name.to_owned(), checkout: None, revision: None };
+        let real_path = fs::canonicalize(&first).or_else(|_| fs::canonicalize(".")).unwrap_or_default();
+        let repository = find_repository(&real_path);
+        let unreadable = |error| Failure::Usage(format!("--before: {argument}: {error}"));
+        let mut state = Self { name: argument.to_owned(), checkout: None, revision: None };
         if path.exists() {
             refuse_links_out([&path])?;
-            if repository.is_some_and(|repository| find_commit(repository, name).is_some()) {
+            if repository.is_some_and(|repository| find_commit(repository, argument).is_some()) {
                 return Err(Failure::Usage(format!(
-                    "--before: {name} is both a path and a git revision; write ./{name}, or the full name such as refs/heads/{name}"
+                    "--before: {argument} is both a path and a git revision; write ./{argument}, or the full name such as refs/heads/{argument}"
                 )));
             }
             if path.is_dir() && !reads_stdin {
                 state.checkout = BaseCheckout::find_for(&path, paths).map_err(unreadable)?;
             }
-            settings.excludes.leave_out(&path, &real);
+            settings.excludes.leave_out(&path, &real_path);
         } else if reads_stdin {
             return Err(Failure::Usage(format!(
-                "--before: {name} is no file or folder, and only those can be compared with standard input; name a PATH"
+                "--before: {argument} is no file or folder, and only those can be compared with standard input; name a PATH"
             )));
-        } else if name != "-" {
+        } else if argument != "-" {
             let repository = repository.ok_or_else(|| {
                 Failure::Usage(format!(
-                    "--before: {name} is no file or folder, and {} is in no git repository",
+                    "--before: {argument} is no file or folder, and {} is in no git repository",
                     first.display()
                 ))
             })?;
-            let revision = Revision::find(repository, name)?;
+            let revision = Revision::find(repository, argument)?;
             let mut checkout = BaseCheckout::new(&revision.folder(), &first).map_err(unreadable)?;
             checkout.is_temporary = true;
             state.checkout = Some(checkout);
@@ -92,7 +94,7 @@ impl EarlierState {
         Ok(state)
     }
 
-    /// Reads both states. With a checkout, `input` learns which files have changed.
+    /// Reads the present and the earlier project. If there is a checkout, the changed files are recorded in `input`.
     pub(super) fn load(
         self,
         input: &mut Input,
@@ -163,12 +165,13 @@ impl EarlierState {
         report
     }
 
-    /// Returns the checkout with the former names of the inputs that it lacks, and says which it still lacks.
+    /// Returns the checkout, with the former names of the inputs that git reports as moved. Prints a note for each
+    /// input that the checkout still lacks.
     fn follow_moves(&self, input: &Input) -> Option<BaseCheckout> {
         let mut checkout = self.checkout.clone()?;
         let typed_values = &input.options.typed.files;
-        let of_settings = input.options.charts.iter().flat_map(|(chart, values)| values.files.iter().chain([chart]));
-        let mut named = input.paths().iter().chain(typed_values).chain(of_settings);
+        let settings_paths = input.options.charts.iter().flat_map(|(chart, values)| values.files.iter().chain([chart]));
+        let mut named = input.paths().iter().chain(typed_values).chain(settings_paths);
         if let Some(revision) = &self.revision
             && named.any(|path| checkout.find(path).is_none())
         {
@@ -185,13 +188,13 @@ impl EarlierState {
         Some(checkout)
     }
 
-    /// Returns the policies of the present state, with their paths leading into the earlier one.
+    /// Returns the present policies, with the paths of ignored rules and purposes mapped into the earlier checkout.
     fn adapt_policies(&self, present: &Present, project: &Project, input: &Input) -> Policies {
         let mut ignored = present.check.policies.ignored.to_vec();
         let mut purposes = present.settings.file.purposes.clone();
         if let Some(checkout) = &self.checkout {
-            let of_ignored = ignored.iter_mut().flat_map(|ignored| &mut ignored.paths);
-            for path in of_ignored.chain(purposes.iter_mut().flat_map(|declaration| &mut declaration.paths)) {
+            let ignored_paths = ignored.iter_mut().flat_map(|ignored| &mut ignored.paths);
+            for path in ignored_paths.chain(purposes.iter_mut().flat_map(|declaration| &mut declaration.paths)) {
                 *path = checkout.redirect(path);
             }
         }
@@ -210,11 +213,11 @@ fn changes_settings(input: &Input, checkout: &BaseCheckout) -> bool {
     files.any(|file| checkout.find(&file).is_some_and(|old| old != file) && input.options.is_changed(&file))
 }
 
-/// Gives the places of removed workloads the names that their files had in the working tree.
+/// Rewrites the source locations of removed workloads, from the temporary checkout to the paths in the working tree.
 fn name_removed_files(report: &mut RunReport, checkout: &BaseCheckout) {
     for reported in &mut report.workloads {
-        let of_findings = reported.findings.iter_mut().filter_map(|found| found.spot.as_mut());
-        for location in of_findings.chain(&mut reported.spot) {
+        let finding_spots = reported.findings.iter_mut().filter_map(|finding| finding.spot.as_mut());
+        for location in finding_spots.chain(&mut reported.spot) {
             if let Some(name) = checkout.name_in_working_tree(Path::new(&*location.file)) {
                 location.file = name.display().to_string().into();
             }

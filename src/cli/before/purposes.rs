@@ -1,4 +1,5 @@
-//! The purposes that each state's own plimsoll.toml declares, whichever file the run takes its settings from.
+//! Reads the declared purposes of the earlier and the present state from each state's own plimsoll.toml, even if the
+//! run takes its settings from another checkout.
 
 use std::path::PathBuf;
 
@@ -7,7 +8,8 @@ use crate::manifests::BaseCheckout;
 use crate::policy::Policies;
 use crate::purpose::PurposeSource;
 
-/// Returns the policies with the purposes of a checkout's file, or else of the working tree's.
+/// Returns `policies` with the purposes from the plimsoll.toml of `checkout`, or of the working tree if `checkout` is
+/// `None`.
 pub(super) fn with_own_purposes(
     policies: &Policies,
     settings: &Settings,
@@ -20,7 +22,8 @@ pub(super) fn with_own_purposes(
             *path = checkout.redirect(path);
         }
     }
-    let of_run = policies.repository.iter().flat_map(|repository| &repository.declarations);
-    declarations.extend(of_run.filter(|declaration| declaration.purpose.source != PurposeSource::Settings).cloned());
+    let run_declarations = policies.repository.iter().flat_map(|repository| &repository.declarations);
+    declarations
+        .extend(run_declarations.filter(|declaration| declaration.purpose.source != PurposeSource::Settings).cloned());
     policies.with_declarations(declarations)
 }

@@ -1,4 +1,4 @@
-//! Writes the files of a git revision into a temporary folder. The working tree, its index and its refs stay as they are.
+//! Writes the files of a git revision into a temporary folder, without touching the working tree, index or refs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use crate::cli::failure::Failure;
 use crate::kubernetes::{printable, shell_word};
 
-/// A commit of a repository, and the folder for its files.
+/// A git commit, with the temporary folder into which its files are written.
 pub(super) struct Revision {
     repository: PathBuf,
     commit: String,
@@ -19,10 +19,11 @@ pub(super) struct Revision {
 }
 
 impl Revision {
-    /// Finds the commit that a name means. For a branch, that is its merge base with `HEAD`.
+    /// Resolves a revision's name to a commit. A branch resolves to its merge base with `HEAD`.
     pub(super) fn find(repository: &Path, name: &str) -> Result<Self, Failure> {
-        ask_git(repository, &["rev-parse", "--git-dir"]).map_err(|why| Failure::Run(format!("--before: {why}")))?;
-        // A pipeline's checkout has no local branch for the base.
+        ask_git(repository, &["rev-parse", "--git-dir"])
+            .map_err(|reason| Failure::Run(format!("--before: {reason}")))?;
+        // `origin/NAME` is tried too, because a CI checkout has no local branch for the base.
         let names = [name.to_owned(), format!("origin/{name}")];
         let Some((known, mut commit)) = names.iter().find_map(|name| Some((name, find_commit(repository, name)?)))
         else {
@@ -42,7 +43,7 @@ impl Revision {
         self.scratch.path().join("files")
     }
 
-    /// Maps the files that git sees as moved since the commit to their former names.
+    /// Maps each file that git reports as renamed since the commit to its former path.
     pub(super) fn list_former_names(&self) -> BTreeMap<PathBuf, PathBuf> {
         let arguments = ["diff-index", "-z", "--name-status", "--find-renames=30%", "--diff-filter=R", &self.commit];
         let listed = ask_git(&self.repository, &arguments).unwrap_or_default();
@@ -50,32 +51,33 @@ impl Revision {
         fields.as_chunks().0.iter().map(|[_, former, name]| (PathBuf::from(name), PathBuf::from(former))).collect()
     }
 
-    /// Writes the files. Of a sparse checkout it writes the same part as the working tree has.
+    /// Writes the commit's files into the temporary folder. For a sparse checkout, only the working tree's part is
+    /// written.
     pub(super) fn write_files(&self) -> Result<(), Failure> {
-        let failed = |why: String| {
-            Failure::Run(format!("--before: commit {} can't be read, so nothing is compared: {why}", self.commit))
+        let failed = |reason: String| {
+            Failure::Run(format!("--before: commit {} can't be read, so nothing is compared: {reason}", self.commit))
         };
         let mut command = git(&self.repository);
         command.env("GIT_INDEX_FILE", self.scratch.path().join("index")).env("GIT_LFS_SKIP_SMUDGE", "1");
         command.arg("--work-tree").arg(self.folder());
         command.args(["read-tree", "-u", "--reset", "--no-recurse-submodules", &self.commit]);
         run(&mut command).map_err(failed)?;
-        // This marks the top of the repository, which no link or path in these files may leave.
+        // An empty `.git` marks the folder as a repository's root, which no link or path in these files may leave.
         fs::create_dir(self.folder().join(".git")).map_err(|error| failed(error.to_string()))
     }
 }
 
-pub(super) fn find_commit(repository: &Path, name: &str) -> Option<String> {
-    if name.starts_with('-') {
+pub(super) fn find_commit(repository: &Path, revision_name: &str) -> Option<String> {
+    if revision_name.starts_with('-') {
         return None;
     }
-    ask_git(repository, &["rev-parse", "--verify", "--quiet", &format!("{name}^{{commit}}")]).ok()
+    ask_git(repository, &["rev-parse", "--verify", "--quiet", &format!("{revision_name}^{{commit}}")]).ok()
 }
 
-/// Refuses the values that a pipeline's variable has where there is nothing to compare with.
-pub(super) fn refuse_empty(name: &str) -> Result<(), Failure> {
-    let is_null_commit = name.len() >= 40 && name.bytes().all(|digit| digit == b'0');
-    if !matches!(name, "" | "origin/") && !is_null_commit {
+/// Rejects the values that a CI variable has if there is no earlier revision: empty, `origin/`, or an all-zero commit.
+pub(super) fn refuse_empty(revision_name: &str) -> Result<(), Failure> {
+    let is_null_commit = revision_name.len() >= 40 && revision_name.bytes().all(|digit| digit == b'0');
+    if !matches!(revision_name, "" | "origin/") && !is_null_commit {
         return Ok(());
     }
     let advice = if is_in_gitlab() {
@@ -91,8 +93,8 @@ fn is_in_gitlab() -> bool {
     std::env::var_os("GITLAB_CI").is_some()
 }
 
-fn explain_missing(repository: &Path, name: &str, fault: &str) -> Failure {
-    let start = format!("--before: {} {fault}", shell_word(name));
+fn explain_missing(repository: &Path, revision_name: &str, problem: &str) -> Failure {
+    let start = format!("--before: {} {problem}", shell_word(revision_name));
     if ask_git(repository, &["rev-parse", "--is-shallow-repository"]).as_deref() == Ok("true") {
         let setting = if is_in_gitlab() {
             "set the job's variable `GIT_DEPTH: 0` and fetch that branch"
@@ -115,7 +117,7 @@ fn make_scratch() -> io::Result<TempDir> {
     Ok(scratch)
 }
 
-/// Returns a git that starts no hook and writes nothing into the repository.
+/// Returns a git command that runs no hooks and writes nothing into the repository.
 fn git(repository: &Path) -> Command {
     let mut command = Command::new("git");
     command.arg("-C").arg(repository).stdin(Stdio::null()).env("GIT_TERMINAL_PROMPT", "0");
@@ -129,7 +131,7 @@ fn ask_git(repository: &Path, arguments: &[&str]) -> Result<String, String> {
     run(git(repository).args(arguments))
 }
 
-/// Returns the output, or the first line of the error.
+/// Runs a git command and returns its trimmed output. On failure, returns the first line of its standard error.
 fn run(command: &mut Command) -> Result<String, String> {
     let output =
         command.output().map_err(|error| format!("git can't be started: {error}; install it, or name a folder"))?;
