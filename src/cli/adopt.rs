@@ -91,7 +91,7 @@ impl Adopt {
                 print_progress("Nothing is changed: no workload is ready for it.");
             }
         }
-        if let Some(change) = change.filter(|_| writes) {
+        if writes && let Some(change) = change {
             if self.yes {
                 print_progress(&format!("{change}:"));
             } else if !confirm(&plan, &change).map_err(|error| Failure::Run(format!("can't ask: {error}")))? {

@@ -11,7 +11,7 @@ use super::args::gate::GateArgs;
 use super::args::merged_notes::merge_repeats;
 use super::args::outputs::OutputArgs;
 use super::args::policies::PolicyArgs;
-use super::args::project::{FileAccess, LoadedProject, ProjectArgs};
+use super::args::project::{FileAccess, Input, LoadedProject, ProjectArgs};
 use super::args::ruleset_notes::note_newer_ruleset;
 use super::args::settings::Settings;
 use super::args::threshold::ThresholdArgs;
@@ -68,11 +68,7 @@ impl Check {
         policies.shown_advice = if outputs.shows_advice() { ShownAdvice::All } else { ShownAdvice::None };
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;
-        let mut input = if self.changed {
-            self.input.resolve_changed(&settings, policy_args.files())?
-        } else {
-            self.input.resolve(&settings)?
-        };
+        let mut input = self.resolve_input(&settings, &policy_args)?;
         input.leave_out(baseline_file);
         input.set_ruleset(policies.newest_ruleset());
         input.shows_all = outputs.shows_all;
@@ -118,6 +114,14 @@ impl Check {
         let code = threshold.code(&report, is_whole);
         std::mem::forget(report); // The process is about to exit, and a large report is slow to free.
         Ok(ExitCode::from(code))
+    }
+
+    fn resolve_input(&self, settings: &Settings, policy_args: &PolicyArgs) -> Result<Input, Failure> {
+        if self.changed {
+            self.input.resolve_changed(settings, policy_args.files())
+        } else {
+            self.input.resolve(settings)
+        }
     }
 
     /// Builds the report for the present state, or for the change since `earlier` if that is given.

@@ -180,15 +180,7 @@ impl PlannedFixes {
             return RoundEnd::StartOver;
         }
         let mut batch = group_by_stage(fixes, |pending| Some(shared_stage(pending))).next().unwrap_or_default();
-        // Only the first fix for each directive is kept. A second fix is derived again from its result in a later
-        // round.
-        let mut directives = BTreeSet::new();
-        batch.retain(|pending| {
-            let directive = Directive::of(pending).filter(|_| pending.chosen.fields.is_empty());
-            directive.is_none_or(|directive| {
-                directives.insert((pending.owner, directive.container.to_owned(), directive.name.to_owned()))
-            })
-        });
+        keep_first_fix_per_directive(&mut batch);
         if batch.is_empty() {
             let drafts = self.fix_services(set, policies, &workloads, selection);
             if !drafts.is_empty() {
@@ -359,6 +351,17 @@ impl PlannedFixes {
             self.applied.insert(key.clone(), applied);
         }
     }
+}
+
+/// Drops all but the first fix of each directive. A later round derives the others again from the first one's result.
+fn keep_first_fix_per_directive(batch: &mut Vec<Due>) {
+    let mut directives = BTreeSet::new();
+    batch.retain(|pending| {
+        let directive = Directive::of(pending).filter(|_| pending.chosen.fields.is_empty());
+        directive.is_none_or(|directive| {
+            directives.insert((pending.owner, directive.container.to_owned(), directive.name.to_owned()))
+        })
+    });
 }
 
 pub(super) fn key_of(owner: DocumentId, fixable: &FixableFinding) -> Key {

@@ -188,7 +188,10 @@ impl Proof {
         if let Some(new) = new.find(|new| !tolerance.announced.iter().any(|rule| rule.as_str() == new.rule)) {
             return Err(Disproof::NewFinding(new.clone().into()));
         }
-        for (name, old) in self.before.objects.iter().filter(|_| !tolerance.is_new) {
+        if tolerance.is_new {
+            return Ok(());
+        }
+        for (name, old) in &self.before.objects {
             if after.object(name).is_some_and(|new| !list_refused_changes(old, new).is_empty()) {
                 return Err(Disproof::Refused(name.clone()));
             }
@@ -228,9 +231,12 @@ impl Proof {
                 random_kinds.push(&name.kind);
                 continue;
             };
+            if is_derived {
+                continue;
+            }
             let new: &Value = if config_maps.is_empty() { new } else { &unmount(new, &config_maps) };
             let intended = self.intended.object(name).unwrap_or(old);
-            for at in list_differences(old, new).into_iter().filter(|_| !is_derived) {
+            for at in list_differences(old, new) {
                 let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
                 if !self.allows(&place)
                     && !annotates_pods_instead(&place, intended)

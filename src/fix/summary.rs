@@ -161,8 +161,12 @@ fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Res
     if applied.is_empty() && large_steps == 0 {
         return Ok(());
     }
+    write_added_memory_requests(page, outcome, tense)
+}
+
+fn write_added_memory_requests(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
     let verb = if tense == Tense::Fixed { "adds" } else { "would add" };
-    if applied.is_empty() || outcome.added_memory == 0 {
+    if outcome.applied.is_empty() || outcome.added_memory == 0 {
         return page.wrapped(&format!("This run {verb} no memory requests."), 0);
     }
     let added = size::rounded_up(outcome.added_memory);

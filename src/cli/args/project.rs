@@ -163,7 +163,7 @@ impl ProjectArgs {
         Ok(read_project(input.find_sources(&settings.excludes), &input.options))
     }
 
-    fn with_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<Input, Failure> {
+    fn validate_helm_value_flags(&self) -> Result<(), Failure> {
         refuse_links_out(&self.values)?;
         for file in &self.values {
             if !file.is_file() {
@@ -174,6 +174,11 @@ impl ProjectArgs {
         if self.set.iter().any(|assignment| !assignment.contains('=')) {
             return Err(Failure::Usage("--set takes KEY=VALUE, such as `--set architecture=standalone`".to_owned()));
         }
+        Ok(())
+    }
+
+    fn with_paths(&self, paths: Vec<PathBuf>, settings: &Settings) -> Result<Input, Failure> {
+        self.validate_helm_value_flags()?;
         let namespace = self.manifests.namespace().map(str::to_owned);
         let wants_rendering = settings.is_given(&["values", "set", "release_name", "charts", "allow_download"]);
         let is_off = self.no_render || (settings.file.no_render && !wants_rendering);
@@ -188,8 +193,10 @@ impl ProjectArgs {
         if !is_off {
             charts.extend(find_stored_charts(settings, &store));
         }
-        for (_, values) in charts.iter_mut().filter(|_| self.kube_version.is_some()) {
-            values.capabilities.kube_version = None;
+        if self.kube_version.is_some() {
+            for (_, values) in &mut charts {
+                values.capabilities.kube_version = None;
+            }
         }
         let written = &settings.file.capabilities;
         let capabilities = Capabilities {

@@ -206,19 +206,8 @@ impl SettingsFile {
             patterns.push(pattern.get_ref().clone());
             excludes.set_written(&resolver.folder, &patterns).map_err(|error| (pattern.span(), error))?;
         }
-        let (mut charts, mut stored_charts) = (Vec::new(), Vec::new());
-        for entry in written.chart {
-            let (span, chart) = (entry.span(), entry.into_inner());
-            let folder = chart.path.as_ref().map(|path| check_chart_folder(path, resolver)).transpose()?;
-            let (files, release) = (resolver.resolve_all(&chart.values, None)?, chart.release_name);
-            let capabilities = check_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
-            let values = ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
-            match (folder, chart.name) {
-                (Some(folder), None) => charts.push((folder, values)),
-                (None, Some(name)) => stored_charts.push((name, values)),
-                _ => return Err((span, "set either `path`, or the `name` of a chart of --charts".to_owned())),
-            }
-        }
+        let ChartEntries { by_folder: charts, by_name: stored_charts } =
+            validate_chart_entries(written.chart, resolver)?;
         Ok(Self {
             paths: resolver.resolve_all(&written.paths, None)?,
             namespace: written.namespace,
@@ -245,6 +234,29 @@ impl SettingsFile {
             ignored: written.ignore.iter().map(|ignore| check_ignore(ignore, resolver)).collect::<Result<_, _>>()?,
         })
     }
+}
+
+/// The Helm values of the `[[chart]]` entries, split by how each entry selects its chart.
+struct ChartEntries {
+    by_folder: Vec<(PathBuf, ChartValues)>,
+    by_name: Vec<(String, ChartValues)>,
+}
+
+fn validate_chart_entries(entries: Vec<Spanned<WrittenChart>>, resolver: &Reach) -> Result<ChartEntries, Mistake> {
+    let (mut charts, mut stored_charts) = (Vec::new(), Vec::new());
+    for entry in entries {
+        let (span, chart) = (entry.span(), entry.into_inner());
+        let folder = chart.path.as_ref().map(|path| check_chart_folder(path, resolver)).transpose()?;
+        let (files, release) = (resolver.resolve_all(&chart.values, None)?, chart.release_name);
+        let capabilities = check_capabilities(chart.kube_version.as_ref(), chart.api_versions)?;
+        let values = ChartValues { files, set: chart.set, release, namespace: chart.namespace, capabilities };
+        match (folder, chart.name) {
+            (Some(folder), None) => charts.push((folder, values)),
+            (None, Some(name)) => stored_charts.push((name, values)),
+            _ => return Err((span, "set either `path`, or the `name` of a chart of --charts".to_owned())),
+        }
+    }
+    Ok(ChartEntries { by_folder: charts, by_name: stored_charts })
 }
 
 /// Returns the canonical path of a chart's folder. Fails if the folder has no Chart.yaml.

@@ -125,7 +125,10 @@ fn suggest_patch(subject: &Subject, changed: &Changed) -> Option<UnprovedPatch> 
     if subject.is_from_chart(changed) && changed.differences.iter().any(Difference::repeats_source) {
         return None;
     }
-    let list = subject.overlay.find_patch_list().filter(|_| !subject.would_expand(&changed.differences))?;
+    if subject.would_expand(&changed.differences) {
+        return None;
+    }
+    let list = subject.overlay.find_patch_list()?;
     let NewPatch { target, content, .. } =
         NewPatch::new(&subject.name_target(&changed.name, &list.affixes), &changed.differences);
     Some(UnprovedPatch { file: list.address.name.to_string(), target, content })
