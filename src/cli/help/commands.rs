@@ -1,11 +1,11 @@
-//! The program's list of commands in groups. clap has one heading for all of them.
+//! Lists the subcommands in the help under several headings, because clap offers only one heading for them.
 
 use clap::Command;
 
 struct Group {
     heading: &'static str,
     common: &'static [&'static str],
-    /// The commands that `-h` only names.
+    /// The less common commands, which `-h` lists without a description.
     others: &'static [&'static str],
 }
 
@@ -44,12 +44,12 @@ pub(super) fn list_common(program: Command) -> Command {
     program.help_template(sections.join("\n\n"))
 }
 
-fn write_section(program: &Command, heading: &str, names: &[&str]) -> String {
+fn write_section(program: &Command, heading: &str, command_names: &[&str]) -> String {
     let header = program.get_styles().get_header();
     let literal = program.get_styles().get_literal();
     let width = program.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
     let mut lines = vec![format!("{header}{heading}:{header:#}")];
-    for name in names {
+    for name in command_names {
         if let Some(about) = program.find_subcommand(name).and_then(Command::get_about) {
             lines.push(format!("  {literal}{name:width$}{literal:#}  {about}"));
         }

@@ -1,8 +1,9 @@
-//! The headings of the options that commands share. A heading on a flattened struct would also claim the options after it.
+//! The help headings of the options that several commands share. They are assigned here, because clap would apply the
+//! heading of a flattened struct to the options after that struct too.
 
 use clap::{Arg, Command};
 
-/// A command with no more arguments than these needs no headings.
+/// A command with at most this many arguments lists them without headings.
 const MAX_UNGROUPED: usize = 10;
 
 const HEADINGS: [(&str, &[&str]); 7] = [
@@ -41,7 +42,7 @@ const HEADINGS: [(&str, &[&str]); 7] = [
     ("Logging", &["log-format", "log-level"]),
 ];
 
-/// Puts the options of a command, and of all below it, under their headings.
+/// Assigns help headings to the options of `command` and of all its subcommands.
 pub(in crate::cli) fn group_options(command: Command) -> Command {
     let command = command.mut_subcommands(group_options);
     if command.get_arguments().count() > MAX_UNGROUPED { command.mut_args(add_heading) } else { command }

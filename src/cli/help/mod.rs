@@ -1,4 +1,4 @@
-//! The layout of the help: `--help` has everything in groups, and `-h` has the common part on one screen.
+//! The layout of the help: `--help` shows everything under headings, and `-h` fits the common options on one screen.
 
 mod commands;
 mod groups;
@@ -11,7 +11,7 @@ use clap::{Command, Parser};
 
 pub(super) use self::groups::group_options;
 
-/// Parses the arguments, or ends the process with the help or an error. Only a call for help pays for its layout.
+/// Parses the arguments, or exits with the help or an error. The help is laid out only if it is shown, to save time.
 pub(super) fn parse_or_exit<P: Parser>(arguments: &[OsString]) -> P {
     let error = match P::try_parse_from(arguments) {
         Ok(parsed) => return parsed,

@@ -1,8 +1,8 @@
-//! The options that `-h` shows, with one line each, for the commands that would not fit 80 by 24 characters.
+//! The options that `-h` shows, one line each, for commands whose full help would not fit an 80 by 24 terminal.
 
 use clap::{Arg, Command};
 
-/// The long name of an option, and its line.
+/// The long name of an option, and its one-line help.
 type Line = (&'static str, &'static str);
 
 const PROFILE: Line = ("profile", "baseline, bounded, production, resilient, cache");
@@ -174,22 +174,25 @@ const COMMON_OPTIONS: &[(&str, &[Line])] = &[
     ),
 ];
 
-/// Hides all but the common options of a command and of those below it. `parent` is empty at the top.
-pub(super) fn shorten(command: Command, parent: &str) -> Command {
-    let path = format!("{parent} {}", command.get_name());
+/// Hides all but the common options from the `-h` output of `command` and its subcommands. `parent_path` contains the
+/// names of the enclosing subcommands, and is empty for a top-level subcommand.
+pub(super) fn shorten(command: Command, parent_path: &str) -> Command {
+    let path = format!("{parent_path} {}", command.get_name());
     let path = path.trim_start();
-    let command = command.mut_subcommands(|below| shorten(below, path));
-    let Some((_, lines)) = COMMON_OPTIONS.iter().find(|(name, _)| *name == path) else { return command };
+    let command = command.mut_subcommands(|subcommand| shorten(subcommand, path));
+    let Some((_, common_options)) = COMMON_OPTIONS.iter().find(|(name, _)| *name == path) else { return command };
     debug_assert!(
-        lines.iter().all(|(name, _)| command.get_arguments().any(|argument| argument.get_long() == Some(name))),
+        common_options
+            .iter()
+            .all(|(name, _)| command.get_arguments().any(|argument| argument.get_long() == Some(name))),
         "`{path}` lacks one of its common options"
     );
-    command.mut_args(|argument| shorten_option(argument, lines)).after_help("`--help` lists all options.")
+    command.mut_args(|argument| shorten_option(argument, common_options)).after_help("`--help` lists all options.")
 }
 
-fn shorten_option(argument: Arg, lines: &[Line]) -> Arg {
+fn shorten_option(argument: Arg, common_options: &[Line]) -> Arg {
     let Some(name) = argument.get_long() else { return argument };
-    let Some((order, (_, line))) = lines.iter().enumerate().find(|(_, (common, _))| *common == name) else {
+    let Some((order, (_, line))) = common_options.iter().enumerate().find(|(_, (common, _))| *common == name) else {
         return argument.hide_short_help(true);
     };
     let takes_values = argument.get_action().takes_values();
