@@ -1,4 +1,4 @@
-//! The values for Plimsoll's Helm chart that agree with plimsoll.toml.
+//! Generates a values file for Plimsoll's Helm chart that matches plimsoll.toml.
 
 use std::path::{Path, PathBuf};
 
@@ -17,13 +17,14 @@ pub(super) const VALUES: &str = "plimsoll-values.yaml";
 
 const APPLICATION_KIND: &str = r#"(?m)^[^#\n]*\bkind["']?: *["']?Application(Set)?\b"#;
 
-/// Writes the values. `top` is the top of the repository.
-pub(super) fn write(file: &NewFile, settings: &Settings, top: &Path) -> Result<(), Failure> {
+/// Writes plimsoll-values.yaml from the settings unless the file exists, and prints advice on using it.
+pub(super) fn write(file: &NewFile, settings: &Settings, repository_root: &Path) -> Result<(), Failure> {
     let profile = settings.file.defaults().profile;
     warn_of_unknown(settings.file.ruleset);
-    // The chart takes only rulesets that exist. Its default is not that of the commands, so none is written as "".
+    // The chart accepts only known rulesets. The chart's default differs from the CLI's, so an unset ruleset is written
+    // as "".
     let ruleset = settings.file.ruleset.map(|ruleset| ruleset.nearest_known().to_string());
-    let application = find_argo_application(settings, top);
+    let application = find_argo_application(settings, repository_root);
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let mut images = Vec::new();
     for alias in &settings.file.images {
@@ -70,7 +71,7 @@ exceptions:
         return Ok(());
     }
     if let Some(application) = application {
-        let name = application.strip_prefix(top).unwrap_or(&application).display();
+        let name = application.strip_prefix(repository_root).unwrap_or(&application).display();
         say_below(&format!("Fixes go into Pods, since Argo CD ({name}) takes a patched workload for drift."))?;
     }
     if !settings.file.purposes.is_empty() {
@@ -82,10 +83,11 @@ exceptions:
     say_below("The CHART to install is the folder deploy/chart of Plimsoll's source.")
 }
 
-/// Finds a file with an Application of Argo CD. It searches text, since many are templates that nothing here renders.
-fn find_argo_application(settings: &Settings, top: &Path) -> Option<PathBuf> {
+/// Finds a file that defines an Argo CD `Application` or `ApplicationSet`. The search is textual, because many such
+/// files are templates that Plimsoll does not render.
+fn find_argo_application(settings: &Settings, repository_root: &Path) -> Option<PathBuf> {
     let kind = Regex::new(APPLICATION_KIND).ok()?;
-    let paths = [top.to_owned()];
+    let paths = [repository_root.to_owned()];
     let mut excludes = settings.excludes.clone();
     excludes.skips_test_data = true;
     list_sources(&paths, &excludes, &Boundary::around(&paths)).files.into_iter().find(|file| {

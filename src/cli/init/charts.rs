@@ -12,14 +12,15 @@ use crate::workload::Chart;
 #[derive(Default)]
 pub(super) struct Pairing {
     pub(super) entries: Vec<ChartEntry>,
-    /// The entries whose chart is not there yet.
+    /// The `[[chart]]` entries whose chart has not been downloaded yet.
     pub(super) waiting: Vec<ChartEntry>,
-    /// The commands that get those charts.
+    /// The shell commands that download the missing charts.
     pub(super) commands: Vec<String>,
 }
 
 impl Pairing {
-    /// Asks for the chart of a file. Without an answer, it takes the public chart that the keys show.
+    /// Asks which chart a values file is for, and records the answer. The default is the public chart that the file's
+    /// keys match, if exactly one matches.
     pub(super) fn add(&mut self, values: &UnpairedValues, questions: &mut Questions) -> Result<(), Failure> {
         let UnpairedValues { file, charts } = values;
         let entry = |path| ChartEntry { path, values: vec![file.clone()], ..ChartEntry::default() };
@@ -46,7 +47,7 @@ impl Pairing {
         Ok(())
     }
 
-    /// Returns the entries as the settings hold them.
+    /// Returns the folder and the values of each paired chart, in the form that the render options use.
     pub(super) fn to_settings(&self) -> Vec<(PathBuf, ChartValues)> {
         let mut charts = Vec::new();
         for ChartEntry { path, values, set, .. } in &self.entries {
@@ -58,10 +59,16 @@ impl Pairing {
     }
 }
 
-/// Returns the folder of a chart, or the id of a public one.
-fn ask_for_chart(file: &str, guess: Option<&str>, questions: &mut Questions) -> Result<Option<String>, Failure> {
-    let question =
-        format!("Which chart is {file} for? [{}]", guess.unwrap_or("a folder, or a name such as bitnami/redis"));
+/// Asks which chart a values file is for. Returns a chart's folder or a public chart's name; the default is the guess.
+fn ask_for_chart(
+    values_file: &str,
+    guessed_chart: Option<&str>,
+    questions: &mut Questions,
+) -> Result<Option<String>, Failure> {
+    let question = format!(
+        "Which chart is {values_file} for? [{}]",
+        guessed_chart.unwrap_or("a folder, or a name such as bitnami/redis")
+    );
     let ids: Vec<String> = Chart::list_public().into_iter().map(Chart::public_name).collect();
     while let Some(answer) = questions.read_answer(&question)? {
         if is_chart(&answer) || ids.contains(&answer) {
@@ -69,11 +76,15 @@ fn ask_for_chart(file: &str, guess: Option<&str>, questions: &mut Questions) -> 
         }
         say(&format!("Type a chart's folder below this one, or one of {}, or press Enter.", ids.join(", ")))?;
     }
-    Ok(guess.map(str::to_owned))
+    Ok(guessed_chart.map(str::to_owned))
 }
 
-/// Returns true for the relative path of a chart in the working directory.
+/// Returns true if `folder` is the relative path of a Helm chart inside the working directory.
 fn is_chart(folder: &str) -> bool {
-    let (Ok(real), Ok(here)) = (fs::canonicalize(folder), fs::canonicalize(".")) else { return false };
-    Path::new(folder).is_relative() && real.starts_with(here) && real.join("Chart.yaml").is_file()
+    let (Ok(canonical), Ok(working_directory)) = (fs::canonicalize(folder), fs::canonicalize(".")) else {
+        return false;
+    };
+    Path::new(folder).is_relative()
+        && canonical.starts_with(working_directory)
+        && canonical.join("Chart.yaml").is_file()
 }

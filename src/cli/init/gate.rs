@@ -1,4 +1,5 @@
-//! Tries the gate: settles the inputs for which a change would not be compared, and says which remain.
+//! Finds the inputs whose changes `check --before` could not compare, resolves them with a `[[chart]]` entry or an
+//! exclusion, and reports the remaining inputs.
 
 use super::questions::{Questions, say, say_below};
 use super::servers::Survey;
@@ -7,55 +8,56 @@ use crate::kubernetes::printable;
 use crate::manifests::{ChartEntry, Gap, Project, Settlement, quote_toml};
 use crate::yaml::Diagnostic;
 
-/// The patterns for `exclude`.
+/// The candidates for the `exclude` list of plimsoll.toml.
 #[derive(Default)]
 pub(super) struct Exclusions(Vec<Exclusion>);
 
 struct Exclusion {
-    /// That of an input, then those of its values files.
+    /// The path pattern of an input, followed by the patterns of its values files.
     patterns: Vec<String>,
     reason: String,
-    /// False if it is only a comment.
+    /// True if the exclusion takes effect; otherwise it is written to plimsoll.toml as a comment.
     is_chosen: bool,
 }
 
 impl Exclusions {
-    /// Adds the `entries` with which charts are judged. Tests and examples are excluded; any other input only if the user
-    /// says so, because the gate would then pass its losses.
+    /// Chooses which inputs to exclude among those that can't be compared, and adds to `chart_entries` the entries that
+    /// make charts comparable. Tests and examples are always excluded. Any other input needs the user's consent,
+    /// because `check --before` would then miss changes to it that lose data.
     pub(super) fn ask(
         survey: &Survey,
-        entries: &mut Vec<ChartEntry>,
+        chart_entries: &mut Vec<ChartEntry>,
         questions: &mut Questions,
     ) -> Result<Self, Failure> {
-        let mut all: Vec<Exclusion> = Vec::new();
+        let mut exclusions: Vec<Exclusion> = Vec::new();
         for Gap { diagnostic, settlement } in survey.project.list_gaps() {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
             let is_asked_for = survey.unpaired.iter().any(|values| values.file == file);
             let reason = printable(&Diagnostic { help: None, ..diagnostic }.to_string());
             let (patterns, is_sample) = match settlement {
                 Some(Settlement::Chart(entry)) => {
-                    entries.push(entry);
+                    chart_entries.push(entry);
                     continue;
                 }
                 Some(Settlement::Sample(pattern)) => (vec![pattern], true),
                 Some(Settlement::Exclude(patterns)) if !is_asked_for => (patterns, false),
                 Some(Settlement::Exclude(_)) | None => continue,
             };
-            if all.iter().all(|known| known.patterns != patterns) {
+            if exclusions.iter().all(|known| known.patterns != patterns) {
                 let input = patterns.join(" or ");
                 let question = format!("A change that reaches {input} fails as not compared. Exclude it? [yes, no]");
                 let is_chosen = is_sample || questions.ask(&question, &["yes", "no"])? == Some("yes");
-                all.push(Exclusion { patterns, reason, is_chosen });
+                exclusions.push(Exclusion { patterns, reason, is_chosen });
             }
         }
-        Ok(Self(all))
+        Ok(Self(exclusions))
     }
 
     pub(super) fn list_chosen(&self) -> Vec<String> {
-        self.0.iter().filter(|one| one.is_chosen).flat_map(|one| one.patterns.clone()).collect()
+        self.0.iter().filter(|exclusion| exclusion.is_chosen).flat_map(|exclusion| exclusion.patterns.clone()).collect()
     }
 
-    /// Formats the section of plimsoll.toml.
+    /// Formats the `exclude` section of plimsoll.toml; `None` if there are no candidates.
     pub(super) fn format(&self) -> Option<String> {
         let mut lines = Vec::new();
         for Exclusion { patterns, reason, is_chosen } in &self.0 {
@@ -64,13 +66,14 @@ impl Exclusions {
         }
         let comment = "# Plimsoll can't compare these. A change that reaches one fails, unless it is excluded here.\n\
                        # Then it passes unseen, even if it loses data.";
-        // Without an entry, the key stays free for the line that the gate prints.
-        let sign = if self.0.iter().any(|one| one.is_chosen) { "" } else { "# " };
-        (!lines.is_empty()).then(|| format!("{comment}\n{sign}exclude = [\n{}{sign}]", lines.concat()))
+        // If no exclusion is chosen, the key is commented out, so the user can paste the `exclude` line that `check
+        // --before` prints.
+        let prefix = if self.0.iter().any(|exclusion| exclusion.is_chosen) { "" } else { "# " };
+        (!lines.is_empty()).then(|| format!("{comment}\n{prefix}exclude = [\n{}{prefix}]", lines.concat()))
     }
 }
 
-/// The servers that the gate does not compare under the settings.
+/// The summary of the servers that `check --before` can't compare under the settings.
 pub(super) struct Coverage {
     lines: Vec<String>,
     has_servers: bool,
@@ -79,16 +82,17 @@ pub(super) struct Coverage {
 impl Coverage {
     pub(super) fn new(project: &Project, excluded: &Exclusions) -> Self {
         let mut lines: Vec<String> = project.list_gaps().into_iter().map(|gap| gap.advise().to_string()).collect();
-        for Exclusion { patterns, reason, .. } in excluded.0.iter().filter(|one| one.is_chosen) {
+        for Exclusion { patterns, reason, .. } in excluded.0.iter().filter(|exclusion| exclusion.is_chosen) {
             let pattern = patterns.join(" and ");
             lines.push(format!("{reason}; plimsoll.toml excludes {pattern}, so changes to it pass unseen"));
         }
         Self { lines, has_servers: project.sets().any(|set| !set.workloads().is_empty()) }
     }
 
-    /// Prints the last sentence. `has_old_excludes` says that files were left out unread.
-    pub(super) fn print(&self, has_old_excludes: bool) -> Result<(), Failure> {
-        let scope = if has_old_excludes { " outside the `exclude` of plimsoll.toml" } else { "" };
+    /// Prints which servers `check --before` compares. `has_existing_excludes` is true if an existing plimsoll.toml
+    /// excludes files, which were therefore not read.
+    pub(super) fn print(&self, has_existing_excludes: bool) -> Result<(), Failure> {
+        let scope = if has_existing_excludes { " outside the `exclude` of plimsoll.toml" } else { "" };
         say("")?;
         if !self.lines.is_empty() {
             say(&format!("`check --before` compares every server{scope} but these:"))?;

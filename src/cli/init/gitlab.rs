@@ -1,4 +1,4 @@
-//! The GitLab job that checks merge requests. It gets a file of its own, because `init` edits none.
+//! The GitLab CI job that checks merge requests. The job gets its own file, because `init` never edits a file.
 
 use std::path::Path;
 
@@ -21,21 +21,22 @@ const RULES: &str = r#"  rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
 "#;
 
-/// Writes the job. `folder` leads from the top of the repository to plimsoll.toml.
+/// Writes the GitLab CI job unless its file exists. `settings_folder` is the folder of plimsoll.toml, relative to the
+/// repository root.
 pub(super) fn write(
     file: &NewFile,
     settings: &SettingsFile,
-    top: &Path,
-    folder: &Path,
-    downloads: bool,
+    repository_root: &Path,
+    settings_folder: &Path,
+    allows_downloads: bool,
 ) -> Result<(), Failure> {
-    let is_whole = folder.as_os_str().is_empty() && settings.paths.is_empty();
-    let paths = if is_whole { ".".to_owned() } else { list_paths(settings, folder) };
-    let command = format!("plimsoll check {paths}{}", if downloads { " --allow-download" } else { "" });
+    let is_whole = settings_folder.as_os_str().is_empty() && settings.paths.is_empty();
+    let paths = if is_whole { ".".to_owned() } else { list_paths(settings, settings_folder) };
+    let command = format!("plimsoll check {paths}{}", if allows_downloads { " --allow-download" } else { "" });
     let mut job = JOB.replace("VERSION", env!("CARGO_PKG_VERSION")).replace("plimsoll check .", &command);
-    let bytes = read_file(&top.join(PIPELINE)).unwrap_or_default();
+    let bytes = read_file(&repository_root.join(PIPELINE)).unwrap_or_default();
     let documents = read_documents(PIPELINE, &String::from_utf8_lossy(&bytes));
-    // A header with `spec` may come first.
+    // The pipeline is the last YAML document, because a header document with `spec` may precede it.
     let pipeline = documents.objects.last().map_or(&Value::Null, |document| &document.value);
     let has_rules = has_merge_request_job(pipeline);
     if has_rules {
@@ -59,18 +60,19 @@ pub(super) fn write(
                  that one. To run it there too, give every merge request a pipeline with `workflow: rules`.",
             )?;
         }
-        if !downloads {
+        if !allows_downloads {
             say_below("If a Redis comes from a remote chart, also give `plimsoll check` the option --allow-download.")?;
         }
     }
     Ok(())
 }
 
-/// Returns true if a job's own rules may give a merge request a pipeline, in which no job without rules runs.
+/// Returns true if some job's `rules` or `only` may start a merge request pipeline. A job without `rules` does not run
+/// in such a pipeline.
 fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
     let may_start = |rule: &Value| {
         let condition = text(rule, "/if");
-        // A rule without `if` holds in every kind of pipeline.
+        // A GitLab rule without `if` matches in every kind of pipeline.
         (condition.is_empty() || condition.contains("merge_request_event") || condition.contains("$CI_MERGE_REQUEST_"))
             && rule["when"] != "never"
     };
@@ -84,13 +86,14 @@ fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
         })
 }
 
-/// Returns true if a job's own rules give every merge request a pipeline. Otherwise ours could be alone in one, and GitLab
-/// would check only that before a merge. Under `workflow`, a job without rules runs in every pipeline.
+/// Returns true if some job's `rules` or `only` start a pipeline for every merge request. Otherwise, Plimsoll's job
+/// could be alone in a merge request pipeline, and GitLab would check only that pipeline before a merge. Returns false
+/// if `workflow: rules` is set, because a job without `rules` then runs in every pipeline.
 fn has_merge_request_job(pipeline: &Value) -> bool {
     let is_for_all = |rule: &Value| {
         let condition = text(rule, "/if");
-        ["merge_request_event", "$CI_MERGE_REQUEST_I"].iter().any(|word| condition.contains(word))
-            && !["&&", "!=", "!~", "null"].iter().any(|word| condition.contains(word))
+        ["merge_request_event", "$CI_MERGE_REQUEST_I"].iter().any(|fragment| condition.contains(fragment))
+            && !["&&", "!=", "!~", "null"].iter().any(|fragment| condition.contains(fragment))
             && rule["when"] != "never"
             && rule["changes"].is_null()
             && rule["exists"].is_null()

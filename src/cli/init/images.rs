@@ -1,4 +1,4 @@
-//! Images that look like copies of public ones. Only the user's word makes them count as such.
+//! Private images that look like copies of public images. Plimsoll treats them as copies only if the user confirms it.
 
 use super::questions::{Questions, say, say_below};
 use crate::cli::failure::Failure;
@@ -9,22 +9,22 @@ use crate::workload::split_image;
 /// The private images of a repository.
 pub(super) struct Images {
     declared: Vec<ImageAlias>,
-    /// The guesses that nobody has confirmed.
+    /// The guessed image aliases that the user has not confirmed.
     open: Vec<ImageAlias>,
 }
 
 impl Images {
-    /// Lists the guesses that no flag covers, and asks about each.
+    /// Prints the guessed image aliases that no `--image-like` covers, and asks the user to confirm each.
     pub(super) fn ask(
-        flags: &[ImageAlias],
+        declared_aliases: &[ImageAlias],
         guesses: &[ImageAlias],
         questions: &mut Questions,
     ) -> Result<Self, Failure> {
-        let mut images = Self { declared: flags.to_vec(), open: Vec::new() };
+        let mut images = Self { declared: declared_aliases.to_vec(), open: Vec::new() };
         let is_covered = |guess: &ImageAlias| {
-            flags
+            declared_aliases
                 .iter()
-                .any(|flag| flag.resolve(&guess.pattern).is_some() || split_image(&flag.pattern).0 == guess.pattern)
+                .any(|alias| alias.resolve(&guess.pattern).is_some() || split_image(&alias.pattern).0 == guess.pattern)
         };
         let guesses: Vec<&ImageAlias> = guesses.iter().filter(|guess| !is_covered(guess)).collect();
         if guesses.is_empty() {
@@ -51,7 +51,7 @@ impl Images {
         !self.open.is_empty()
     }
 
-    /// Formats the sections of plimsoll.toml. Open guesses become comments.
+    /// Formats the `[[image]]` sections of plimsoll.toml. Unconfirmed guesses are commented out.
     pub(super) fn format(&self) -> Vec<String> {
         let entry = |alias: &ImageAlias| {
             format!("[[image]]\nmatch = {}\nlike = {}", quote_toml(&alias.pattern), quote_toml(&alias.like))
@@ -68,7 +68,7 @@ impl Images {
     }
 }
 
-/// Asks until the answer is yes, no or a public image. Enter is no.
+/// Asks if an image is a copy until the answer is yes, no or a public image. Returns `None` for no or an empty answer.
 fn confirm(guess: &ImageAlias, questions: &mut Questions) -> Result<Option<ImageAlias>, Failure> {
     let question = format!("Is {} a copy of {}? [yes, no, or the image that it copies]", guess.pattern, guess.like);
     while let Some(answer) = questions.read_answer(&question)? {

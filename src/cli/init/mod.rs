@@ -1,4 +1,4 @@
-//! `plimsoll init`: writes a repository's plimsoll.toml, and on request chart values and a workflow that agree with it.
+//! `plimsoll init`: writes a repository's plimsoll.toml and, on request, matching Helm values and a CI workflow.
 
 mod chart_values;
 mod charts;
@@ -89,14 +89,14 @@ impl Init {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let charts = self.charts.iter().map(|folder| resolve_folder(folder)).collect::<Result<Vec<_>, _>>()?;
         let input = ProjectArgs::of_working_directory(charts.clone(), self.allow_download);
-        let start = resolve_folder(Path::new("."))?;
+        let start_folder = resolve_folder(Path::new("."))?;
         let folder = self.enter_project(&input)?;
-        let top = find_repository(&folder).unwrap_or(&folder);
-        let settings_file = NewFile::new(&folder, FILE, &start);
-        let values_file = NewFile::new(&folder, VALUES, &start);
-        let is_gitlab = top.join(gitlab::PIPELINE).is_file();
-        let workflow_file = NewFile::new(top, if is_gitlab { gitlab::FILE } else { workflow::FILE }, &start);
-        // Before the questions, so that nobody answers them in vain.
+        let root = find_repository(&folder).unwrap_or(&folder);
+        let settings_file = NewFile::new(&folder, FILE, &start_folder);
+        let values_file = NewFile::new(&folder, VALUES, &start_folder);
+        let is_gitlab = root.join(gitlab::PIPELINE).is_file();
+        let workflow_file = NewFile::new(root, if is_gitlab { gitlab::FILE } else { workflow::FILE }, &start_folder);
+        // The paths are checked before any question is asked, so that the user does not answer in vain.
         for (file, is_wanted) in [(&settings_file, true), (&values_file, self.webhook), (&workflow_file, self.workflow)]
         {
             if is_wanted {
@@ -114,29 +114,31 @@ impl Init {
             let own_charts: Vec<&Path> = charts.iter().filter_map(|chart| chart.strip_prefix(&folder).ok()).collect();
             self.write_settings(&settings_file, &input, &own_charts, &mut steps)?
         };
-        // The other files are made from the stored settings, so they agree with a new file and with an old one.
+        // The Helm values and the CI workflow are derived from plimsoll.toml on disk, so they match it whether it is
+        // new or not.
         let settings = input.load_settings()?;
         if self.webhook {
-            chart_values::write(&values_file, &settings, top)?;
+            chart_values::write(&values_file, &settings, root)?;
         }
         if self.workflow {
-            let from_top = folder.strip_prefix(top).unwrap_or(Path::new(""));
+            let subfolder = folder.strip_prefix(root).unwrap_or(Path::new(""));
             if is_gitlab {
-                gitlab::write(&workflow_file, &settings.file, top, from_top, self.allow_download)?;
+                gitlab::write(&workflow_file, &settings.file, root, subfolder, self.allow_download)?;
             } else {
-                workflow::write(&workflow_file, &settings.file, from_top, self.allow_download)?;
+                workflow::write(&workflow_file, &settings.file, subfolder, self.allow_download)?;
             }
         }
         steps.extend(self.list_next_steps(&settings, &charts));
-        if folder != start {
-            steps.insert(0, format!("cd {}", quote_path(folder.strip_prefix(&start).unwrap_or(&folder))));
+        if folder != start_folder {
+            steps.insert(0, format!("cd {}", quote_path(folder.strip_prefix(&start_folder).unwrap_or(&folder))));
         }
         print(|page| writeln!(page.out, "\nNext steps\n  {}", steps.join("\n  ")))?;
         coverage.print(is_kept && settings.excludes.has_written())?;
         Ok(ExitCode::SUCCESS)
     }
 
-    /// Changes to the named folder, or to that of a plimsoll.toml above it, which a new file would hide.
+    /// Changes the working directory to `DIR`, and returns the new directory. If a parent folder has a plimsoll.toml,
+    /// that folder is used instead, because a new file in `DIR` would hide the existing file.
     fn enter_project(&self, input: &ProjectArgs) -> Result<PathBuf, Failure> {
         env::set_current_dir(&self.folder).map_err(|error| not_a_folder(&self.folder, &error))?;
         if let Some(folder) = input.load_settings()?.path.as_deref().map(folder_of) {
@@ -145,18 +147,18 @@ impl Init {
         resolve_folder(Path::new("."))
     }
 
-    /// Refuses the flags that would need an edit of the existing settings.
+    /// Fails if a flag would require an edit of the existing plimsoll.toml.
     fn refuse_changes(&self, settings: &Settings) -> Result<(), Failure> {
-        let written = settings.file.defaults();
-        if self.image_like.iter().any(|alias| !written.images.contains(alias)) {
+        let stored = settings.file.defaults();
+        if self.image_like.iter().any(|alias| !stored.images.contains(alias)) {
             let advice = "add `[[image]]` with `match` and `like` there, and leave out --image-like";
             return Err(Failure::Usage(format!("{FILE} exists, and is never overwritten; {advice}")));
         }
-        let key = if self.profile.as_ref().is_some_and(|profile| *profile != written.profile) {
+        let key = if self.profile.as_ref().is_some_and(|profile| *profile != stored.profile) {
             "profile"
-        } else if self.ruleset.is_some() && self.ruleset != written.ruleset {
+        } else if self.ruleset.is_some() && self.ruleset != stored.ruleset {
             "ruleset"
-        } else if self.default_memory.is_some() && self.default_memory != written.default_memory {
+        } else if self.default_memory.is_some() && self.default_memory != stored.default_memory {
             "default-memory"
         } else if !self.purpose.is_empty() {
             "purpose"
@@ -168,25 +170,26 @@ impl Init {
         )))
     }
 
-    /// Adds the commands that get the missing charts to `steps`.
+    /// Asks the setup questions and writes plimsoll.toml. Adds the commands that download missing charts to
+    /// `next_steps`.
     fn write_settings(
         &self,
         file: &NewFile,
         input: &ProjectArgs,
-        charts: &[&Path],
-        steps: &mut Vec<String>,
+        chart_folders: &[&Path],
+        next_steps: &mut Vec<String>,
     ) -> Result<Coverage, Failure> {
         let ruleset = self.ruleset.unwrap_or(Ruleset::CURRENT);
         let mut questions = if self.yes { Questions::unasked() } else { Questions::at_terminal() };
         let mut survey = read_servers(input, ruleset, Vec::new(), &[])?;
         let mut pairing = Pairing { entries: std::mem::take(&mut survey.guessed), ..Pairing::default() };
-        let guessed = pairing.entries.len();
+        let guessed_count = pairing.entries.len();
         for values in &survey.unpaired {
             pairing.add(values, &mut questions)?;
         }
         let exclusions = Exclusions::ask(&survey, &mut pairing.entries, &mut questions)?;
         let excluded = exclusions.list_chosen();
-        if pairing.entries.len() > guessed || !excluded.is_empty() {
+        if pairing.entries.len() > guessed_count || !excluded.is_empty() {
             survey = read_servers(input, ruleset, pairing.to_settings(), &excluded)?;
         }
         survey.declare(&self.purpose)?;
@@ -211,8 +214,8 @@ impl Init {
             None => questions.ask_default_memory()?,
         };
         say("")?;
-        let rules = settings_text::Rules { ruleset, profile, default_memory };
-        let text = settings_text::format(&rules, charts, &exclusions, &pairing, &images, &survey.servers);
+        let shared = settings_text::Rules { ruleset, profile, default_memory };
+        let text = settings_text::format(&shared, chart_folders, &exclusions, &pairing, &images, &survey.servers);
         file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
         if !pairing.entries.is_empty() {
             say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
@@ -232,20 +235,20 @@ impl Init {
         for paragraph in refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {
             say_below(&paragraph)?;
         }
-        steps.append(&mut pairing.commands);
+        next_steps.append(&mut pairing.commands);
         Ok(Coverage::new(&survey.project, &exclusions))
     }
 
-    /// Lists commands that all run under the same ruleset and profile.
-    fn list_next_steps(&self, settings: &Settings, charts: &[PathBuf]) -> Vec<String> {
+    /// Returns the commands that the user should run next. All of them use the same ruleset and profile.
+    fn list_next_steps(&self, settings: &Settings, chart_folders: &[PathBuf]) -> Vec<String> {
         let file = &settings.file;
         let mut input = Vec::new();
         if file.paths.is_empty() {
             input.push(" .".to_owned());
         }
-        let written: Vec<PathBuf> = file.chart_folders.iter().flat_map(fs::canonicalize).collect();
-        if charts.iter().any(|folder| !written.contains(folder)) {
-            input.extend(charts.iter().map(|folder| format!(" --charts {}", quote_path(folder))));
+        let configured: Vec<PathBuf> = file.chart_folders.iter().flat_map(fs::canonicalize).collect();
+        if chart_folders.iter().any(|folder| !configured.contains(folder)) {
+            input.extend(chart_folders.iter().map(|folder| format!(" --charts {}", quote_path(folder))));
         }
         if self.allow_download {
             input.push(" --allow-download".to_owned());

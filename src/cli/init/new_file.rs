@@ -1,4 +1,4 @@
-//! Creates a file without replacing one, and without following a symbolic link.
+//! Creates a file without overwriting an existing file and without following a symbolic link.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -10,20 +10,20 @@ use crate::cli::failure::Failure;
 use crate::cli::output::print_bytes;
 use crate::manifests::read_file;
 
-/// The place of a file that `init` may write.
+/// The path of a file that `init` may create.
 pub(super) struct NewFile<'a> {
     path: PathBuf,
-    /// The folder in which the user typed the command. Messages name paths from there.
+    /// The folder in which the user ran the command. Messages show paths relative to this folder.
     start: &'a Path,
 }
 
 impl<'a> NewFile<'a> {
-    /// Names a file below a canonical folder.
-    pub(super) fn new(folder: &Path, name: &str, start: &'a Path) -> Self {
-        Self { path: folder.join(name), start }
+    /// Describes the file `name` in `folder`, which must be a canonical path. The file is not created yet.
+    pub(super) fn new(folder: &Path, name: &str, start_folder: &'a Path) -> Self {
+        Self { path: folder.join(name), start: start_folder }
     }
 
-    /// Fails if a link, or anything but a regular file in real folders, is in the way.
+    /// Fails if the path contains a symbolic link, if a parent is not a folder, or if the target is not a regular file.
     pub(super) fn check_path(&self) -> Result<(), Failure> {
         for path in self.path.ancestors() {
             let Ok(metadata) = path.symlink_metadata() else { continue };
@@ -41,7 +41,7 @@ impl<'a> NewFile<'a> {
         Ok(())
     }
 
-    /// Writes the file unless it exists, and says which it did. Returns true if the file is new.
+    /// Writes the file unless it exists, and prints whether it was written or kept. Returns true if the file is new.
     pub(super) fn write(&self, text: &str, summary: &str) -> Result<bool, Failure> {
         self.check_path()?;
         match self.create(text) {
@@ -58,7 +58,7 @@ impl<'a> NewFile<'a> {
                 Ok(false)
             }
             Err(error) => {
-                // The text may hold the user's answers.
+                // The text is printed so that the user's answers in it are not lost.
                 print_bytes(text.as_bytes())?;
                 Err(Failure::Run(format!("can't write {self}: {error}; its text is printed above")))
             }
@@ -71,7 +71,7 @@ impl<'a> NewFile<'a> {
         }
         let written = File::create_new(&self.path)?.write_all(text.as_bytes());
         if written.is_err() {
-            let _ = fs::remove_file(&self.path); // The next run would keep half a file.
+            let _ = fs::remove_file(&self.path); // The next run would keep the partly written file.
         }
         written
     }

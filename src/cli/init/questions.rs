@@ -1,4 +1,4 @@
-//! The questions at a terminal. Enter takes the default, and the end of input takes all that remain.
+//! The interactive questions of `init`. Enter accepts the default, and the end of input accepts all remaining defaults.
 
 use std::io::{self, BufRead as _, IsTerminal as _};
 
@@ -21,23 +21,24 @@ const PROFILES: &str = "  baseline    repairs what is safe, and mostly warns of 
   cache       makes servers evict keys, unless they are known to need them
 ";
 
-/// The state of the dialogue.
+/// Asks the user questions on the terminal, or returns the defaults if the run is not interactive.
 pub(super) struct Questions {
     is_open: bool,
 }
 
 impl Questions {
-    /// Asks only if input and output are a terminal.
+    /// Creates a prompter that asks only if both standard input and standard output are terminals.
     pub(super) fn at_terminal() -> Self {
         Self { is_open: io::stdin().is_terminal() && io::stdout().is_terminal() }
     }
 
-    /// Takes every default without asking.
+    /// Creates a prompter that returns every default without asking.
     pub(super) fn unasked() -> Self {
         Self { is_open: false }
     }
 
-    /// Asks for each purpose that the webhook could not tell. A guess is shown, but is never the default.
+    /// Asks for the purpose of each server whose purpose the webhook could not infer. A guess is shown, but is never
+    /// the default.
     pub(super) fn ask_purposes(&mut self, servers: &mut [Server]) -> Result<(), Failure> {
         if self.is_open && servers.iter().any(Server::needs_declaration) {
             print_bytes(PURPOSES.as_bytes())?;
@@ -46,7 +47,7 @@ impl Questions {
             let guess =
                 server.known.as_ref().map_or(String::new(), |known| format!(" It looks like a {}.", known.value));
             let question = format!("What is {server}?{guess} [cache, queue, store]");
-            server.answer = self.ask(&question, &["cache", "queue", "store"])?.and_then(|word| word.parse().ok());
+            server.answer = self.ask(&question, &["cache", "queue", "store"])?.and_then(|choice| choice.parse().ok());
         }
         Ok(())
     }
@@ -69,7 +70,8 @@ impl Questions {
         Ok(None)
     }
 
-    /// Asks until the answer is a choice or empty. There are no abbreviations: `q` may mean quit, and `s` skip.
+    /// Asks until the answer is one of `choices`; `None` if the answer is empty. Abbreviations are not accepted,
+    /// because a user may mean quit by `q` and skip by `s`.
     pub(super) fn ask(&mut self, question: &str, choices: &[&'static str]) -> Result<Option<&'static str>, Failure> {
         while let Some(answer) = self.read_answer(question)? {
             if let Some(choice) = choices.iter().find(|choice| choice.eq_ignore_ascii_case(&answer)) {
@@ -80,7 +82,7 @@ impl Questions {
         Ok(None)
     }
 
-    /// Asks once; `None` if the answer is empty, or nothing is asked.
+    /// Asks a question once; `None` if the answer is empty or the run is not interactive.
     pub(super) fn read_answer(&mut self, question: &str) -> Result<Option<String>, Failure> {
         if !self.is_open {
             return Ok(None);
@@ -95,12 +97,12 @@ impl Questions {
     }
 }
 
-/// Prints a paragraph.
+/// Prints a wrapped paragraph to standard output.
 pub(super) fn say(text: &str) -> Result<(), Failure> {
     print(|page| page.wrapped(text, 0))
 }
 
-/// Prints a paragraph that belongs to the one before it.
+/// Prints an indented paragraph, as a detail of the previous paragraph.
 pub(super) fn say_below(text: &str) -> Result<(), Failure> {
     print(|page| page.wrapped(text, 2))
 }

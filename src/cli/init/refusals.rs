@@ -10,10 +10,11 @@ use crate::manifests::{Boundary, Project, complete_policies, judge_workloads};
 use crate::policy::{Action, Defaults, Policies};
 use crate::report::counted;
 
-/// The rules that deny each workload, by its name and its file.
+/// The ids of the rules that deny each workload, keyed by the workload's name and file.
 type Denials = BTreeMap<(ObjectRef, String), BTreeSet<String>>;
 
-/// Says how many workloads are refused when they are created, by which rules, and how many a default memory would admit.
+/// Returns paragraphs that state how many workloads the webhook would deny on creation, by which rules, and how many of
+/// them `default-memory` would admit.
 pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settings) -> Result<Vec<String>, Failure> {
     let defaults = settings.file.defaults();
     let denials = find_denials(project, boundary, settings, &defaults)?;
@@ -54,18 +55,18 @@ fn find_denials(
     defaults: &Defaults,
 ) -> Result<Denials, Failure> {
     let policies = Policies::of_defaults(defaults).map_err(|error| Failure::Run(error.to_string()))?;
-    // The first reading has printed the mistakes.
+    // Errors in the policies are ignored here, because they were printed when the project was first loaded.
     let (policies, _) = complete_policies(policies, project.sets(), &settings.file.purposes, boundary);
     let mut denials = Denials::new();
     for set in project.sets() {
         let workloads = set.workloads_under(Some(&policies));
         for (workload, findings) in workloads.iter().zip(judge_workloads(&policies, &workloads)) {
-            // The list of workloads leaves out Sentinels that run alone.
+            // Workloads with only Sentinels are skipped, as in the list of workloads that `init` prints.
             if workload.workload.servers().next().is_none() && !workload.workload.is_dragonfly() {
                 continue;
             }
             let rules = denials.entry((workload.name().clone(), workload.file().to_owned())).or_default();
-            for denied in findings.iter().filter(|one| one.judged.action == Action::Deny) {
+            for denied in findings.iter().filter(|finding| finding.judged.action == Action::Deny) {
                 rules.insert(denied.judged.finding.rule.to_string());
             }
         }

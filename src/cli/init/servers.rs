@@ -1,4 +1,4 @@
-//! The servers of a repository, read as `check` reads them.
+//! Finds the Redis servers of a repository, reading the manifests as `plimsoll check` does.
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -17,36 +17,37 @@ use crate::workload::{Workload, guess_original, split_image};
 
 const EXAMPLE_LIMIT: u64 = 1 << 30;
 
-/// The result of reading the repository.
+/// The Redis servers, charts and images that `init` found in the repository.
 pub(super) struct Survey {
     pub(super) servers: Vec<Server>,
-    /// The charts whose values were guessed.
+    /// The `[[chart]]` entries for charts whose values files Plimsoll guessed.
     pub(super) guessed: Vec<ChartEntry>,
     pub(super) unpaired: Vec<UnpairedValues>,
-    /// The images that look like copies of public ones.
+    /// The private images that look like copies of public images.
     pub(super) copies: Vec<ImageAlias>,
     pub(super) project: Project,
     pub(super) boundary: Boundary,
 }
 
-/// A workload or an operator's resource that runs servers.
+/// A workload, or an operator's custom resource, that runs Redis servers.
 #[derive(Default)]
 pub(super) struct Server {
     pub(super) namespace: String,
-    /// Empty for a values file whose chart is not there yet.
+    /// The workload's name; empty for a values file whose chart has not been downloaded yet.
     pub(super) name: String,
-    /// Its manifest, overlay, chart or release.
+    /// The path of the manifest, overlay, chart or release that defines the server.
     pub(super) file: String,
-    /// True if only the file tells it from other servers. Without a namespace, its name also fits future ones.
+    /// True if the server must be identified by its file too: its name is missing or shared, or it has no namespace, so
+    /// that the name could also match servers that are added later.
     pub(super) needs_file: bool,
-    /// The purpose that the manifests declare or suggest.
+    /// The server's purpose (cache, queue or store), as declared in the manifests or inferred from them.
     pub(super) known: Option<KnownPurpose>,
-    /// The purpose that the user gave to `init`.
+    /// The purpose that the user gave to `init`, with `--purpose` or at the prompt.
     pub(super) answer: Option<Purpose>,
     capacity: Option<Capacity>,
 }
 
-/// The maxmemory that a memory limit gives, in bytes.
+/// A memory limit and the maxmemory derived from it, by default and under the `resilient` profile, all in bytes.
 struct Capacity {
     limit: u64,
     limit_text: String,
@@ -61,16 +62,17 @@ pub(super) struct PurposeFlag {
     purpose: Purpose,
 }
 
-/// Reads and renders the working directory. Standard error names what could not be.
+/// Reads and renders the working directory, and collects its Redis servers. Inputs that fail are reported on standard
+/// error.
 pub(super) fn read_servers(
     args: &ProjectArgs,
     ruleset: Ruleset,
     charts: Vec<(PathBuf, ChartValues)>,
-    excluded: &[String],
+    excluded_patterns: &[String],
 ) -> Result<Survey, Failure> {
     let _progress = Progress::start();
     let mut settings = args.load_settings()?;
-    settings.excludes.set_written(Path::new("."), excluded).map_err(Failure::Run)?;
+    settings.excludes.set_written(Path::new("."), excluded_patterns).map_err(Failure::Run)?;
     let mut input = args.resolve(&settings)?;
     input.options.charts = charts;
     input.set_ruleset(Some(ruleset));
@@ -80,16 +82,16 @@ pub(super) fn read_servers(
     let (mut servers, mut copies) = (Vec::new(), Vec::new());
     for manifest in project.sets().flat_map(ManifestSet::workloads) {
         add_guesses(&mut copies, &manifest);
-        // Sentinels alone have no purpose.
+        // A workload with only Sentinels is skipped, because it is not a cache, a queue or a store.
         if manifest.workload.servers().next().is_some() || manifest.workload.is_dragonfly() {
             servers.push(Server::read(&manifest, &policies));
         }
     }
     servers.sort_by_cached_key(|server| (server.full_name(), server.file.clone()));
     servers.dedup_by_key(|server| (server.full_name(), server.file.clone()));
-    for namesakes in servers.chunk_by_mut(|left, right| left.full_name() == right.full_name()) {
-        let is_shared = namesakes.len() > 1;
-        for server in namesakes {
+    for same_named in servers.chunk_by_mut(|first, second| first.full_name() == second.full_name()) {
+        let is_shared = same_named.len() > 1;
+        for server in same_named {
             server.needs_file |= is_shared;
         }
     }
@@ -104,9 +106,9 @@ pub(super) fn read_servers(
     })
 }
 
-/// Adds a guess for each private image of a workload's servers, one for all tags.
+/// Guesses which public image each private image of a workload copies, and adds one alias for all tags of that image.
 fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
-    // An operator chooses how its image starts.
+    // An operator's workloads are skipped, because the operator decides how their images start.
     for container in manifest.workload.containers.iter().filter(|_| manifest.component().is_none()) {
         let Some(like) = guess_original(container, manifest.object()) else { continue };
         let pattern = split_image(&container.image).0.to_owned();
@@ -117,16 +119,16 @@ fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
 }
 
 impl Survey {
-    /// Applies `--purpose`. A flag with a name wins over one without.
+    /// Applies the `--purpose` flags to the servers. A flag that names a server overrides a flag without a name.
     pub(super) fn declare(&mut self, flags: &[PurposeFlag]) -> Result<(), Failure> {
         for PurposeFlag { name, purpose } in flags {
             if let Some(name) = name {
                 self.declare_named(name, *purpose)?;
             }
         }
-        let mut for_others = flags.iter().filter(|flag| flag.name.is_none()).map(|flag| flag.purpose);
-        let Some(purpose) = for_others.next() else { return Ok(()) };
-        if for_others.any(|other| other != purpose) {
+        let mut unnamed_purposes = flags.iter().filter(|flag| flag.name.is_none()).map(|flag| flag.purpose);
+        let Some(purpose) = unnamed_purposes.next() else { return Ok(()) };
+        if unnamed_purposes.any(|other| other != purpose) {
             return Err(Failure::Usage("--purpose: only one may have no name; write NAME=PURPOSE".to_owned()));
         }
         for server in self.servers.iter_mut().filter(|server| server.known.is_none()) {
@@ -135,14 +137,14 @@ impl Survey {
         Ok(())
     }
 
-    fn declare_named(&mut self, name: &str, purpose: Purpose) -> Result<(), Failure> {
-        let is_named = |server: &Server| server.name == name || server.full_name() == name;
+    fn declare_named(&mut self, server_name: &str, purpose: Purpose) -> Result<(), Failure> {
+        let is_named = |server: &Server| server.name == server_name || server.full_name() == server_name;
         if !self.servers.iter().any(is_named) {
             let mut names: Vec<String> =
                 self.servers.iter().map(Server::full_name).filter(|name| !name.is_empty()).collect();
             names.dedup();
             let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
-            return Err(Failure::Usage(format!("--purpose: no server is named `{name}`; found {names}")));
+            return Err(Failure::Usage(format!("--purpose: no server is named `{server_name}`; found {names}")));
         }
         for server in self.servers.iter_mut().filter(|server| is_named(server)) {
             if let Some(known) = server.known.as_ref().filter(|known| known.is_declared() && known.value != purpose) {
@@ -197,7 +199,8 @@ impl Server {
         self.answer.is_some() || self.known.as_ref().is_some_and(KnownPurpose::is_declared)
     }
 
-    /// Returns true if the purpose is unknown, or inferred from a client, which the webhook does not see.
+    /// Returns true if the purpose is undeclared, and either unknown or inferred from a client that the webhook can't
+    /// see.
     pub(super) fn needs_declaration(&self) -> bool {
         !self.is_declared() && !self.known.as_ref().is_some_and(|known| known.source.is_seen_at_admission())
     }
@@ -206,7 +209,7 @@ impl Server {
         !self.is_declared() && self.known.as_ref().is_some_and(|known| known.value == Purpose::Queue)
     }
 
-    /// Returns its name and its purpose.
+    /// Formats the server's name and purpose, such as `jobs/redis: queue`.
     pub(super) fn describe(&self) -> String {
         match (self.answer, &self.known) {
             (Some(answer), _) => format!("{self}: {answer}"),
@@ -226,7 +229,8 @@ impl fmt::Display for Server {
     }
 }
 
-/// Says what a profile with the values of `resilient` costs the server with the highest memory limit, or else an example.
+/// Explains how much maxmemory `profile` gives up by reserving memory as `resilient` does. The figures are for the
+/// server with the highest memory limit, or for an example if no server has a limit.
 pub(super) fn describe_cost(profile: &str, servers: &[Server]) -> String {
     let gain = format!("The profile {profile} leaves room for snapshots and slow clients, which costs memory");
     let sized = servers.iter().filter_map(|server| Some((server.full_name(), server.capacity.as_ref()?)));
@@ -252,9 +256,14 @@ impl Capacity {
         Self::derive(limit, server.memory.limit_text()?, |derivation| derivation.maxmemory_for(workload, server, limit))
     }
 
-    fn derive(limit: u64, limit_text: String, maxmemory: impl Fn(Derivation) -> Option<u64>) -> Option<Self> {
+    fn derive(limit: u64, limit_text: String, derive_maxmemory: impl Fn(Derivation) -> Option<u64>) -> Option<Self> {
         let usual = Derivation::default();
-        Some(Self { limit, limit_text, usual: maxmemory(usual)?, resilient: maxmemory(usual.resilient(true))? })
+        Some(Self {
+            limit,
+            limit_text,
+            usual: derive_maxmemory(usual)?,
+            resilient: derive_maxmemory(usual.resilient(true))?,
+        })
     }
 }
 
@@ -262,8 +271,9 @@ impl FromStr for PurposeFlag {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (name, word) = text.rsplit_once('=').map_or((None, text), |(name, word)| (Some(name.to_owned()), word));
-        let purpose = word.parse::<Purpose>().map_err(|error| format!("{error}, as in jobs/redis=queue"))?;
+        let (name, purpose_name) =
+            text.rsplit_once('=').map_or((None, text), |(name, purpose_name)| (Some(name.to_owned()), purpose_name));
+        let purpose = purpose_name.parse::<Purpose>().map_err(|error| format!("{error}, as in jobs/redis=queue"))?;
         Ok(Self { name, purpose })
     }
 }

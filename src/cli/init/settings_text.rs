@@ -12,10 +12,10 @@ use crate::policy::MemorySize;
 use crate::purpose::Purpose;
 use crate::rules::Ruleset;
 
-/// The default memory that a new file offers as a comment.
+/// The value of `default-memory` that a new plimsoll.toml suggests in a comment.
 pub(super) const OFFERED_MEMORY: &str = "512Mi";
 
-/// The settings that the webhook has too.
+/// The settings that plimsoll.toml shares with the webhook.
 pub(super) struct Rules<'a> {
     pub(super) ruleset: Ruleset,
     pub(super) profile: &'a str,
@@ -23,14 +23,14 @@ pub(super) struct Rules<'a> {
 }
 
 pub(super) fn format(
-    rules: &Rules,
-    charts: &[&Path],
+    settings: &Rules,
+    chart_folders: &[&Path],
     exclusions: &Exclusions,
     pairing: &Pairing,
     images: &Images,
     servers: &[Server],
 ) -> String {
-    let Rules { ruleset, profile, default_memory } = rules;
+    let Rules { ruleset, profile, default_memory } = settings;
     let default_memory = match default_memory {
         Some(size) => format!("default-memory = \"{size}\""),
         None => format!("# default-memory = \"{OFFERED_MEMORY}\""),
@@ -44,8 +44,8 @@ pub(super) fn format(
         ),
         format!("# The memory limit of a new server that names no memory.\n{default_memory}"),
     ];
-    if !charts.is_empty() {
-        let folders: Vec<String> = charts.iter().map(|folder| quote_toml(&folder.to_string_lossy())).collect();
+    if !chart_folders.is_empty() {
+        let folders: Vec<String> = chart_folders.iter().map(|folder| quote_toml(&folder.to_string_lossy())).collect();
         sections.push(format!("# The charts that your releases use.\ncharts = [{}]", folders.join(", ")));
     }
     sections.extend(exclusions.format());
@@ -84,21 +84,22 @@ fn format_chart(entry: &ChartEntry) -> String {
     entry.list_lines().join("\n")
 }
 
-/// Formats an entry that matches this server and no other.
-fn format_entry(server: &Server, value: &str, all: &[Server]) -> String {
+/// Formats a `[[purpose]]` entry of plimsoll.toml that matches `server` and no other server.
+fn format_entry(server: &Server, purpose: &str, all_servers: &[Server]) -> String {
     if server.name.is_empty() {
-        return format!("[[purpose]]\nvalue = \"{value}\"\npaths = [{}]", quote_toml(&server.file));
+        return format!("[[purpose]]\nvalue = \"{purpose}\"\npaths = [{}]", quote_toml(&server.file));
     }
     let mut name = server.full_name();
-    // A bare name would also match the namespaced servers of the same file.
-    if all.iter().any(|other| other.name == name && other.file == server.file && !other.namespace.is_empty()) {
+    // A leading `/` is added, because a bare name would also match servers of the same file that have a namespace.
+    if all_servers.iter().any(|other| other.name == name && other.file == server.file && !other.namespace.is_empty()) {
         name.insert(0, '/');
     }
-    let entry = format!("[[purpose]]\nvalue = \"{value}\"\nworkloads = [{}]", quote_toml(&name));
+    let entry = format!("[[purpose]]\nvalue = \"{purpose}\"\nworkloads = [{}]", quote_toml(&name));
     if server.needs_file { format!("{entry}\npaths = [{}]", quote_toml(&server.file)) } else { entry }
 }
 
-/// Lists the servers without a declaration, and shows how to write one.
+/// Lists the servers without a declared purpose, followed by an example `[[purpose]]` entry; `None` if there are
+/// servers and all of them are declared.
 fn describe_undeclared(servers: &[Server]) -> Option<String> {
     if servers.is_empty() {
         return Some("[[purpose]]\nvalue = \"queue\"\nworkloads = [\"NAMESPACE/NAME\"]".to_owned());

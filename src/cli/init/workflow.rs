@@ -31,31 +31,37 @@ jobs:
 
 const DOWNLOAD: &str = "allow-download: ${{ github.event.pull_request.head.repo.full_name == github.repository }}";
 
-/// Writes the workflow. `folder` leads from the top of the repository to plimsoll.toml.
-pub(super) fn write(file: &NewFile, settings: &SettingsFile, folder: &Path, downloads: bool) -> Result<(), Failure> {
+/// Writes the GitHub workflow unless its file exists. `settings_folder` is the folder of plimsoll.toml, relative to the
+/// repository root.
+pub(super) fn write(
+    file: &NewFile,
+    settings: &SettingsFile,
+    settings_folder: &Path,
+    allows_downloads: bool,
+) -> Result<(), Failure> {
     let mut inputs = Vec::new();
-    if !folder.as_os_str().is_empty() {
-        inputs.push(format!("paths: {}", quote_toml(&list_paths(settings, folder))));
+    if !settings_folder.as_os_str().is_empty() {
+        inputs.push(format!("paths: {}", quote_toml(&list_paths(settings, settings_folder))));
     }
     inputs.push("# For remote charts and bases; off for pull requests from forks.".to_owned());
-    inputs.push(if downloads { DOWNLOAD.to_owned() } else { format!("# {DOWNLOAD}") });
+    inputs.push(if allows_downloads { DOWNLOAD.to_owned() } else { format!("# {DOWNLOAD}") });
     let inputs: String = inputs.iter().map(|line| format!("          {line}\n")).collect();
     if file.write(&format!("{WORKFLOW}{inputs}"), "checks each pull request")? {
         say_below("In it, replace OWNER and REVISION with the repository and the tag that you take Plimsoll from.")?;
-        if !downloads {
+        if !allows_downloads {
             say_below("If a Redis comes from a remote chart, also uncomment allow-download.")?;
         }
     }
     Ok(())
 }
 
-/// Lists the paths to check, from the top of the repository.
-pub(super) fn list_paths(settings: &SettingsFile, folder: &Path) -> String {
-    let mut paths: Vec<PathBuf> = settings.paths.iter().map(|path| normalize(&folder.join(path))).collect();
-    // `check` looks for plimsoll.toml from its first path.
-    paths.sort_by_key(|path| !path.starts_with(folder));
-    if !paths.iter().any(|path| path.starts_with(folder)) {
-        paths.insert(0, folder.to_owned());
+/// Formats the path arguments of `plimsoll check`, shell-quoted and relative to the repository root.
+pub(super) fn list_paths(settings: &SettingsFile, settings_folder: &Path) -> String {
+    let mut paths: Vec<PathBuf> = settings.paths.iter().map(|path| normalize(&settings_folder.join(path))).collect();
+    // `plimsoll check` searches for plimsoll.toml from its first path, so a path in that file's folder must come first.
+    paths.sort_by_key(|path| !path.starts_with(settings_folder));
+    if !paths.iter().any(|path| path.starts_with(settings_folder)) {
+        paths.insert(0, settings_folder.to_owned());
     }
     paths.iter().map(|path| shell_word(&path.to_string_lossy())).collect::<Vec<_>>().join(" ")
 }
