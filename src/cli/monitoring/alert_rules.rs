@@ -4,23 +4,24 @@ use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, Matcher};
 use super::readiness;
 use super::thresholds::Thresholds;
 
-/// Matches servers that may evict any key. They are full and evict by design, so their hit ratio is judged instead.
+/// Matches servers that may evict any key. Such caches are full and evict by design, so the alerts check their hit
+/// ratio instead.
 const CACHE: &str = r#"on(namespace, job, instance) redis_instance_info{maxmemory_policy=~"allkeys-.*"}"#;
 
-/// One alerting rule.
+/// A Prometheus alerting rule.
 #[derive(Debug)]
 pub(super) struct AlertRule {
     pub(super) name: &'static str,
     pub(super) expression: String,
-    /// The rule's `for`.
+    /// The rule's `for`: the time for which the expression must be true before the alert fires.
     pub(super) pending: &'static str,
     pub(super) severity: &'static str,
     pub(super) summary: &'static str,
-    /// A Prometheus template.
+    /// The alert's `description` annotation, as a Prometheus template.
     pub(super) description: &'static str,
 }
 
-/// Returns all rules.
+/// Returns all alerting rules for Redis servers.
 pub(super) fn alert_rules(thresholds: &Thresholds, matchers: &[Matcher]) -> Vec<AlertRule> {
     [
         memory(thresholds),
@@ -52,7 +53,7 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
         },
         AlertRule {
             name: "RedisQueueFilling",
-            // Metrics do not tell a queue from a store, but a backlog grows fast.
+            // The metrics can't distinguish a queue from a store, so the alert looks for the fast growth of a backlog.
             expression: format!(
                 "{MEMORY_RATIO} > {queue_ratio}\n\
                 and predict_linear(redis_memory_used_bytes[10m], 3600) > redis_memory_max_bytes\n\
@@ -66,7 +67,8 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
         },
         AlertRule {
             name: "RedisHitRatioLow",
-            // Only busy, warm caches: a queue misses by design, and so does a cache that has just started.
+            // Only busy, warm caches alert, because misses are normal for a queue and for a cache that has just
+            // started.
             expression: format!(
                 "{hits} / ({hits} + {misses} > 10) < {hit_ratio}\nand redis_uptime_in_seconds > 3600\nand {CACHE}"
             ),
@@ -101,12 +103,14 @@ fn memory(Thresholds { memory_ratio, queue_ratio, hit_ratio, evicted_keys, .. }:
     ]
 }
 
-/// These need no maxmemory. The exporter's series name its own container, so they select only the Pod.
+/// Returns the alerts on container memory, which work without a maxmemory. They join the exporter's series by Pod only,
+/// because the `container` label of those series names the exporter's container.
 fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
     vec![
         AlertRule {
             name: "RedisMemoryNearLimit",
-            // The RSS includes a snapshot's process. The working set would also count cached files, which can be reclaimed.
+            // The RSS includes the process that Redis forks for a snapshot. The working set is not used, because it
+            // also counts cached files, which can be reclaimed.
             expression: format!(
                 "max by(namespace, pod, container) (container_memory_rss)\n\
                 / max by(namespace, pod, container) (kube_pod_container_resource_limits{{resource=\"memory\"}} > 0) > {limit_ratio}\n\
@@ -121,7 +125,8 @@ fn containers(Thresholds { limit_ratio, .. }: &Thresholds) -> Vec<AlertRule> {
         },
         AlertRule {
             name: "RedisOomKilled",
-            // The reason stays until the next restart, so only a new restart counts. The window outlasts the back-off.
+            // The `OOMKilled` reason stays until the next restart, so the alert also requires a recent restart. The
+            // 15-minute window is longer than the restart back-off.
             expression: "max by(namespace, pod, container) (increase(kube_pod_container_status_restarts_total[15m])) > 0\n\
                 and on(namespace, pod, container) kube_pod_container_status_last_terminated_reason{reason=\"OOMKilled\"} == 1\n\
                 and on(namespace, pod) last_over_time(redis_up[1d])"
@@ -149,7 +154,7 @@ fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Th
         },
         AlertRule {
             name: "RedisClientsNearLimit",
-            // Exporter 1.45 lacks the first metric, and the second is missing if CONFIG is renamed.
+            // Exporter 1.45 lacks `redis_max_clients`, and `redis_config_maxclients` is missing if `CONFIG` is renamed.
             expression: format!(
                 "redis_connected_clients / (redis_max_clients or redis_config_maxclients) > {clients_ratio}"
             ),
@@ -161,7 +166,8 @@ fn traffic(Thresholds { clients_factor, clients_ratio, commands_ratio, .. }: &Th
         },
         AlertRule {
             name: "RedisCommandsDropped",
-            // Summed, because a failover moves the traffic. The floor is above what scrapes and replicas cause.
+            // The rates are summed over the job, because a failover moves traffic between servers. The minimum of 20
+            // commands a second is above the traffic that scrapes and replicas cause.
             expression: format!(
                 "sum by(namespace, job) (rate(redis_commands_processed_total[5m]))\n\
                 < {commands_ratio} * (sum by(namespace, job) (rate(redis_commands_processed_total[1h] offset 15m)) > 20)"
@@ -180,7 +186,8 @@ fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<Al
         AlertRule {
             name: "RedisReplicaSilent",
             expression: format!("{LAG_SECONDS} > {lag_seconds}"),
-            // The master drops a silent replica after repl-timeout, 60 s by default, and the series ends with it.
+            // The alert fires at once, because the series ends when the master drops a silent replica after
+            // `repl-timeout` (60 s by default).
             pending: "0m",
             severity: "warning",
             summary: "A Redis replica does not acknowledge its master",
@@ -208,7 +215,7 @@ fn replication(Thresholds { lag_seconds, lag_bytes, .. }: &Thresholds) -> Vec<Al
     ]
 }
 
-/// A dead or hung server has no other metrics, so it silences all other alerts.
+/// Returns the availability alerts. A dead or hung server has no other metrics, so no other alert would fire for it.
 fn availability() -> Vec<AlertRule> {
     vec![
         AlertRule {
@@ -222,7 +229,7 @@ fn availability() -> Vec<AlertRule> {
         },
         AlertRule {
             name: "RedisScrapeFailing",
-            // The exporter waits longer for a hung server than Prometheus waits for the exporter.
+            // A hung server shows as a failed scrape, because Prometheus times out before the exporter does.
             expression: "up == 0\nand on(namespace, job, instance) last_over_time(redis_up[1d])".to_owned(),
             pending: "5m",
             severity: "critical",
@@ -231,7 +238,7 @@ fn availability() -> Vec<AlertRule> {
         },
         AlertRule {
             name: "RedisSentinelQuorumLost",
-            // A change of the message must not restart the wait.
+            // The `message` label is dropped, so that a new message does not restart the alert's `for` period.
             expression: "min without(message) (redis_sentinel_master_ckquorum_status) == 0".to_owned(),
             pending: "2m",
             severity: "critical",
@@ -265,7 +272,7 @@ fn workloads(matchers: &[Matcher]) -> Vec<AlertRule> {
     ]
 }
 
-/// The continuous audit has confirmed these over rounds already.
+/// Returns the alerts on the continuous audit's verdicts, which the audit has already confirmed over several rounds.
 fn verdicts(matchers: &[Matcher]) -> Vec<AlertRule> {
     vec![
         AlertRule {

@@ -9,9 +9,9 @@ use super::thresholds::Thresholds;
 use crate::cli::failure::Failure;
 use crate::kubernetes::{LABEL, is_label, is_subdomain, list, text};
 
-/// The chart installs the same file.
+/// The alerting rules for Plimsoll's webhook. The Helm chart installs the same file.
 const WEBHOOK_ALERTS: &str = include_str!("../../../deploy/chart/files/alerts.yaml");
-/// Selects the webhook's replicas in that file.
+/// The label matcher with which `WEBHOOK_ALERTS` selects the webhook's replicas.
 const WEBHOOK_MATCHER: &str = r#"job="plimsoll""#;
 
 /// The options of `generate alerts`.
@@ -49,7 +49,7 @@ enum Format {
 }
 
 impl Alerts {
-    /// Returns the document to print.
+    /// Returns the alerts as a `PrometheusRule` object or as a Prometheus rule file, according to `--output`.
     pub(crate) fn document(&self) -> Result<Value, Failure> {
         let matchers = self.matchers.iter().map(Matcher::to_string).collect::<Vec<_>>().join(", ");
         let rules = if self.webhook { webhook_rules(&matchers)? } else { self.server_rules(&matchers) };
@@ -81,12 +81,12 @@ impl Alerts {
         metadata.into()
     }
 
-    fn server_rules(&self, matchers: &str) -> Vec<Value> {
+    fn server_rules(&self, label_matchers: &str) -> Vec<Value> {
         let mut rules = Vec::new();
         for rule in alert_rules(&self.thresholds, &self.matchers) {
             rules.push(json!({
                 "alert": rule.name,
-                "expr": narrow(&rule.expression, matchers),
+                "expr": narrow(&rule.expression, label_matchers),
                 "for": rule.pending,
                 "labels": {"severity": rule.severity},
                 "annotations": {"summary": rule.summary, "description": rule.description},
@@ -96,18 +96,18 @@ impl Alerts {
     }
 }
 
-fn webhook_rules(matchers: &str) -> Result<Vec<Value>, Failure> {
+fn webhook_rules(label_matchers: &str) -> Result<Vec<Value>, Failure> {
     let file: Value = serde_saphyr::from_str(WEBHOOK_ALERTS).map_err(|error| Failure::Run(error.to_string()))?;
     let mut rules = list(&file, "/groups/0/rules").to_vec();
-    if !matchers.is_empty() {
+    if !label_matchers.is_empty() {
         for rule in &mut rules {
-            rule["expr"] = text(rule, "/expr").replace(WEBHOOK_MATCHER, matchers).into();
+            rule["expr"] = text(rule, "/expr").replace(WEBHOOK_MATCHER, label_matchers).into();
         }
     }
     Ok(rules)
 }
 
-/// Metadata that the API server would refuse.
+/// An object name, a namespace or a label that the API server would reject.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum MetadataError {
     #[error("write a Kubernetes name: lower-case letters, digits and hyphens")]

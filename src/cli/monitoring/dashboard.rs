@@ -5,23 +5,23 @@ use serde_json::{Value, json};
 
 use super::promql::{LAG_BYTES, LAG_SECONDS, MEMORY_RATIO, narrow};
 
-/// Narrows the servers' panels to the dashboard's variables.
+/// The label matchers that restrict the server panels to the namespaces and instances selected in the dashboard.
 const CHOSEN: &str = r#"namespace=~"$namespace", instance=~"$instance""#;
 const INSTANCE: &str = "{{instance}}";
 const REPLICA: &str = "{{slave_ip}}:{{slave_port}} of {{instance}}";
 
-/// Grafana's grid has 24 columns.
+/// Three panels of 8 columns each fill the 24 columns of Grafana's grid.
 const PANELS_IN_LINE: usize = 3;
 const PANEL_WIDTH: usize = 8;
 const PANEL_HEIGHT: usize = 8;
 
-/// A time series panel.
+/// A time series panel of the Grafana dashboard.
 struct Panel {
     title: &'static str,
     description: &'static str,
-    /// Grafana's id of the unit.
+    /// Grafana's id for the unit of the values, such as `bytes`.
     unit: &'static str,
-    /// Expressions, each with its legend.
+    /// The `PromQL` expressions, each with its legend format.
     queries: &'static [(&'static str, &'static str)],
 }
 
@@ -200,7 +200,7 @@ pub(crate) struct Dashboard {
 }
 
 impl Dashboard {
-    /// Returns the JSON model, as Grafana imports and provisions it.
+    /// Returns the dashboard's JSON model, in the form that Grafana imports and provisions.
     pub(crate) fn model(&self) -> Value {
         let mut variables =
             vec![json!({"name": "datasource", "label": "Data source", "type": "datasource", "query": "prometheus"})];
@@ -228,7 +228,7 @@ impl Dashboard {
     }
 }
 
-/// Places titled rows of panels on the grid.
+/// Returns the JSON of the titled rows and their panels, with positions on Grafana's grid.
 fn lay_out(rows: &[(&str, &[Panel])]) -> Vec<Value> {
     let mut panels = Vec::new();
     let mut top = 0;
@@ -249,7 +249,7 @@ fn lay_out(rows: &[(&str, &[Panel])]) -> Vec<Value> {
 }
 
 impl Panel {
-    fn to_json(&self, id: usize, left: usize, top: usize) -> Value {
+    fn to_json(&self, id: usize, grid_x: usize, grid_y: usize) -> Value {
         let mut targets = Vec::new();
         for (reference, (expression, legend)) in ('A'..='Z').zip(self.queries) {
             let expression = narrow(expression, CHOSEN);
@@ -263,26 +263,26 @@ impl Panel {
             "title": self.title,
             "description": self.description,
             "datasource": datasource(),
-            "gridPos": {"x": left, "y": top, "w": PANEL_WIDTH, "h": PANEL_HEIGHT},
+            "gridPos": {"x": grid_x, "y": grid_y, "w": PANEL_WIDTH, "h": PANEL_HEIGHT},
             "fieldConfig": {"defaults": {"unit": self.unit, "min": 0}, "overrides": []},
             "targets": targets,
         })
     }
 }
 
-/// Returns a variable over the values of a label.
+/// Returns a Grafana dashboard variable whose choices are the values of `label` in `series`.
 fn label_variable(label: &str, series: &str) -> Value {
     json!({
         "name": label,
         "type": "query",
         "datasource": datasource(),
         "query": format!("label_values({series}, {label})"),
-        // On each change of the time range, since Pods come and go.
+        // 2 reloads the values on each change of the time range, because Pods come and go.
         "refresh": 2,
         "sort": 1,
         "multi": true,
         "includeAll": true,
-        // Also matches targets that lack the label.
+        // With `.*`, the choice "All" also matches targets that lack the label.
         "allValue": ".*",
         "current": {"text": "All", "value": "$__all"},
     })

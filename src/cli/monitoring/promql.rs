@@ -1,11 +1,12 @@
-//! `PromQL` that the alerts and the dashboard share, and label matchers that narrow it.
+//! The `PromQL` expressions that the alerts and the dashboard share, and the label matchers that restrict them.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde_json::Value;
 
-/// Used memory as a share of maxmemory, counted as Redis counts it for eviction. No maxmemory gives no series, not infinity.
+/// Used memory as a share of maxmemory, counted as Redis counts it for eviction. A server without a maxmemory yields no
+/// series, rather than infinity.
 pub(super) const MEMORY_RATIO: &str =
     "(redis_memory_used_bytes - redis_mem_not_counted_for_eviction_bytes) / (redis_memory_max_bytes > 0)";
 
@@ -16,7 +17,7 @@ pub(super) const LAG_BYTES: &str = "redis_master_repl_offset - on(namespace, job
 /// Seconds since each online replica's last acknowledgement. The exporter has no `redis_replication_lag`.
 pub(super) const LAG_SECONDS: &str = "redis_connected_slave_lag_seconds{slave_state=\"online\"}";
 
-/// Adds comma-separated label matchers to each of the exporter's metrics in an expression.
+/// Adds the comma-separated label `matchers` to each Redis exporter metric (`redis_*` and `up`) in `expression`.
 pub(super) fn narrow(expression: &str, matchers: &str) -> String {
     if matchers.is_empty() {
         return expression.to_owned();
@@ -24,25 +25,25 @@ pub(super) fn narrow(expression: &str, matchers: &str) -> String {
     let mut narrowed = String::new();
     let mut rest = expression;
     while !rest.is_empty() {
-        let (word, after) = rest.split_at(rest.find(|letter| !is_name_letter(letter)).unwrap_or(rest.len()));
+        let (name, after) = rest.split_at(rest.find(|letter| !is_name_letter(letter)).unwrap_or(rest.len()));
         let (gap, next) = after.split_at(after.find(is_name_letter).unwrap_or(after.len()));
-        if !word.starts_with("redis_") && word != "up" {
-            narrowed.extend([word, gap]);
+        if !name.starts_with("redis_") && name != "up" {
+            narrowed.extend([name, gap]);
         } else if let Some(inside) = gap.strip_prefix('{') {
-            narrowed.extend([word, "{", matchers, ", ", inside]);
+            narrowed.extend([name, "{", matchers, ", ", inside]);
         } else {
-            narrowed.extend([word, "{", matchers, "}", gap]);
+            narrowed.extend([name, "{", matchers, "}", gap]);
         }
         rest = next;
     }
     narrowed
 }
 
-fn is_name_letter(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || letter == '_'
+fn is_name_letter(character: char) -> bool {
+    character.is_ascii_alphanumeric() || character == '_'
 }
 
-/// One label matcher, such as `namespace="shop"`.
+/// A Prometheus label matcher, such as `namespace="shop"`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Matcher {
     label: String,
@@ -50,7 +51,7 @@ pub(super) struct Matcher {
     value: String,
 }
 
-/// A text that is not a label matcher.
+/// The error for a string that is not a valid Prometheus label matcher.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum MatcherError {
     #[error("write one label, one of = != =~ !~ and a value, such as namespace=shop; repeat the option for more")]
@@ -78,7 +79,7 @@ impl FromStr for Matcher {
         let value = rest.trim_start_matches(operator);
         let value = value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value);
         let is_pattern = operator.ends_with('~');
-        // `a=b,c=d` would be one valid matcher that selects no series, and so silence every alert.
+        // `a=b,c=d` is rejected: it would parse as one matcher that selects no series, and so silence every alert.
         if value.contains('"') || (value.contains(',') && value.contains(['=', '~'])) {
             return Err(MatcherError::Form);
         }

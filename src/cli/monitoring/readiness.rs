@@ -1,15 +1,16 @@
-//! `PromQL` for workloads that lack ready Pods. A Pod that never starts has no exporter, so the series are those of
-//! kube-state-metrics and of the continuous audit.
+//! `PromQL` for workloads that lack ready Pods. A Pod that never starts has no exporter, so these queries use the
+//! metrics of kube-state-metrics and of the continuous audit.
 
 use super::promql::Matcher;
 
 const SERVERS: &str = "(redis|valkey|keydb|dragonfly)";
-/// The last words that charts and operators add to the names of servers.
+/// A regex for the suffixes, such as `-master`, that charts and operators append to the names of Redis workloads.
 const ROLES: &str = "(-(master|primary|replicas?|slave|node|cluster|ha|server|leader|follower|sentinel))*";
-/// The name of a Pod, with that of its workload as the first group. Generated parts have no vowels.
+/// A regex for a Pod's name, whose first group is the workload's name. Suffixes that Kubernetes generates have no
+/// vowels.
 const POD_NAME: &str = "(.+?)-([0-9]+|([b-df-hj-np-tv-z0-9]{6,10}-)?[b-df-hj-np-tv-z0-9]{5})";
 
-/// The ends of the names of one kind's metrics.
+/// The suffixes of the kube-state-metrics names for one workload kind, as in `kube_<kind>_<suffix>`.
 struct Metrics {
     kind: &'static str,
     desired: &'static str,
@@ -38,59 +39,64 @@ const KINDS: [Metrics; 3] = [
     },
 ];
 
-/// Selects the Redis workloads that should have Pods, and have no ready one.
+/// Returns a query for the Redis workloads that should have Pods but have no ready Pod.
 pub(super) fn down(matchers: &[Matcher]) -> String {
-    let short = for_each_kind(|Metrics { kind, desired, ready, .. }| {
+    let unready = for_each_kind(|Metrics { kind, desired, ready, .. }| {
         format!("kube_{kind}_{ready} == 0 and kube_{kind}_{desired} > 0")
     });
-    of_redis(&short, "down", matchers)
+    of_redis(&unready, "down", matchers)
 }
 
-/// Selects those that lack some ready Pods, unless a rollout advances.
+/// Returns a query for the Redis workloads that have some but not all Pods ready, unless a rollout is progressing.
 pub(super) fn degraded(matchers: &[Matcher]) -> String {
-    let short = for_each_kind(|Metrics { kind, desired, ready, updated }| {
+    let unready = for_each_kind(|Metrics { kind, desired, ready, updated }| {
         format!("(kube_{kind}_{ready} > 0) < kube_{kind}_{desired} unless changes(kube_{kind}_{updated}[5m]) > 0")
     });
-    of_redis(&short, "degraded", matchers)
+    of_redis(&unready, "degraded", matchers)
 }
 
-/// Selects the sets of servers to which the continuous audit gives this verdict.
-pub(super) fn with_verdict(state: &str, matchers: &[Matcher]) -> String {
+/// Returns a query for the Redis workloads to which the continuous audit gives `verdict`, such as `degraded`.
+pub(super) fn with_verdict(verdict: &str, matchers: &[Matcher]) -> String {
     let scope: String =
-        matchers.iter().filter(|it| it.is_on_namespace()).map(|matcher| format!(", {matcher}")).collect();
-    let sets = format!(r#"max by(namespace, workload, reason) (plimsoll_audit_verdicts{{state="{state}"{scope}}})"#);
+        matchers.iter().filter(|matcher| matcher.is_on_namespace()).map(|matcher| format!(", {matcher}")).collect();
+    let sets = format!(r#"max by(namespace, workload, reason) (plimsoll_audit_verdicts{{state="{verdict}"{scope}}})"#);
     if matchers.iter().all(Matcher::is_on_namespace) {
         return sets;
     }
     format!("{sets}\nand on(namespace, workload) {}", with_workload("last_over_time(redis_up[1d])", "pod", POD_NAME))
 }
 
-/// Joins an expression for each kind, with the workload's name as the label `workload`.
-fn for_each_kind(expression: impl Fn(&Metrics) -> String) -> String {
-    KINDS.map(|metrics| with_workload(&expression(&metrics), metrics.kind, "(.+)")).join("\nor ")
+/// Builds an expression for each workload kind and joins them with `or`. The label `workload` gets the workload's name.
+fn for_each_kind(build_expression: impl Fn(&Metrics) -> String) -> String {
+    KINDS.map(|metrics| with_workload(&build_expression(&metrics), metrics.kind, "(.+)")).join("\nor ")
 }
 
-fn with_workload(expression: &str, label: &str, pattern: &str) -> String {
-    format!(r#"label_replace({expression}, "workload", "$1", "{label}", "{pattern}")"#)
+fn with_workload(expression: &str, source_label: &str, name_regex: &str) -> String {
+    format!(r#"label_replace({expression}, "workload", "$1", "{source_label}", "{name_regex}")"#)
 }
 
-fn of_redis(short: &str, state: &str, matchers: &[Matcher]) -> String {
-    let mut known = vec![with_workload("last_over_time(redis_up[1d])", "pod", POD_NAME)];
+fn of_redis(unready_query: &str, outage_state: &str, matchers: &[Matcher]) -> String {
+    let mut redis_selectors = vec![with_workload("last_over_time(redis_up[1d])", "pod", POD_NAME)];
     let mut audited = String::new();
-    // Any other matcher is about the exporter's target, whose labels these series lack.
+    // Only namespace matchers can be applied here. Other matchers use labels of the exporter's target, which the
+    // kube-state-metrics and audit series lack.
     if matchers.iter().all(Matcher::is_on_namespace) {
         let scope = matchers.iter().map(|matcher| format!(", {matcher}")).collect::<Vec<_>>().concat();
-        // A Pod without a node has no container status, but it has requests.
+        // The resource requests are queried too, because an unscheduled Pod has no container status.
         for metric in ["kube_pod_container_info", "kube_pod_container_resource_requests"] {
-            known.push(with_workload(&format!(r#"{metric}{{container=~"{SERVERS}{ROLES}"{scope}}}"#), "pod", POD_NAME));
+            redis_selectors.push(with_workload(
+                &format!(r#"{metric}{{container=~"{SERVERS}{ROLES}"{scope}}}"#),
+                "pod",
+                POD_NAME,
+            ));
         }
-        known.push(for_each_kind(|Metrics { kind, desired, .. }| {
+        redis_selectors.push(for_each_kind(|Metrics { kind, desired, .. }| {
             format!(r#"kube_{kind}_{desired}{{{kind}=~"(.+-)?{SERVERS}{ROLES}"{scope}}}"#)
         }));
-        audited = format!("\nor plimsoll_audit_outages{{state=\"{state}\"{scope}}}");
+        audited = format!("\nor plimsoll_audit_outages{{state=\"{outage_state}\"{scope}}}");
     }
     format!(
-        "count by(namespace, workload) ((\n{short}\n) and on(namespace, workload) (\n{}\n){audited})",
-        known.join("\nor ")
+        "count by(namespace, workload) ((\n{unready_query}\n) and on(namespace, workload) (\n{}\n){audited})",
+        redis_selectors.join("\nor ")
     )
 }

@@ -1,4 +1,4 @@
-//! The thresholds of the alerts, as options.
+//! The command-line options that set the thresholds of the alerts.
 
 use clap::Args;
 
@@ -40,7 +40,7 @@ pub(super) struct Thresholds {
     pub(super) commands_ratio: f64,
 }
 
-/// A threshold with which an alert would always fire, or never.
+/// An invalid alert threshold, with which the alert would always fire or never fire.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum ThresholdError {
     #[error("write a number above 0 and below 1, such as 0.8 for 80%")]
@@ -59,7 +59,7 @@ fn parse_factor(text: &str) -> Result<f64, ThresholdError> {
     text.parse().ok().filter(|factor| (1.0..=1000.0).contains(factor)).ok_or(ThresholdError::Factor)
 }
 
-/// The lower bound refuses `16m`, which is a fraction of a byte to Kubernetes.
+/// Parses a quantity of at least 1000 bytes. The minimum rejects `16m`, which Kubernetes reads as a fraction of a byte.
 fn parse_amount(text: &str) -> Result<u64, ThresholdError> {
     let bytes = Quantity::parse(text).ok().and_then(Quantity::bytes);
     bytes.filter(|bytes| *bytes >= 1000).ok_or(ThresholdError::Amount)
