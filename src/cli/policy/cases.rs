@@ -1,7 +1,8 @@
-//! The cases of `policy test`: manifests, what is expected of each Redis workload in them, and what admission would do.
+//! The test cases of `policy test`: manifests, and the expected admission result for each Redis workload in them.
 //!
-//! `cases/NAME/expect.yaml` lists the workloads; every other file there is a manifest; `before.yaml`, where it is there,
-//! holds the objects as they are stored already, and what is in it too is sent as an update. `.yml` will do as well.
+//! `cases/NAME/expect.yaml` lists the expectations. The optional `before.yaml` contains the objects that are already
+//! stored; a workload that also appears there is sent as an update. Every other YAML file is a manifest. The extension
+//! `.yml` works too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -25,12 +26,12 @@ use crate::rules::Ruleset;
 use crate::workload::Workload;
 use crate::yaml::{Diagnostic, Path as YamlPath};
 
-/// The files of a case that are not manifests, without their ending.
+/// The file stems of a test case's `expect.yaml` and `before.yaml`, which are not read as manifests to admit.
 const EXPECT: &str = "expect";
 const BEFORE: &str = "before";
 const WHOLE_CASE: &str = "a folder with `expect.yaml` and manifests";
 
-/// One case.
+/// A test case of `policy test`, read from one folder under `cases/`.
 #[derive(Debug)]
 pub(crate) struct Case {
     name: String,
@@ -38,7 +39,7 @@ pub(crate) struct Case {
     ruleset: Ruleset,
     objects: Vec<Arc<Value>>,
     before: Vec<Arc<Value>>,
-    /// All of them.
+    /// The objects of the manifests and of `before.yaml` together, for the engine's look-ups.
     all: Snapshot,
 }
 
@@ -68,10 +69,10 @@ struct Expected {
 }
 
 impl Case {
-    /// All cases of a folder, by name. What is expected may name the rules of these policies.
+    /// Reads all test cases in `folder`, sorted by name. The expectations may name the rules of `policies`.
     pub(crate) fn read_all(folder: &Path, policies: &Policies) -> Result<Vec<Self>, Failure> {
         const EXPECTED: &str = "a folder `cases` with a folder for each case, beside the policies";
-        let usage = |what: String| Failure::Usage(format!("{}: {what}", folder.display()));
+        let usage = |message: String| Failure::Usage(format!("{}: {message}", folder.display()));
         let entries = fs::read_dir(folder).map_err(|error| usage(text_file::why(&error, false, EXPECTED)))?;
         let mut folders: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
         folders.retain(|path| path.is_dir());
@@ -91,7 +92,7 @@ impl Case {
                 _ => manifests.push(path),
             }
         }
-        let usage = |what: &str| Failure::Usage(format!("{}: {what}", folder.display()));
+        let usage = |message: &str| Failure::Usage(format!("{}: {message}", folder.display()));
         let (expected, ruleset) = match expect.as_slice() {
             [path] => read_expected(path, policies)?,
             [] => return Err(usage("holds no `expect.yaml`, which lists the workloads and what is expected of them")),
@@ -108,32 +109,32 @@ impl Case {
         })
     }
 
-    /// Runs it.
+    /// Simulates admission for the case's workloads, and compares the results with the expectations.
     pub(crate) fn run(&self, policies: &Policies) -> CaseResult {
         CaseResult { name: self.name.clone(), wrong: self.find_wrong(policies), notes: self.notes() }
     }
 
-    /// What does not come out as expected, a line each.
+    /// Returns one message for each difference between the admission results and `expect.yaml`.
     fn find_wrong(&self, policies: &Policies) -> Vec<String> {
-        let mut wrong = Vec::new();
+        let mut mismatches = Vec::new();
         let policies = &policies.clone().with_namespaces(self.namespaces());
         let workloads: Vec<&Arc<Value>> =
             self.objects.iter().filter(|object| policies.read_workload(object, self).is_some()).collect();
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.names(&ObjectRef::of(object))) {
-                Some(object) => wrong.extend(expected.compare(&self.outcome(policies, object), self.ruleset)),
-                None => wrong.push(format!("{}: is not a Redis workload among the manifests", expected.title())),
+                Some(object) => mismatches.extend(expected.compare(&self.outcome(policies, object), self.ruleset)),
+                None => mismatches.push(format!("{}: is not a Redis workload among the manifests", expected.title())),
             }
         }
         for name in workloads.iter().map(|object| ObjectRef::of(object)) {
             if !self.expected.iter().any(|expected| expected.names(&name)) {
-                wrong.push(format!("{name}: expect.yaml does not say what is expected of it"));
+                mismatches.push(format!("{name}: expect.yaml does not say what is expected of it"));
             }
         }
-        wrong
+        mismatches
     }
 
-    /// What the author may not have meant, though it may be right.
+    /// Returns a note for each workload in `before.yaml` that no manifest updates, which may be a mistake.
     fn notes(&self) -> Vec<String> {
         let manifests: BTreeSet<ObjectRef> = self.objects.iter().map(|object| ObjectRef::of(object)).collect();
         let mut notes = Vec::new();
@@ -146,7 +147,7 @@ impl Case {
         notes
     }
 
-    /// The labels of the Namespaces among the manifests, by which a policy may match.
+    /// Returns the labels of each Namespace in the test case, since a policy may match on these labels.
     fn namespaces(&self) -> BTreeMap<String, Labels> {
         let all = self.objects.iter().chain(&self.before);
         all.filter_map(|object| manifests::namespace_labels(object)).collect()
@@ -159,7 +160,7 @@ impl Case {
     }
 }
 
-/// What a file expects.
+/// Reads and validates an `expect.yaml`. Returns its expectations and the ruleset whose rules are compared.
 fn read_expected(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Ruleset), Failure> {
     let (name, text) = text_file::read(path, "what is expected of the workloads")?;
     let read = Typed::<Expect>::read(&name, &text).map_err(|errors| usage_of_all(&errors.0))?;
@@ -169,13 +170,13 @@ fn read_expected(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Rul
         errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string()));
         Ruleset::FIRST
     });
-    for (index, one) in read.value.workloads.iter().enumerate() {
+    for (index, expected) in read.value.workloads.iter().enumerate() {
         let at = YamlPath::root("workloads").index(index);
-        if read.value.workloads.iter().take(index).any(|other| other.title() == one.title()) {
-            let what = format!("{} is listed twice; write one entry with all that is expected", one.title());
-            errors.push(Diagnostic::new(at.clone(), what));
+        if read.value.workloads.iter().take(index).any(|other| other.title() == expected.title()) {
+            let message = format!("{} is listed twice; write one entry with all that is expected", expected.title());
+            errors.push(Diagnostic::new(at.clone(), message));
         }
-        for (field, rules) in one.lists() {
+        for (field, rules) in expected.lists() {
             for (index, rule) in rules.iter().enumerate() {
                 let at = at.key(field).index(index);
                 errors.extend(policies.unknown_rule(rule).map(|message| Diagnostic::new(at, message)));
@@ -193,8 +194,8 @@ fn read_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, Failure> {
     }
 }
 
-/// A cluster that holds the objects of the case and nothing else. No Pods run in it: what is in `before.yaml` is
-/// updated.
+/// A test case acts as a cluster that contains only the case's objects. No Pods run in that cluster; a workload that is
+/// in `before.yaml` is sent as an update.
 impl Inventory for Case {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         self.all.look(lookup)
@@ -210,41 +211,42 @@ impl Expected {
         ObjectRef::new("", &self.kind, &self.namespace, &self.name).to_string()
     }
 
-    /// What is expected, by the name of its field.
+    /// Returns each list of expected rule ids that is set, with its field name: `denied`, `warned` or `patched`.
     fn lists(&self) -> impl Iterator<Item = (&'static str, &[String])> {
         let lists =
             [("denied", Some(&self.denied)), ("warned", self.warned.as_ref()), ("patched", self.patched.as_ref())];
         lists.into_iter().filter_map(|(field, rules)| Some((field, rules?.as_slice())))
     }
 
-    /// Returns false for a rule that came after the case was written, so that an upgrade fails no case.
-    fn is_compared(&self, id: &str, ruleset: Ruleset) -> bool {
-        crate::rules::entry(id).is_none_or(|entry| entry.info.since <= ruleset.0)
-            || self.lists().any(|(_, named)| named.iter().any(|named| named == id))
+    /// Returns false for a rule that is newer than `ruleset` and that the expectation does not name, so that upgrading
+    /// Plimsoll fails no test case.
+    fn is_compared(&self, rule_id: &str, ruleset: Ruleset) -> bool {
+        crate::rules::entry(rule_id).is_none_or(|entry| entry.info.since <= ruleset.0)
+            || self.lists().any(|(_, named)| named.iter().any(|named| named == rule_id))
     }
 
     fn compare(&self, outcome: &Outcome, ruleset: Ruleset) -> Vec<String> {
-        let mut wrong = Vec::new();
+        let mut mismatches = Vec::new();
         for (field, rules) in self.lists() {
-            let found = match field {
+            let actual = match field {
                 "denied" => &outcome.denied,
                 "warned" => &outcome.warned,
                 _ => &outcome.patched,
             };
             let expected: BTreeSet<String> = rules.iter().cloned().collect();
-            let found: BTreeSet<String> = found.iter().filter(|id| self.is_compared(id, ruleset)).cloned().collect();
-            if expected != found {
-                let (expected, found) = (join_ids(&expected), join_ids(&found));
-                wrong.push(format!("{}: {field}: expected {expected}, found {found}", self.title()));
+            let actual: BTreeSet<String> = actual.iter().filter(|id| self.is_compared(id, ruleset)).cloned().collect();
+            if expected != actual {
+                let (expected, actual) = (join_ids(&expected), join_ids(&actual));
+                mismatches.push(format!("{}: {field}: expected {expected}, found {actual}", self.title()));
             }
         }
         if outcome.unsettled {
-            wrong.push(format!("{}: its fixes did not settle, so nothing is patched", self.title()));
+            mismatches.push(format!("{}: its fixes did not settle, so nothing is patched", self.title()));
         }
-        wrong
+        mismatches
     }
 }
 
-fn join_ids(rules: &BTreeSet<String>) -> String {
-    format!("[{}]", rules.iter().map(String::as_str).collect::<Vec<_>>().join(", "))
+fn join_ids(rule_ids: &BTreeSet<String>) -> String {
+    format!("[{}]", rule_ids.iter().map(String::as_str).collect::<Vec<_>>().join(", "))
 }

@@ -1,4 +1,4 @@
-//! `plimsoll policy check`: what keeps policies from being loaded.
+//! `plimsoll policy check`: reports the errors that prevent policy files from loading.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -24,7 +24,7 @@ pub(crate) struct Check {
 }
 
 impl Check {
-    /// Prints what is wrong.
+    /// Prints the errors or warnings of the policy files. The exit code is 2 if there is an error.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let files = self.files.iter().map(|file| text_file::read_without_notes(file, POLICIES));
         let files = files.collect::<Result<Vec<_>, _>>()?;

@@ -1,4 +1,4 @@
-//! The files that policies and their cases are read from.
+//! Reads the files that contain policies and their test cases.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,12 +9,12 @@ use crate::cli::args::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
 use crate::policy::{Defaults, Policies};
 
-/// The name and the text of a file with policies.
+/// Returns the name and the text of a policy file.
 pub(crate) fn read_policies(path: &Path) -> Result<(String, String), Failure> {
     text_file::read(path, POLICIES)
 }
 
-/// The policies of some files; the failure names every error in them.
+/// Parses policies from pairs of file name and text. The error lists every problem in the files.
 pub(crate) fn load_policies(defaults: &Defaults, files: &[(String, String)]) -> Result<Policies, Failure> {
     match Policies::parse_over(defaults, files) {
         Ok(policies) => Ok(policies.at(Timestamp::now())),
@@ -22,16 +22,16 @@ pub(crate) fn load_policies(defaults: &Defaults, files: &[(String, String)]) -> 
     }
 }
 
-/// One failure of several errors, a line each.
+/// Joins several errors into one usage error, with one line each.
 pub(crate) fn usage_of_all(errors: &[impl ToString]) -> Failure {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     Failure::Usage(lines.join("\nplimsoll: "))
 }
 
-/// The YAML files directly in a folder, by name.
-pub(crate) fn list_yaml_files(folder: &Path, expected: &str) -> Result<Vec<PathBuf>, Failure> {
+/// Returns the YAML files directly in `folder`, sorted by name. `folder_description` is used in the error message.
+pub(crate) fn list_yaml_files(folder: &Path, folder_description: &str) -> Result<Vec<PathBuf>, Failure> {
     let entries = fs::read_dir(folder).map_err(|error| {
-        Failure::Usage(format!("{}: {}", folder.display(), text_file::why(&error, false, expected)))
+        Failure::Usage(format!("{}: {}", folder.display(), text_file::why(&error, false, folder_description)))
     })?;
     let mut files: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     files.retain(|path| is_yaml(path));

@@ -1,4 +1,4 @@
-//! `plimsoll policy impact`: whom another policy would meet.
+//! `plimsoll policy impact`: shows which workloads a change of policy would affect.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -21,9 +21,9 @@ use crate::manifests::{ManifestSet, find_labels_to_give};
 use crate::policy::{ALL_PROFILE_NAMES, Defaults, Policies};
 use crate::report::Format;
 
-/// A path that was named is not there, or part of a cluster can't be read: whom it would have shown, nobody knows.
+/// The exit code if a given path is missing or part of the cluster is unreadable, so the report may lack workloads.
 const ABSENT: u8 = 2;
-/// No Kubernetes object could be read.
+/// The exit code if no Kubernetes object could be read.
 const NOTHING: u8 = 3;
 
 /// The arguments of `policy impact`.
@@ -71,7 +71,7 @@ enum Against {
 }
 
 impl ImpactCommand {
-    /// Compares the policies and prints what differs.
+    /// Prints how the new policy would treat the workloads differently from the old policy.
     pub(crate) fn run(mut self) -> Result<ExitCode, Failure> {
         let new = Source::read(&self.new)?;
         if matches!(new, Source::NoPolicy) {
@@ -108,7 +108,7 @@ impl ImpactCommand {
         let present = add_policies_of(&set, &load_profile(&defaults)?);
         let old = old.map(|old| old.load(&defaults)).transpose()?;
         let new = new.load(&defaults)?;
-        // Exceptions stay where a policy goes.
+        // The cluster's exceptions also apply under the new policy, because replacing a policy does not remove them.
         let new = NamedPolicies { policies: new.policies.map(|new| new.with_exceptions_of(&present)), ..new };
         let old =
             old.unwrap_or(NamedPolicies { name: "the policies of the cluster".to_owned(), policies: Some(present) });
@@ -117,7 +117,7 @@ impl ImpactCommand {
     }
 }
 
-/// Compares two policies over these objects.
+/// Prints how the old and the new policies differ in their effect on the workloads in `objects`.
 fn print_impact(
     format: Format,
     policies: Change<NamedPolicies>,
@@ -137,25 +137,26 @@ fn print_impact(
     print_report(format, &Impact { scope, ..Impact::measure(&policies, &workloads, objects) })
 }
 
-/// One side of the comparison. It is loaded once the installation's settings are known.
+/// The source of the old or the new policy. The policy is loaded later, once the installation's settings are known.
 enum Source {
     NoPolicy,
     Profile(String),
-    /// The name and the text of a file.
+    /// A policy file, as its name and its text.
     File((String, String)),
 }
 
 impl Source {
-    fn read(name: &str) -> Result<Self, Failure> {
-        let path = PathBuf::from(name);
-        if name == NO_POLICY {
+    fn read(argument: &str) -> Result<Self, Failure> {
+        let path = PathBuf::from(argument);
+        if argument == NO_POLICY {
             Ok(Self::NoPolicy)
-        } else if ALL_PROFILE_NAMES.contains(&name) && !path.is_file() {
-            Ok(Self::Profile(name.to_owned()))
+        } else if ALL_PROFILE_NAMES.contains(&argument) && !path.is_file() {
+            Ok(Self::Profile(argument.to_owned()))
         } else if path.exists() {
             Ok(Self::File(read_policies(&path)?))
         } else {
-            let what = format!("there is no file `{name}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
+            let message =
+                format!("there is no file `{argument}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
             Err(Failure::Usage(what))
         }
     }

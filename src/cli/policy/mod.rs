@@ -1,4 +1,4 @@
-//! `plimsoll policy`: whether policies can be loaded, whether they do what their author wants, and whom they meet.
+//! `plimsoll policy`: validates policies, runs their test cases, and shows which workloads they affect.
 
 mod cases;
 mod check;

@@ -1,4 +1,4 @@
-//! `plimsoll policy test`: whether policies do what their author expects of them.
+//! `plimsoll policy test`: runs test cases that check whether policies behave as their author expects.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -23,7 +23,7 @@ pub(crate) struct Test {
 }
 
 impl Test {
-    /// Runs all cases and prints how they came out.
+    /// Runs all test cases and prints the results. The exit code is 1 if a case fails.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let files = list_yaml_files(&self.folder, "a folder with policies (*.yaml) and a folder `cases`")?;
         let files = files.iter().map(|file| read_policies(file)).collect::<Result<Vec<_>, _>>()?;
