@@ -15,7 +15,7 @@ use crate::cli::output::print_bytes;
 use crate::cluster::{ApiError, ListScope, ReadError, answer_within, item_of_list, resource_in_table};
 use crate::kubernetes::{Kind, ObjectRef};
 
-/// Selects the reports that the continuous audit writes.
+/// The label selector for the report objects that the continuous audit writes.
 const SELECTOR: &str = "app.kubernetes.io/managed-by=plimsoll";
 const CONCURRENT_DELETES: usize = 8;
 const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -34,7 +34,7 @@ pub(super) struct Delete {
 }
 
 impl Delete {
-    /// Deletes Plimsoll's reports of both kinds, and prints their number.
+    /// Deletes the report objects that Plimsoll wrote to the cluster, and prints how many were deleted.
     pub(super) fn run(self) -> Result<ExitCode, Failure> {
         let deleted = block_on(async {
             let cluster = self.cluster.connect().await?;

@@ -1,4 +1,4 @@
-//! `plimsoll report diff`: what a change brings, for CI.
+//! `plimsoll report diff`: shows the new and the fixed findings between two saved reports, for CI.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -19,7 +19,7 @@ use crate::rules::ruleset::keeps_gate;
 /// The arguments.
 #[derive(Debug, Args)]
 pub(super) struct Diff {
-    // First, since clap takes each argument out of the matches as it reads it.
+    // This field must come first, because clap removes each argument from `ArgMatches` when it fills a field.
     #[command(flatten)]
     given: Given,
     /// The earlier report.
@@ -37,7 +37,7 @@ pub(super) struct Diff {
 }
 
 impl Diff {
-    /// Compares them, prints, and says by the exit code how bad the new findings are.
+    /// Prints the differences between the two reports. The exit code reflects the highest severity of the new findings.
     pub(super) fn run(&self) -> Result<ExitCode, Failure> {
         self.gate.refuse_outage()?;
         let outputs = self.outputs.resolve()?;
@@ -49,18 +49,18 @@ impl Diff {
         let saved = new.sections.gate.filter(|_| keeps_gate(ruleset));
         let is_given = self.given.contains("threshold") || self.given.contains("fail_on");
         let gate = saved.filter(|_| !is_given).map_or(self.gate.gate(), SavedGate::gate);
-        // The text begins with the same warnings.
+        // The text output already begins with these warnings, so they are printed separately only for other formats.
         if !outputs.prints_text() {
             new.compare_runs(old).into_iter().for_each(print_note);
         }
         outputs.write_difference(&difference, gate)?;
-        // Its findings would pass for fixed.
+        // An incomplete new report is an error, because the findings of its unread inputs would look fixed.
         if let Some(unread) = new.split_unread().0.first() {
             return Err(Failure::Run(format!("{} is incomplete: {}", self.new.display(), unread.text())));
         }
         if saved.is_some_and(|saved| saved.incomplete) {
-            let why = "its run failed for input that it could not judge";
-            return Err(Failure::Run(format!("{} is incomplete: {why}", self.new.display())));
+            let reason = "its run failed for input that it could not judge";
+            return Err(Failure::Run(format!("{} is incomplete: {reason}", self.new.display())));
         }
         Ok(ExitCode::from(exit_code(difference.highest_new(gate), 0)))
     }

@@ -1,4 +1,4 @@
-//! `plimsoll report`: what `check` and `audit` found once, shown again, counted, and compared.
+//! `plimsoll report`: shows, counts and compares the saved findings of `check` and `audit`.
 
 mod delete;
 mod diff;
@@ -53,7 +53,8 @@ enum Command {
 }
 
 impl ReportCommand {
-    /// Shows the newest report. It succeeds whatever the findings are: they were reported when they were found.
+    /// Runs the subcommand, or else shows the newest report. Showing a report succeeds whatever its findings are,
+    /// because the original run has already reported them.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         match self.command {
             Some(Command::Diff(diff)) => return diff.run(),
@@ -62,9 +63,9 @@ impl ReportCommand {
         }
         let outputs = self.outputs.resolve()?;
         if self.objects.from_cluster && matches!(self.by, GroupBy::Label(_)) {
-            let what =
+            let message =
                 "--by label=KEY needs saved findings: the reports of a cluster do not hold the labels of workloads";
-            return Err(Failure::Usage(what.to_owned()));
+            return Err(Failure::Usage(message.to_owned()));
         }
         if self.objects.from_cluster && self.selection.selector.is_some() {
             return Err(Failure::Usage("-l needs saved findings: the reports of a cluster hold no labels".to_owned()));
@@ -75,7 +76,7 @@ impl ReportCommand {
         }
         reports.extend(self.objects.read(&self.selection.namespace)?);
         reports.sort_by_key(|report| report.time);
-        // With -l, narrowing says the same.
+        // With `-l`, `filter_reports` prints the same note about missing Namespace labels.
         let is_by_label = matches!(self.by, GroupBy::Label(_)) && self.selection.selector.is_none();
         if is_by_label && reports.last().is_some_and(lacks_namespace_labels) {
             print_note(ONLY_OWN_LABELS.to_owned());
@@ -95,7 +96,7 @@ impl ReportCommand {
     }
 }
 
-/// A value that `--group-by` does not take.
+/// An invalid value of `--by`.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("it is one of namespace, rule, severity, label=KEY")]
 struct GroupByError;

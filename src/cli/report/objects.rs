@@ -1,4 +1,4 @@
-//! `plimsoll report --from-cluster`: the report objects that a cluster holds.
+//! `plimsoll report --from-cluster`: reads the report objects that are stored in a cluster.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub(super) struct ReportObjectArgs {
 }
 
 impl ReportObjectArgs {
-    /// What the cluster says now; nothing where nobody asks for it.
+    /// Combines the cluster's current report objects into one report; `None` without `--from-cluster`.
     pub(super) fn read(&self, namespaces: &[String]) -> Result<Option<SavedReport>, Failure> {
         if !self.from_cluster {
             return Ok(None);
@@ -44,8 +44,8 @@ impl ReportObjectArgs {
                 let scope = ListScope { namespace, selector: String::new() };
                 for kind in [Kind::REPORT, Kind::POLICY_REPORT] {
                     match cluster.reader.list(&kind, &scope, ObjectReport::read).await {
-                        Ok(found) => {
-                            reports.extend(found);
+                        Ok(listed) => {
+                            reports.extend(listed);
                             is_read = true;
                         }
                         Err(ReadError::NotFound) => {}
@@ -75,10 +75,9 @@ impl ReportObjectArgs {
             let elsewhere = if self.all_namespaces { "" } else { "; -A reads all namespaces" };
             diagnostics.push(format!("there are no reports here: nothing was found, or nothing looked{elsewhere}"));
         }
-        let left_out: usize = reports.iter().map(ObjectReport::left_out).sum();
-        if left_out > 0 {
-            diagnostics
-                .push(format!("{left_out} findings did not fit into their reports: `plimsoll audit` shows them"));
+        let omitted: usize = reports.iter().map(ObjectReport::left_out).sum();
+        if omitted > 0 {
+            diagnostics.push(format!("{omitted} findings did not fit into their reports: `plimsoll audit` shows them"));
         }
         let diagnostics = diagnostics.into_iter().map(|message| Diagnostic { message, ..Diagnostic::default() });
         print_diagnostics(&diagnostics.collect::<Vec<_>>());

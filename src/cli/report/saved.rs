@@ -1,4 +1,4 @@
-//! Reading saved reports.
+//! Reads a saved report from a file.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use crate::cli::failure::Failure;
 use crate::manifests::read_file;
 use crate::report::SavedReport;
 
-/// The report that a file holds.
+/// Reads the JSON report that `check` or `audit` saved to `file`.
 pub(crate) fn read_report(file: &Path) -> Result<SavedReport, Failure> {
     let text = read_file(file).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
     SavedReport::read(&text).map_err(|error| Failure::Usage(format!("{} {error}", file.display())))

@@ -1,4 +1,4 @@
-//! The arguments that narrow saved reports.
+//! The options `-n` and `-l`, which filter saved reports by namespace and by label.
 
 use clap::Args;
 use kube::core::SelectorExt as _;
@@ -24,18 +24,19 @@ pub(super) struct SelectionArgs {
 }
 
 impl SelectionArgs {
-    /// Narrows reports that come oldest first. A selection without a workload is an error, not a clean report.
+    /// Keeps only the selected workloads in `reports`, which are sorted oldest first. Fails if no workload matches,
+    /// since an empty report would look clean.
     pub(super) fn narrow(&self, reports: &mut [SavedReport]) -> Result<(), Failure> {
-        let mut words = Vec::from_iter(self.selector.clone());
+        let mut criteria = Vec::from_iter(self.selector.clone());
         if !self.namespace.is_empty() {
-            words.push(format!("namespace {}", self.namespace.join(" or ")));
+            criteria.push(format!("namespace {}", self.namespace.join(" or ")));
         }
-        if words.is_empty() {
+        if criteria.is_empty() {
             return Ok(());
         }
         let selector = parse_selector(self.selector.as_deref().unwrap_or_default());
         let selector = selector.map_err(|error| Failure::Usage(error.to_string()))?;
-        let mut message = format!("no saved workload has {}", words.join(" and "));
+        let mut message = format!("no saved workload has {}", criteria.join(" and "));
         let mut absent = self.namespace.clone();
         for workload in reports.iter().flat_map(|report| &report.workloads) {
             absent.retain(|name| *name != workload.object.namespace);
@@ -44,7 +45,7 @@ impl SelectionArgs {
         if self.selector.is_some() && reports.iter().all(|report| report.sections.namespace_labels.is_empty()) {
             message.push_str("; the labels of Namespaces were not saved, so try -n");
         }
-        Selection { namespaces: &self.namespace, has_labels: &|labels| selector.matches(labels), words }
+        Selection { namespaces: &self.namespace, has_labels: &|labels| selector.matches(labels), words: criteria }
             .narrow(reports);
         if reports.iter().all(|report| report.workloads.is_empty() && report.findings.is_empty()) {
             return Err(Failure::Usage(printable(&message)));
@@ -59,7 +60,7 @@ impl SelectionArgs {
     }
 }
 
-/// Returns true for an audit that was saved without the labels of Namespaces, as by Plimsoll 0.4.
+/// Returns true for an audit report that was saved without the labels of Namespaces, as Plimsoll 0.4 saved them.
 pub(super) fn lacks_namespace_labels(report: &SavedReport) -> bool {
     report.sections.audit.is_some() && !report.workloads.is_empty() && report.sections.namespace_labels.is_empty()
 }
