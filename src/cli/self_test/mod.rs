@@ -1,4 +1,5 @@
-//! `plimsoll self-test`: proves by dry runs that the API server reaches the webhook, and in which mode it runs.
+//! `plimsoll self-test`: uses dry runs to check that the API server reaches the webhook, and to find the webhook's
+//! mode.
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -51,12 +52,12 @@ pub(crate) struct SelfTest {
 struct Answer {
     status: StatusCode,
     warnings: Vec<String>,
-    /// The object as it would be stored, with its plan applied, or a `Status`.
+    /// The object as it would be stored, with its plan annotation expanded, or the `Status` of an error.
     body: Arc<Value>,
 }
 
 impl SelfTest {
-    /// Prints the proof, or fails with the reason of the last attempt.
+    /// Prints the webhook's mode with the evidence for it, or fails with the error of the last attempt.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         let proof = block_on(async {
             let cluster = self.cluster.connect().await?;
@@ -77,7 +78,8 @@ impl SelfTest {
     }
 }
 
-/// Reports a mode label without effect, and returns the namespace's mode if the installation enforces by a label.
+/// Returns the namespace's mode if the installation enforces by a label. Also prints a notice if the namespace's mode
+/// label has no effect.
 async fn check_labels(reader: &ClusterReader, namespace: &str) -> Option<Mode> {
     let labels = labels_of(&reader.get(Kind::find("", "Namespace")?, "", namespace).await.ok()?);
     let webhooks = read_webhooks(reader).await;
@@ -89,13 +91,13 @@ async fn check_labels(reader: &ClusterReader, namespace: &str) -> Option<Mode> {
     installed.enforce_label.as_ref().and(installed.mode_in(policies.labels_of_namespace(namespace)))
 }
 
-async fn attempt(client: &Client, namespace: &str, expected: Option<Mode>) -> Result<String, Failure> {
+async fn attempt(client: &Client, namespace: &str, expected_mode: Option<Mode>) -> Result<String, Failure> {
     let (mode, evidence) = find_mode(client, namespace).await?;
-    match expected {
-        Some(expected) if expected != mode => Err(Failure::Run(format!(
+    match expected_mode {
+        Some(expected_mode) if expected_mode != mode => Err(Failure::Run(format!(
             "expected mode {}, but {evidence}; check that a rollout has finished, that namespace {namespace} has the right \
              labels and is not excluded, and that no RedisPolicy changes its mode or its rules on maxmemory",
-            expected.name()
+            expected_mode.name()
         ))),
         _ => Ok(format!("ok, mode {}: {evidence}", mode.name())),
     }
@@ -113,7 +115,7 @@ async fn find_mode(client: &Client, namespace: &str) -> Result<(Mode, String), F
     if redis.warnings.iter().any(|warning| warning.contains("maxmemory")) {
         return Ok((Mode::Warn, "a Redis without maxmemory was left unchanged, with a warning".to_owned()));
     }
-    // `observe` looks the same as a webhook that is down, so ask something that it always answers.
+    // Mode `observe` looks like a webhook that is down, so send an invalid exception, which is denied in every mode.
     let path = format!("/apis/plimsoll.dev/v1alpha1/namespaces/{namespace}/redispolicyexceptions");
     let exception = dry_run(client, &path, INVALID_EXCEPTION).await?;
     let failure = match exception.status {
@@ -128,9 +130,9 @@ async fn find_mode(client: &Client, namespace: &str) -> Result<(Mode, String), F
     Err(Failure::Run(failure))
 }
 
-/// Creates an object as a dry run. kube's typed API would drop the warnings.
-async fn dry_run(client: &Client, path: &str, manifest: &str) -> Result<Answer, Failure> {
-    let request = Request::post(format!("{path}?dryRun=All")).header(CONTENT_TYPE, "application/yaml");
+/// Creates an object as a dry run. The request is built by hand, because kube's typed API would drop the warnings.
+async fn dry_run(client: &Client, api_path: &str, manifest: &str) -> Result<Answer, Failure> {
+    let request = Request::post(format!("{api_path}?dryRun=All")).header(CONTENT_TYPE, "application/yaml");
     let request = request.body(Body::from(manifest.as_bytes().to_vec())).map_err(|error| not_asked(&error))?;
     let (head, body) = client.send(request).await.map_err(|error| not_asked(&error))?.into_parts();
     let body = body.collect_bytes().await.map_err(|error| not_asked(&error))?;
@@ -158,6 +160,6 @@ impl Answer {
     fn maxmemory(&self) -> Option<&str> {
         let containers = self.body.pointer("/spec/template/spec/containers")?.as_array()?;
         let redis = containers.iter().find(|container| container["name"] == "redis")?;
-        redis.get("args")?.as_array()?.iter().skip_while(|word| *word != "--maxmemory").nth(1)?.as_str()
+        redis.get("args")?.as_array()?.iter().skip_while(|argument| *argument != "--maxmemory").nth(1)?.as_str()
     }
 }
