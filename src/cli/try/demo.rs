@@ -1,4 +1,5 @@
-//! The built-in release in three acts: as it is, under a stricter profile, and fixed.
+//! The demo of `plimsoll try`. It applies a built-in release in three steps: unchanged, under a stricter profile, and
+//! after a manual fix.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,12 +18,12 @@ use crate::rules::ruleset::{Ruleset, answers_briefly, covers_whole_demo, shows_b
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
-/// An operator's resource, for the first act.
+/// An operator's custom resource, which the first step of the demo applies after the release.
 const RESOURCE: &str = include_str!("resource.yaml");
-/// The file that kubectl would name.
+/// The file name that the demo shows in kubectl-style error messages.
 const FILE: &str = "release.yaml";
 
-/// Returns the ruleset of the second and third act.
+/// Returns the ruleset for the second and third steps of the demo, which use the stricter profile.
 pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
     match policies.newest_ruleset() {
         Some(named) if covers_whole_demo(Some(named)) => named,
@@ -30,8 +31,12 @@ pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
     }
 }
 
-/// Tries all three. The policies are for the first.
-pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str) -> Result<(), SandboxError> {
+/// Runs the three steps of the demo, and records them in `trial`. `policies` applies only to the first step.
+pub(crate) async fn try_release(
+    trial: &mut Trial,
+    policies: Policies,
+    policies_name: &str,
+) -> Result<(), SandboxError> {
     let (release, mut tally) = (read_objects(RELEASE), Tally::default());
     let is_brief = answers_briefly(policies.newest_ruleset());
     let ruleset = Some(choose_ruleset(&policies));
@@ -40,7 +45,7 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
         Policies::pinned_profile(profile, ruleset).map_err(|_| SandboxError::NotLoaded("the second profile"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
     trial.add(TrialEvent::WebhookStarted(cluster.address()));
-    trial.add(TrialEvent::Stage(TrialStage::Release(by.to_owned())));
+    trial.add(TrialEvent::Stage(TrialStage::Release(policies_name.to_owned())));
     let first = apply_all(&mut cluster, &mut tally, &release).await?;
     let resources = apply_all(&mut cluster, &mut tally, &read_objects(RESOURCE)).await?;
     for applied in first.iter().filter(|applied| is_shown(applied, is_brief)) {
@@ -70,32 +75,32 @@ pub(crate) async fn try_release(trial: &mut Trial, policies: Policies, by: &str)
     Ok(())
 }
 
-/// The third act.
+/// Runs the third step of the demo: fixes the release as a user would, and applies it twice under the stricter profile.
 async fn try_fixed_release(
     trial: &mut Trial,
     tally: &mut Tally,
-    stricter: Policies,
+    stricter_policies: Policies,
     release: &[Value],
-    earlier: &[AppliedObject],
+    first_results: &[AppliedObject],
 ) -> Result<(), SandboxError> {
     trial.add(TrialEvent::Stage(TrialStage::Edited));
-    let is_brief = answers_briefly(stricter.newest_ruleset());
-    let fixed = fix_release(release, shows_bounded(stricter.newest_ruleset()));
+    let is_brief = answers_briefly(stricter_policies.newest_ruleset());
+    let fixed = fix_release(release, shows_bounded(stricter_policies.newest_ruleset()));
     for (before, after) in release.iter().zip(&fixed) {
         if let Some(change) = ObjectChange::between(before, after) {
             trial.object(describe_edit(&ObjectRef::of(after), change));
         }
     }
-    let mut cluster = Cluster::start(stricter, BTreeMap::new()).await?;
+    let mut cluster = Cluster::start(stricter_policies, BTreeMap::new()).await?;
     for stage in [TrialStage::Applied, TrialStage::AppliedAgain] {
         trial.add(TrialEvent::Stage(stage));
         let applied = apply_all(&mut cluster, tally, &fixed).await?;
-        add_later_objects(trial, &applied, earlier, is_brief);
+        add_later_objects(trial, &applied, first_results, is_brief);
     }
     Ok(())
 }
 
-/// What a person changes in an object.
+/// Returns the output entry that shows a user's manual edit of an object.
 fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     TriedObject {
         name: helm_order::kubectl_name(object),
@@ -108,15 +113,16 @@ fn describe_edit(object: &ObjectRef, change: ObjectChange) -> TriedObject {
     }
 }
 
-/// The short story leaves out the objects that nothing happens to.
+/// Returns false in brief output for an object that the webhook admits without a change or a message.
 fn is_shown(applied: &AppliedObject, is_brief: bool) -> bool {
     !is_brief || !verdict::passes_unchanged(applied)
 }
 
-/// Adds the objects of a later act. Warnings are only counted, since they would bury the denial.
-fn add_later_objects(trial: &mut Trial, all: &[AppliedObject], earlier: &[AppliedObject], is_brief: bool) {
-    for applied in all.iter().filter(|applied| is_shown(applied, is_brief)) {
-        let mut object = verdict::describe_without_repeats(FILE, applied, earlier);
+/// Adds the results of the demo's second or third step to `trial`. Warnings are counted instead of listed, because
+/// they would distract from the denial.
+fn add_later_objects(trial: &mut Trial, results: &[AppliedObject], first_results: &[AppliedObject], is_brief: bool) {
+    for applied in results.iter().filter(|applied| is_shown(applied, is_brief)) {
+        let mut object = verdict::describe_without_repeats(FILE, applied, first_results);
         let mut shown = Vec::new();
         if is_brief {
             object.remark.take_if(|remark| matches!(remark, Remark::Repeated { .. }));
@@ -136,22 +142,23 @@ fn add_later_objects(trial: &mut Trial, all: &[AppliedObject], earlier: &[Applie
     }
 }
 
-/// Reads the objects of a built-in file, in Helm's order.
-fn read_objects(text: &str) -> Vec<Value> {
-    let manifests = Manifests::parse(FILE, text);
+/// Parses the objects of a built-in YAML file, and sorts them in Helm's install order.
+fn read_objects(yaml: &str) -> Vec<Value> {
+    let manifests = Manifests::parse(FILE, yaml);
     let mut objects: Vec<Value> =
         manifests.documents.into_iter().map(|document| Arc::unwrap_or_clone(document.into_value())).collect();
     objects.sort_by_key(|object| helm_order::rank(&ObjectRef::of(object).kind));
     objects
 }
 
-/// Follows the refusal: it asks for a headless Service, and under `production` also for a third Sentinel.
-fn fix_release(release: &[Value], is_bounded: bool) -> Vec<Value> {
+/// Edits the demo release as the webhook's denial advises: makes the Service headless and, under the profile
+/// `production`, adds a third Sentinel.
+fn fix_release(release: &[Value], is_bounded_profile: bool) -> Vec<Value> {
     let mut fixed = release.to_vec();
     for object in &mut fixed {
         let (field, value) = match object.get("kind").and_then(Value::as_str) {
             Some("Service") => ("clusterIP", Value::from("None")),
-            Some("StatefulSet") if !is_bounded => ("replicas", Value::from(3)),
+            Some("StatefulSet") if !is_bounded_profile => ("replicas", Value::from(3)),
             _ => continue,
         };
         if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
@@ -166,13 +173,13 @@ async fn apply_all(
     tally: &mut Tally,
     objects: &[Value],
 ) -> Result<Vec<AppliedObject>, SandboxError> {
-    let mut all = Vec::new();
+    let mut results = Vec::new();
     for object in objects {
         if cluster.asks_about(&ObjectRef::of(object)) {
-            all.push(tally.apply(cluster, object).await?);
+            results.push(tally.apply(cluster, object).await?);
         } else {
             cluster.keep(object.clone());
         }
     }
-    Ok(all)
+    Ok(results)
 }

@@ -1,4 +1,4 @@
-//! The user's manifests: in order, each with its verdict, and in numbers.
+//! Sends the user's manifests to the local webhook in Helm's install order, and records each verdict and the totals.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,17 +16,17 @@ use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
-/// More objects than this that nothing happens to are counted instead of listed.
+/// The most unchanged objects, or skipped objects, that are listed individually. Above that, only a count is shown.
 const QUIET: usize = 12;
 
-/// An object's file and what became of it.
+/// The file that defines an object, and the result of applying the object.
 type Tried = (Arc<str>, AppliedObject);
 
-/// Tries them. False where there was nothing to read.
+/// Applies each group of manifests to its own simulated cluster. Returns false if there were no objects to apply.
 pub(super) async fn try_manifests(
     trial: &mut Trial,
     policies: Policies,
-    by: &str,
+    policies_name: &str,
     groups: Vec<Group>,
 ) -> Result<bool, SandboxError> {
     let mut sorted = Vec::new();
@@ -50,15 +50,17 @@ pub(super) async fn try_manifests(
     for diagnostic in sorted.iter().flat_map(|(_, objects)| find_missing_labels(&labelled, objects)) {
         trial.add(TrialEvent::Problem(diagnostic));
     }
-    let (mut tally, mut all) = (Tally::default(), Vec::new());
-    // Only kept, so that the webhook can look them up.
-    let mut aside = BTreeMap::new();
+    let (mut tally, mut all_results) = (Tally::default(), Vec::new());
+    // Counts the objects for which no webhook is registered. They are only stored, so that the webhook can look them
+    // up.
+    let mut unreviewed_by_kind = BTreeMap::new();
     for (index, (source, objects)) in sorted.into_iter().enumerate() {
         let mut cluster = Cluster::start(policies.clone(), namespaces.clone()).await?;
         if index == 0 {
             trial.add(TrialEvent::WebhookStarted(cluster.address()));
         }
-        let about = source.map_or_else(|| by.to_owned(), |file| format!("rendered from {file}, {by}"));
+        let about =
+            source.map_or_else(|| policies_name.to_owned(), |file| format!("rendered from {file}, {policies_name}"));
         trial.add(TrialEvent::Stage(TrialStage::Manifests(about)));
         let mut tried = Vec::new();
         for (file, object) in objects {
@@ -66,40 +68,40 @@ pub(super) async fn try_manifests(
             if cluster.asks_about(&name) {
                 tried.push((file, tally.apply(&mut cluster, &object).await?));
             } else {
-                *aside.entry(name.kind).or_insert(0) += 1;
+                *unreviewed_by_kind.entry(name.kind).or_insert(0) += 1;
                 cluster.keep(object);
             }
         }
         add_verdicts(trial, &tried);
-        all.extend(tried);
+        all_results.extend(tried);
     }
-    if !aside.is_empty() {
-        trial.add(TrialEvent::NotReviewed(aside));
+    if !unreviewed_by_kind.is_empty() {
+        trial.add(TrialEvent::NotReviewed(unreviewed_by_kind));
     }
-    trial.add(TrialEvent::Counted(count_results(&all)));
+    trial.add(TrialEvent::Counted(count_results(&all_results)));
     trial.add(tally.end(TrialInput::Manifests));
     Ok(true)
 }
 
-/// Finds the values of workloads that a real API server would refuse before it asks any webhook.
+/// Finds the values in workloads that a real API server would reject before it calls any webhook.
 fn find_refused(documents: &[Document]) -> Vec<Diagnostic> {
     let set = ManifestSet::of_documents(documents.to_vec());
     let workloads = set.workloads();
     [manifests::find_wrong_types(&workloads), manifests::find_misplaced(&workloads)].concat()
 }
 
-/// What policies would have to know of namespaces.
+/// Returns diagnostics for namespaces whose labels the policies need but the manifests don't provide.
 fn find_missing_labels(policies: &Policies, objects: &[(Arc<str>, Value)]) -> Vec<Diagnostic> {
-    let nothing = Snapshot::new();
+    let empty_inventory = Snapshot::new();
     let mut workloads = Vec::new();
     for (file, object) in objects {
-        workloads.extend(Workload::read(object, &nothing).map(|workload| (file, workload, object)));
+        workloads.extend(Workload::read(object, &empty_inventory).map(|workload| (file, workload, object)));
     }
     let read_from = workloads.iter().map(|(file, workload, object)| (*file, workload, *object));
     manifests::find_missing_labels(policies, read_from)
 }
 
-/// The Kubernetes objects among the documents, in Helm's order.
+/// Returns the Kubernetes objects among the documents, each with its file, in Helm's install order.
 fn sort_objects(documents: Vec<Document>) -> Vec<(Arc<str>, Value)> {
     let mut objects = Vec::new();
     for document in documents {
@@ -116,35 +118,35 @@ fn sort_objects(documents: Vec<Document>) -> Vec<(Arc<str>, Value)> {
 
 fn is_object(value: &Value) -> bool {
     let mut texts =
-        ["/apiVersion", "/kind", "/metadata/name"].iter().map(|at| value.pointer(at).and_then(Value::as_str));
+        ["/apiVersion", "/kind", "/metadata/name"].iter().map(|pointer| value.pointer(pointer).and_then(Value::as_str));
     texts.all(|text| text.is_some_and(|text| !text.is_empty()))
 }
 
-/// All verdicts in order. The objects that nothing happens to, and those that are not sent, are only counted where they
-/// are many.
-fn add_verdicts(trial: &mut Trial, tried: &[Tried]) {
-    let quiet = tried.iter().filter(|(_, applied)| verdict::passes_unchanged(applied)).count();
-    let away: Vec<&str> = tried.iter().filter_map(|(_, applied)| applied.kept_away.as_deref()).collect();
-    for (file, applied) in tried {
-        let is_counted = (quiet > QUIET && verdict::passes_unchanged(applied))
-            || (away.len() > QUIET && applied.kept_away.is_some());
+/// Adds the verdict of each object to `trial`, in order. Unchanged objects and objects that skipped the webhook are
+/// only counted if there are many.
+fn add_verdicts(trial: &mut Trial, results: &[Tried]) {
+    let unchanged = results.iter().filter(|(_, applied)| verdict::passes_unchanged(applied)).count();
+    let skip_reasons: Vec<&str> = results.iter().filter_map(|(_, applied)| applied.kept_away.as_deref()).collect();
+    for (file, applied) in results {
+        let is_counted = (unchanged > QUIET && verdict::passes_unchanged(applied))
+            || (skip_reasons.len() > QUIET && applied.kept_away.is_some());
         if !is_counted {
             trial.object(verdict::describe(file, applied));
         }
     }
-    if quiet > QUIET {
-        trial.add(TrialEvent::PassedUnchanged(quiet));
+    if unchanged > QUIET {
+        trial.add(TrialEvent::PassedUnchanged(unchanged));
     }
-    if away.len() > QUIET {
+    if skip_reasons.len() > QUIET {
         let mut reasons = BTreeMap::new();
-        for reason in away {
+        for reason in skip_reasons {
             *reasons.entry(reason.to_owned()).or_default() += 1;
         }
         trial.add(TrialEvent::KeptAway(reasons));
     }
 }
 
-fn count_results(tried: &[Tried]) -> TrialCounts {
+fn count_results(results: &[Tried]) -> TrialCounts {
     let mut counts = TrialCounts::default();
     for (_, applied) in tried {
         let is_refused = applied.refusal.is_some();

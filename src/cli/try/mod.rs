@@ -1,5 +1,5 @@
-//! `plimsoll try`: the main job with nothing installed. It starts the real webhook on loopback, asks it as an API server
-//! would about the demo release or the user's manifests, and shows each verdict.
+//! `plimsoll try`: shows the webhook at work without a cluster. It starts the real webhook on loopback, sends it the
+//! demo release or the user's manifests as an API server would, and prints each verdict.
 
 mod demo;
 mod manifests;
@@ -20,7 +20,7 @@ use super::output::print_text;
 use crate::report::{Trial, TrialStory};
 use crate::rules::ruleset::shares_settings;
 
-/// The exit code where there is nothing to try.
+/// The exit code if the input contains no Kubernetes object.
 const NOTHING: u8 = 3;
 const PATHS_HELP: &str =
     "Manifests, overlays and charts to try instead of the built-in release: files, folders, or `-` for standard input";
@@ -36,14 +36,16 @@ pub(crate) struct Try {
 }
 
 impl Try {
-    /// Tries, and prints what became of the objects. 0 whatever the webhook says; 3 where there is nothing to try.
+    /// Sends the objects to a local webhook and prints the results. The exit code is 0 whatever the verdicts are, and 3
+    /// if there are no objects.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         let settings = if self.input.names_paths() { self.input.load_settings()? } else { Settings::default() };
         let is_shared = shares_settings(settings.file.ruleset);
         let policy_args = if is_shared { self.policies.with_settings(&settings)? } else { self.policies.clone() };
         let policies = policy_args.load()?;
-        // The demo has three acts, and each names its own settings.
-        let by = if self.input.names_paths() { settings.trace(&policies).describe() } else { policy_args.name() };
+        // Each of the demo's three steps prints its own settings, so the demo needs only the name of the policies.
+        let policies_name =
+            if self.input.names_paths() { settings.trace(&policies).describe() } else { policy_args.name() };
         let demo_ruleset = demo::choose_ruleset(&policies);
         let mut trial = Trial::default();
         let mut manifests = None;
@@ -55,8 +57,8 @@ impl Try {
         let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
         let tried = runtime.block_on(async {
             match manifests {
-                Some(manifests) => manifests::try_manifests(&mut trial, policies, &by, manifests).await,
-                None => demo::try_release(&mut trial, policies, &by).await.map(|()| true),
+                Some(manifests) => manifests::try_manifests(&mut trial, policies, &policies_name, manifests).await,
+                None => demo::try_release(&mut trial, policies, &policies_name).await.map(|()| true),
             }
         });
         let options = policy_args.repeat_given(&settings.given);
@@ -69,7 +71,7 @@ impl Try {
     }
 }
 
-/// A panic's message may quote what was being read: the place is enough.
+/// Installs a panic hook that prints only the source location, because a panic message may quote the user's input.
 fn hide_panic_messages() {
     std::panic::set_hook(Box::new(|info| {
         let place = info.location().map_or_else(String::new, ToString::to_string);

@@ -1,4 +1,4 @@
-//! The user's files as `check` reads them: the plain manifests, and each overlay, chart or release that holds a Redis.
+//! Reads the user's files as `check` does: the plain manifests, and each overlay, chart or release that contains Redis.
 
 use std::sync::Arc;
 
@@ -9,14 +9,16 @@ use crate::manifests::{ManifestSet, Manifests, MessageLevel};
 use crate::policy::Policies;
 use crate::report::{Trial, TrialEvent};
 
-/// Objects that are applied to one cluster. Two overlays may give one name to different objects.
+/// Objects that are applied to one simulated cluster. Each overlay gets its own group, because two overlays may use the
+/// same name for different objects.
 pub(super) struct Group {
     pub(super) manifests: Manifests,
     /// The file of the overlay, chart or release; `None` for the plain manifests.
     pub(super) source: Option<Arc<str>>,
 }
 
-/// Reads and renders the named paths, and adds to the trial what could not be rendered.
+/// Reads and renders the paths on the command line, and adds to `trial` a problem for each input that can't be
+/// rendered.
 pub(super) fn read_groups(
     trial: &mut Trial,
     args: &ProjectArgs,
@@ -37,7 +39,7 @@ pub(super) fn read_groups(
         let source = manifests.documents.first().map(|document| Arc::clone(&document.file));
         groups.push(Group { manifests, source });
     }
-    // With nothing else to say, a source without a sign of Redis may be the one that the user meant.
+    // If no objects were found, report the sources that were skipped for lack of Redis: the user may have meant them.
     if groups.iter().all(|group| group.manifests.documents.is_empty()) {
         for diagnostic in project.unjudged.list_messages(&[MessageLevel::Skipped]) {
             trial.add(TrialEvent::Problem(diagnostic));

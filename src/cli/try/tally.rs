@@ -1,4 +1,4 @@
-//! How many reviews were sent, and what they took.
+//! Counts the admission reviews that `plimsoll try` sends, and the time that they take.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::report::{TrialEvent, TrialInput};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError};
 
-/// What was asked so far.
+/// The number and the total duration of the admission reviews sent so far.
 #[derive(Default)]
 pub(crate) struct Tally {
     reviews: usize,
@@ -15,17 +15,17 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Applies an object and counts what it took.
+    /// Applies an object to the simulated cluster, and adds the number and duration of its reviews to the totals.
     pub(crate) async fn apply(&mut self, cluster: &mut Cluster, object: &Value) -> Result<AppliedObject, SandboxError> {
-        let (took, before) = (cluster.took(), cluster.reviews());
+        let (duration_before, reviews_before) = (cluster.took(), cluster.reviews());
         let applied = cluster.apply(object).await?;
-        self.took += cluster.took().saturating_sub(took);
-        self.reviews += cluster.reviews() - before;
+        self.took += cluster.took().saturating_sub(duration_before);
+        self.reviews += cluster.reviews() - reviews_before;
         Ok(applied)
     }
 
-    /// The end of a trial of this.
-    pub(crate) fn end(&self, tried: TrialInput) -> TrialEvent {
-        TrialEvent::Ended { tried, reviews: self.reviews, took: self.took }
+    /// Returns the final event of a `plimsoll try` run, with the number and the duration of its reviews.
+    pub(crate) fn end(&self, input: TrialInput) -> TrialEvent {
+        TrialEvent::Ended { tried: input, reviews: self.reviews, took: self.took }
     }
 }

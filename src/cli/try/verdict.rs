@@ -1,16 +1,16 @@
-//! What is said of an object that was applied: its line, warnings, refusal and changes.
+//! Builds the output of `plimsoll try` for an applied object: its result, warnings, denial and changes.
 
 use crate::patch;
 use crate::report::{ApplyResult, Denial, ObjectChange, Remark, StoredAs, TriedObject, WebhookEffect};
 use crate::sandbox::{AppliedObject, helm_order};
 
-/// Whether nothing happens to an object.
+/// Returns true if the webhook admitted the object without a change, a warning or a note.
 pub(crate) fn passes_unchanged(applied: &AppliedObject) -> bool {
     let is_silent = applied.warnings.is_empty() && applied.notes.is_empty() && applied.kept_away.is_none();
     is_silent && applied.refusal.is_none() && applied.received == applied.patched
 }
 
-/// An object with everything that is said of it.
+/// Returns the full output for an applied object, with its warnings and its denial or changes.
 pub(crate) fn describe(file: &str, applied: &AppliedObject) -> TriedObject {
     let mut object = describe_result(applied);
     object.warnings.clone_from(&applied.warnings);
@@ -23,13 +23,18 @@ pub(crate) fn describe(file: &str, applied: &AppliedObject) -> TriedObject {
     object
 }
 
-/// An object whose warnings and changes are left out where an earlier stage showed them.
-pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earlier: &[AppliedObject]) -> TriedObject {
+/// Returns the output for an applied object, without the warnings and changes that `earlier_results` already showed.
+pub(crate) fn describe_without_repeats(
+    file: &str,
+    applied: &AppliedObject,
+    earlier_results: &[AppliedObject],
+) -> TriedObject {
     let mut object = describe_result(applied);
-    let before = earlier.iter().find(|other| other.object == applied.object);
+    let before = earlier_results.iter().find(|other| other.object == applied.object);
     let known = before.map_or(&[][..], |before| &before.warnings);
     let has_same_changes = before.is_some_and(|before| collect_changes(before) == collect_changes(applied));
-    // The warnings of the same fixes may count other replicas.
+    // With identical fixes, warnings count as repeated even if their text differs, since they may cite other replica
+    // counts.
     let is_repeated = has_same_changes && applied.refusal.is_none() && applied.warnings.len() <= known.len();
     for warning in &applied.warnings {
         if !is_repeated && !known.contains(warning) {
@@ -41,7 +46,7 @@ pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earl
     if object.denial.is_some() {
         object.remark = remark_repeated(known_warnings, 0);
     } else if applied.received == applied.patched {
-        // Nothing more is to say.
+        // The webhook changed nothing, so there is no remark or diff to show.
     } else if stored_as(applied) == StoredAs::Unchanged {
         object.remark = Some(Remark::ChangesStored);
     } else if has_same_changes {
@@ -53,7 +58,7 @@ pub(crate) fn describe_without_repeats(file: &str, applied: &AppliedObject, earl
     object
 }
 
-/// An object with its name, what became of it, and what the webhook could not be asked about.
+/// Returns the output for an applied object with only its name, its result and its notes on what could not be reviewed.
 fn describe_result(applied: &AppliedObject) -> TriedObject {
     TriedObject {
         name: helm_order::kubectl_name(&applied.object),
@@ -67,8 +72,8 @@ fn describe_result(applied: &AppliedObject) -> TriedObject {
 }
 
 fn apply_result(applied: &AppliedObject) -> ApplyResult {
-    if let Some(why) = &applied.kept_away {
-        return ApplyResult::KeptAway(why.clone());
+    if let Some(reason) = &applied.kept_away {
+        return ApplyResult::KeptAway(reason.clone());
     }
     if applied.refusal.is_some() {
         return ApplyResult::Refused;
@@ -99,9 +104,9 @@ fn describe_denial(file: &str, applied: &AppliedObject) -> Option<Denial> {
     Some(Denial { file: file.to_owned(), webhook: refusal.webhook.clone(), message: refusal.message.clone() })
 }
 
-/// How much of an earlier stage's output would be repeated.
-fn remark_repeated(warnings: usize, changes: usize) -> Option<Remark> {
-    (warnings + changes > 0).then_some(Remark::Repeated { warnings, changes })
+/// Returns a remark with the numbers of warnings and changes that are omitted as repeats; `None` if both are zero.
+fn remark_repeated(warning_count: usize, change_count: usize) -> Option<Remark> {
+    (warning_count + change_count > 0).then_some(Remark::Repeated { warnings: warning_count, changes: change_count })
 }
 
 fn collect_changes(applied: &AppliedObject) -> Vec<json_patch::PatchOperation> {
