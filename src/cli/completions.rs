@@ -1,4 +1,4 @@
-//! `plimsoll completions SHELL`: what makes a shell complete our commands and options.
+//! `plimsoll completions SHELL`: prints a shell's completion script for Plimsoll's commands and options.
 
 use std::process::ExitCode;
 
@@ -17,7 +17,7 @@ pub(crate) struct Completions {
 }
 
 impl Completions {
-    /// Prints the script for a program.
+    /// Prints the completion script of `program` for the chosen shell.
     pub(crate) fn run(&self, mut program: Command) -> Result<ExitCode, Failure> {
         let mut script = Vec::new();
         clap_complete::generate(self.shell, &mut program, "plimsoll", &mut script);

@@ -58,7 +58,7 @@ struct Create {
     name: Option<String>,
 }
 
-/// The value of `--for`.
+/// The value of `--for`: the time until the exception expires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Lifetime {
     Hours(u16),
@@ -66,7 +66,7 @@ enum Lifetime {
 }
 
 impl ExceptionCommand {
-    /// Prints it.
+    /// Prints the `RedisPolicyException` as YAML, and any warning to standard error.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         match self.what {
             What::Create(create) => {
@@ -81,7 +81,7 @@ impl ExceptionCommand {
 }
 
 impl Create {
-    /// The object; refused where it would be refused when it is applied.
+    /// Builds the `RedisPolicyException`. Fails if the webhook would reject that object.
     fn object(&self, now: Timestamp) -> Result<Value, Failure> {
         let (api_version, kind, workload) = self.workload()?;
         let expires = self.lifetime.format_end(now).map_err(|error| Failure::Usage(error.to_string()))?;
@@ -102,32 +102,35 @@ impl Create {
                 "expires": expires,
             },
         });
-        let written = object.clone();
+        let exception = object.clone();
         object["metadata"]["namespace"] = json!(self.home.as_deref().unwrap_or("default"));
         let policies = Policies::profile("baseline").map_err(|error| Failure::Run(error.to_string()))?;
         let diagnostics: Vec<String> = policies.review(&object).diagnostics.iter().map(ToString::to_string).collect();
-        if diagnostics.is_empty() { Ok(written) } else { Err(Failure::Usage(diagnostics.join("\n"))) }
+        if diagnostics.is_empty() { Ok(exception) } else { Err(Failure::Usage(diagnostics.join("\n"))) }
     }
 
-    /// What the author should know before anybody applies it.
+    /// Returns a warning if `--for` is longer than the time for which a policy honours an exception by default.
     fn warning(&self) -> Option<String> {
-        let what = format!(
+        let message = format!(
             "it may end sooner: a policy honours an exception for {EXCEPTION_DAYS} days from its creation, unless its \
              spec.exceptions.maxDays says otherwise ({MAX_EXCEPTION_DAYS} at most)"
         );
-        (self.lifetime.duration() > Lifetime::Days(EXCEPTION_DAYS).duration()).then_some(what)
+        (self.lifetime.duration() > Lifetime::Days(EXCEPTION_DAYS).duration()).then_some(message)
     }
 
+    /// Returns the API version, the kind and the name of the workload.
     fn workload(&self) -> Result<(&str, &str, &str), Failure> {
         let Some((kind, name)) = self.workload.split_once('/').filter(|(_, name)| !name.is_empty()) else {
-            let what = format!("`{}` does not name a workload; write it as sts/NAME", self.workload);
-            return Err(Failure::Usage(what));
+            let message = format!("`{}` does not name a workload; write it as sts/NAME", self.workload);
+            return Err(Failure::Usage(message));
         };
-        let known = Kind::named_in(kind, self.api_version.as_deref().unwrap_or_default());
-        match (&self.api_version, known) {
-            (Some(api_version), Some(known)) if known.is_of(api_version) => Ok((api_version, known.name, name)),
+        let known_kind = Kind::named_in(kind, self.api_version.as_deref().unwrap_or_default());
+        match (&self.api_version, known_kind) {
+            (Some(api_version), Some(known_kind)) if known_kind.is_of(api_version) => {
+                Ok((api_version, known_kind.name, name))
+            }
             (Some(api_version), _) => Ok((api_version, kind, name)),
-            (None, Some(known)) => Ok((known.api_version, known.name, name)),
+            (None, Some(known_kind)) => Ok((known_kind.api_version, known_kind.name, name)),
             (None, None) => Err(Failure::Usage(format!(
                 "the kind `{kind}` takes --api-version GROUP/VERSION; without it, write sts/NAME, deploy/NAME, ds/NAME or \
                  pod/NAME"
@@ -144,17 +147,18 @@ impl Lifetime {
         }
     }
 
-    /// Returns the value of `expires`: the time at which hours are over, or the day that begins after the last one.
+    /// Returns the value of `expires`: the exact end for a lifetime in hours, or the date after the last day for a
+    /// lifetime in days.
     fn format_end(self, now: Timestamp) -> Result<String, jiff::Error> {
-        let last = now.checked_add(self.duration())?;
+        let end = now.checked_add(self.duration())?;
         match self {
-            Self::Hours(_) => Ok(format!("{last:.0}")),
-            Self::Days(_) => Ok(Offset::UTC.to_datetime(last).date().tomorrow()?.to_string()),
+            Self::Hours(_) => Ok(format!("{end:.0}")),
+            Self::Days(_) => Ok(Offset::UTC.to_datetime(end).date().tomorrow()?.to_string()),
         }
     }
 }
 
-/// What is wrong with the value of `--for`.
+/// An invalid value of `--for`.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum LifetimeError {
     #[error("write it as 4h, 14d or 2w")]
@@ -197,12 +201,12 @@ mod tests {
 
     fn create(arguments: &str) -> Result<Value, String> {
         let now = Timestamp::from_second(1_802_734_200).map_err(|error| error.to_string())?; // 2027-02-15T23:30:00Z
-        let alone = Alone::try_parse_from(std::iter::once("create").chain(arguments.split(' ')));
-        alone.map_err(|error| error.to_string())?.create.object(now).map_err(|failure| failure.to_string())
+        let parsed = Alone::try_parse_from(std::iter::once("create").chain(arguments.split(' ')));
+        parsed.map_err(|error| error.to_string())?.create.object(now).map_err(|failure| failure.to_string())
     }
 
     #[test]
-    fn writes_what_would_be_accepted() {
+    fn builds_a_valid_exception() {
         let written =
             create("sts/ledger -n shop --rule maxmemory-missing --for 2w --reason migration --in platform").unwrap();
         insta::assert_snapshot!(serde_saphyr::to_string(&written).unwrap(), @r#"
@@ -225,13 +229,13 @@ mod tests {
     }
 
     #[test]
-    fn hours_do_not_wait_for_midnight() {
+    fn does_not_round_a_lifetime_in_hours_to_midnight() {
         let written = create("sts/ledger --rule maxmemory-missing --for 4h --reason outage").unwrap();
         assert_eq!(written["spec"]["expires"], "2027-02-16T03:30:00Z");
     }
 
     #[test]
-    fn refuses_what_would_be_refused() {
+    fn rejects_invalid_rules_workloads_and_lifetimes() {
         let wrong = |arguments: &str| create(arguments).unwrap_err();
         let rest = "--for 14d --reason x";
         assert!(wrong(&format!("sts/x --rule maxmemory-mising {rest}")).contains("did you mean `maxmemory-missing`?"));
@@ -245,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_the_kind_and_refuses_names_that_cannot_be() {
+    fn resolves_the_kind_and_rejects_invalid_names() {
         let rest = "--rule maxmemory-missing --for 14d --reason x";
         let workload = |text: &str| create(&format!("{text} {rest}")).map(|object| object["spec"]["workload"].clone());
         assert_eq!(workload("sts/x --api-version apps/v1").unwrap()["kind"], "StatefulSet");
@@ -262,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_cannot_be_is_reported_with_one_that_can() {
+    fn explains_why_a_lifetime_is_invalid() {
         assert_eq!(
             parse_lifetime("-3d").unwrap_err().to_string(),
             "an exception holds for an hour at least; write it as 4h, 14d or 2w"
@@ -280,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_policies_cap_is_warned_of() {
+    fn warns_of_a_lifetime_above_the_default_maximum() {
         let warning = |time: &str| {
             let arguments = ["create", "sts/x", "--for", time, "--rule", "maxmemory-missing", "--reason", "x"];
             Alone::try_parse_from(arguments).unwrap().create.warning()

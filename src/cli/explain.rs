@@ -19,7 +19,7 @@ pub(crate) struct Explain {
 }
 
 impl Explain {
-    /// Prints the page; for an id that no rule has, the ids that were perhaps meant.
+    /// Prints the documentation for the given name. For an unknown name, the error suggests similar names.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         if let Some(topic) = find_topic(&self.name)? {
             print_text(&topic)?;
@@ -30,12 +30,16 @@ impl Explain {
             return Ok(ExitCode::SUCCESS);
         }
         if let Some((policy, _)) = self.name.strip_prefix("custom/").and_then(|rest| rest.split_once('/')) {
-            let what = "is a custom rule: what it checks is in spec.customRules of RedisPolicy";
-            return Err(Failure::Usage(format!("`{}` {what} {policy}", self.name)));
+            let explanation = "is a custom rule: what it checks is in spec.customRules of RedisPolicy";
+            return Err(Failure::Usage(format!("`{}` {explanation} {policy}", self.name)));
         }
         let Some(entry) = rules::entry(&self.name) else {
-            let near = find_similar_ids(&self.name);
-            let guess = if near.is_empty() { String::new() } else { format!(" did you mean {}?", near.join(" or ")) };
+            let similar_ids = find_similar_ids(&self.name);
+            let guess = if similar_ids.is_empty() {
+                String::new()
+            } else {
+                format!(" did you mean {}?", similar_ids.join(" or "))
+            };
             return Err(Failure::Usage(format!(
                 "there is no rule `{}`;{guess} `plimsoll rules` lists them",
                 self.name
@@ -61,13 +65,13 @@ fn find_topic(name: &str) -> Result<Option<Topic>, Failure> {
     })
 }
 
-/// The rules and topics whose names are most like a word, at most three.
-fn find_similar_ids(word: &str) -> Vec<&'static str> {
-    let alike = |id: &str| similar::TextDiff::from_chars(word, id).ratio();
-    let all = rules::entries().map(|entry| entry.info.id).chain(NOTICES.iter().map(|notice| notice.id));
-    let all = all.chain(ALL_PROFILE_NAMES).chain(["profiles", "rulesets"]);
-    let mut ids: Vec<(f32, &'static str)> = all.map(|id| (alike(id), id)).collect();
-    ids.retain(|(alike, _)| *alike >= 0.6);
-    ids.sort_by(|one, other| other.0.total_cmp(&one.0));
+/// Returns up to three names of rules, notices or topics that resemble `name`, with the closest first.
+fn find_similar_ids(name: &str) -> Vec<&'static str> {
+    let similarity = |id: &str| similar::TextDiff::from_chars(name, id).ratio();
+    let known_ids = rules::entries().map(|entry| entry.info.id).chain(NOTICES.iter().map(|notice| notice.id));
+    let known_ids = known_ids.chain(ALL_PROFILE_NAMES).chain(["profiles", "rulesets"]);
+    let mut ids: Vec<(f32, &'static str)> = known_ids.map(|id| (similarity(id), id)).collect();
+    ids.retain(|(similarity, _)| *similarity >= 0.6);
+    ids.sort_by(|first, second| second.0.total_cmp(&first.0));
     ids.into_iter().take(3).map(|(_, id)| id).collect()
 }

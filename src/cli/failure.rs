@@ -1,18 +1,17 @@
-//! Why a command ends without having done its work.
+//! The error with which a command fails.
 
-/// What its exit code says: 1, it failed to run; 2, arguments, configuration or policies are wrong.
+/// The error of a command. The variant decides the exit code.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Failure {
-    /// It could not run.
+    /// The command failed at run time (exit code 1).
     #[error("{0}")]
     Run(String),
-    /// Arguments, configuration or policies are wrong.
+    /// The arguments, the configuration or the policies are invalid (exit code 2).
     #[error("{0}")]
     Usage(String),
 }
 
 impl Failure {
-    /// The exit code.
     pub(crate) fn code(&self) -> u8 {
         match self {
             Self::Run(_) => 1,

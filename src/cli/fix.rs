@@ -1,4 +1,4 @@
-//! `plimsoll fix`: applies the fixes that `check` names to the manifests themselves.
+//! `plimsoll fix`: edits the manifests to apply the fixes that `plimsoll check` reports.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
@@ -89,7 +89,7 @@ impl Fix {
             memory: self.memory.map(MemorySize::bytes),
             ..Selection::default()
         };
-        // A folder without settings may be somebody's home, with many repositories below it.
+        // A folder without plimsoll.toml may be the user's home directory, so editing it needs an explicit path.
         if self.input.falls_back_to_here(&settings) && settings.path.is_none() && !self.diff {
             let advice = "name what to edit: `plimsoll fix .` edits this folder, and `plimsoll fix --diff` shows how";
             return Err(Failure::Usage(advice.to_owned()));
@@ -103,7 +103,7 @@ impl Fix {
         let ruleset = policies.newest_ruleset();
         input.set_ruleset(ruleset);
         input.leave_out(settings.file.baseline.as_ref());
-        let judged_by = settings.trace(&policies).to_sentence();
+        let settings_summary = settings.trace(&policies).to_sentence();
         let stdin = read_stream(&input)?;
         let (mut outcome, has_unread) = match &stdin {
             Some(bytes) => {
@@ -114,40 +114,41 @@ impl Fix {
         };
         outcome.next_runs.add_held(&outcome.left);
         outcome.command = self.write_command(&input);
-        self.deliver(&mut outcome, stdin.as_deref(), &judged_by)?;
+        self.deliver(&mut outcome, stdin.as_deref(), &settings_summary)?;
         note_newer_ruleset(ruleset);
         let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
 
-    /// Returns the ids of `--rule`. With `--suggested`, the limit of `--memory` never comes without its maxmemory.
+    /// Returns the rule ids of `--rule`. With `--suggested` and `--memory`, a rule that sets the memory limit also
+    /// selects the rules that add a maxmemory.
     fn resolve_rules(&self) -> Result<Vec<String>, Failure> {
         let mut ids: Vec<String> =
             self.rule.iter().map(|id| resolve_rule(id, self.suggested)).collect::<Result<_, _>>()?;
         let has_limit =
             ids.iter().filter_map(|id| rules::entry(id)).any(|entry| entry.info.stage == Some(Stage::Limit));
         if has_limit && self.suggested && self.memory.is_some() {
-            let adding = rules::entries().filter(|entry| entry.info.adds_directive == Some(MAXMEMORY));
-            ids.extend(adding.map(|entry| entry.info.id.to_owned()));
+            let maxmemory_rules = rules::entries().filter(|entry| entry.info.adds_directive == Some(MAXMEMORY));
+            ids.extend(maxmemory_rules.map(|entry| entry.info.id.to_owned()));
         }
         Ok(ids)
     }
 
-    /// Writes the part that the commands for the held changes share with this one.
+    /// Formats the `plimsoll fix … --suggested` prefix of the commands that the summary offers for withheld changes.
     fn write_command(&self, input: &Input) -> String {
-        let mut words = vec![format!("plimsoll fix{} --suggested", self.arguments.write(input.paths()))];
-        words.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
-        words.extend(self.memory.map(|size| format!("--memory {size}")));
-        words.join(" ")
+        let mut arguments = vec![format!("plimsoll fix{} --suggested", self.arguments.write(input.paths()))];
+        arguments.extend(self.allows_unsafe.then(|| "--unsafe".to_owned()));
+        arguments.extend(self.memory.map(|size| format!("--memory {size}")));
+        arguments.join(" ")
     }
 
-    /// Prints the diff or the stream, or writes the files. Then prints the summary.
-    fn deliver(&self, outcome: &mut Outcome, stdin: Option<&[u8]>, judged_by: &str) -> Result<(), Failure> {
+    /// Prints the diff or the fixed standard input, or writes the fixed files. Then prints the summary.
+    fn deliver(&self, outcome: &mut Outcome, stdin: Option<&[u8]>, settings_summary: &str) -> Result<(), Failure> {
         let write_summary = if self.suggested && !self.details { write_short_summary } else { write_summary };
-        // The effects on running servers come first.
+        // The summary, with the effects on running servers, is printed before the line about the settings.
         let write_all = |page: &mut Page<'_>, outcome: &Outcome, tense| {
             write_summary(page, outcome, tense)?;
-            page.wrapped(judged_by, 0)
+            page.wrapped(settings_summary, 0)
         };
         if self.diff {
             print(|page| outcome.files.iter().try_for_each(|file| write_diff(page, file)))?;
@@ -167,7 +168,7 @@ impl Fix {
     }
 }
 
-/// Reads standard input; `None` if files are to be fixed.
+/// Reads standard input if the only path is `-`; `None` if the paths name files or folders.
 fn read_stream(input: &Input) -> Result<Option<Vec<u8>>, Failure> {
     if !input.paths().iter().any(|path| path.as_os_str() == "-") {
         return Ok(None);
@@ -178,7 +179,7 @@ fn read_stream(input: &Input) -> Result<Option<Vec<u8>>, Failure> {
     read_stdin().map(Some).map_err(|error| Failure::Run(format!("{STDIN}: {error}")))
 }
 
-/// Returns the outcome, and whether a document that may hold Redis could not be read.
+/// Fixes the manifests from standard input. The `bool` is true if a document that may contain Redis was unreadable.
 fn fix_stream(
     bytes: &[u8],
     input: &Input,
@@ -199,7 +200,8 @@ fn fix_stream(
     Ok((outcome, set.unread_redis > 0))
 }
 
-/// Returns the outcome, and whether anything that may hold Redis could not be read or rendered.
+/// Computes the fixes for the input's files. The `bool` is true if an input that may contain Redis could not be read or
+/// rendered.
 fn fix_paths(
     input: &Input,
     settings: &Settings,
@@ -218,7 +220,7 @@ fn fix_paths(
     Ok((fix_project(&mut project, &editable, &policies, selection), has_unread))
 }
 
-/// Refuses a `--workload` that names no object of the input.
+/// Fails if a `--workload` names no object in the manifests.
 fn check_workloads(sets: &[&ManifestSet], selection: &Selection) -> Result<(), Failure> {
     for wanted in &selection.workloads {
         if sets.iter().flat_map(|set| set.list_objects()).any(|(name, _)| name_workload(name) == *wanted) {
@@ -232,12 +234,13 @@ fn check_workloads(sets: &[&ManifestSet], selection: &Selection) -> Result<(), F
     Ok(())
 }
 
-/// Returns the present id of a rule that has a fix.
-fn resolve_rule(id: &str, suggests: bool) -> Result<String, Failure> {
+/// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under
+/// `--suggested`.
+fn resolve_rule(id: &str, allows_suggestions: bool) -> Result<String, Failure> {
     let fixable: Vec<&str> =
         rules::entries().filter(|entry| entry.info.stage.is_some()).map(|entry| entry.info.id).collect();
     let problem = match rules::entry(rules::resolve_alias(id)) {
-        Some(entry) if suggests || fixable.contains(&entry.info.id) => return Ok(entry.info.id.to_owned()),
+        Some(entry) if allows_suggestions || fixable.contains(&entry.info.id) => return Ok(entry.info.id.to_owned()),
         Some(_) => "has no automatic fix",
         None => "is not a rule",
     };

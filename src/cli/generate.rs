@@ -1,4 +1,4 @@
-//! `plimsoll generate`: what a cluster needs, from the same source as the engine.
+//! `plimsoll generate`: prints CRDs, RBAC roles, install manifests, alerts and other objects for a cluster.
 
 use std::process::ExitCode;
 
@@ -59,7 +59,7 @@ struct Rbac {
 }
 
 impl Generate {
-    /// Prints it.
+    /// Prints the documents of the chosen subcommand to standard output.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         match self.what {
             What::Values(values) => return values.run(),

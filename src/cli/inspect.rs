@@ -1,4 +1,4 @@
-//! `plimsoll inspect`: what was understood of manifests, with the origin of every value.
+//! `plimsoll inspect`: prints the model of each Redis workload in the manifests, with the origin of every value.
 
 use std::process::ExitCode;
 
@@ -16,7 +16,7 @@ use crate::report::{Format, Inspection, Model, ModelFacts};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Ruleset, Scene, ruleset};
 use crate::yaml::Diagnostic;
 
-/// Nothing readable.
+/// The exit code if no Kubernetes object could be read.
 const NOTHING: u8 = 3;
 
 #[derive(Debug, Args)]
@@ -47,20 +47,20 @@ fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspect
     let mut places = Vec::new();
     print_diagnostics(&find_misplaced(&workloads));
     print_diagnostics(&name_refused(&workloads));
-    for one in workloads.into_iter().filter(ManifestWorkload::is_made) {
-        let mut of_one = vec![Place::new(one.name().clone(), Pointer::root())];
-        of_one.extend(Model::places(&one.model_to_show()).into_iter().cloned());
-        places.push((one, of_one));
+    for workload in workloads.into_iter().filter(ManifestWorkload::is_made) {
+        let mut workload_places = vec![Place::new(workload.name().clone(), Pointer::root())];
+        workload_places.extend(Model::places(&workload.model_to_show()).into_iter().cloned());
+        places.push((workload, workload_places));
     }
     let mut wanted: Vec<(&ManifestWorkload, &Place)> = Vec::new();
-    for (workload, of_one) in &places {
-        wanted.extend(of_one.iter().map(|place| (workload, place)));
+    for (workload, workload_places) in &places {
+        wanted.extend(workload_places.iter().map(|place| (workload, place)));
     }
     let mut locations = locate_in_manifests(&wanted).into_iter();
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
     let mut models = Vec::with_capacity(places.len());
-    for (workload, of_one) in places {
-        let mut located = of_one.into_iter().map(|place| (place, locations.next().flatten()));
+    for (workload, workload_places) in places {
+        let mut located = workload_places.into_iter().map(|place| (place, locations.next().flatten()));
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
         let endpoint = Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).endpoint();
@@ -70,7 +70,7 @@ fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspect
     Inspection(models)
 }
 
-/// Says why resources have no model: their operator makes no workload of them.
+/// Returns diagnostics that explain why an operator creates no workload for a custom resource, which then has no model.
 fn name_refused(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     for refused in workloads.iter().filter(|workload| !workload.is_made()) {

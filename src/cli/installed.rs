@@ -1,10 +1,10 @@
-//! Notices on standard error about the cluster's own webhook. None of them changes an exit code.
+//! Notices on standard error about the webhook that is installed in the cluster. They never change the exit code.
 
 use super::args::diagnostics::print_diagnostics;
 use crate::policy::{Installed, Labels, MODE_LABEL, Mode, Policies, Reach, Target, explain_idle_label};
 use crate::yaml::Diagnostic;
 
-/// Prints the options that agree with the webhook, if this run has others.
+/// Prints a notice if this run's settings differ from the installed webhook's, with the options that would match.
 pub(super) fn note_other_settings(policies: &Policies, installed: Option<&Installed>) {
     let Some(Installed { defaults, .. }) = installed else { return };
     let own = policies.defaults();
@@ -19,15 +19,15 @@ pub(super) fn note_other_settings(policies: &Policies, installed: Option<&Instal
     print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
 }
 
-/// Prints the mode labels that have no effect, of the namespaces that `is_covered` chooses.
+/// Prints a notice for each namespace whose mode label has no effect. `includes_namespace` selects the namespaces.
 pub(super) fn note_idle_labels(
     policies: &Policies,
     reach: &Reach,
     installed: Option<&Installed>,
-    is_covered: impl Fn(&str) -> bool,
+    includes_namespace: impl Fn(&str) -> bool,
 ) {
     let mut notes = Vec::new();
-    for (namespace, labels) in policies.namespaces().iter().filter(|(namespace, _)| is_covered(namespace)) {
+    for (namespace, labels) in policies.namespaces().iter().filter(|(namespace, _)| includes_namespace(namespace)) {
         if let Some(reason) = find_idle_label(policies, reach, installed, namespace, labels) {
             notes.push(Diagnostic { message: format!("namespace {namespace}: {reason}"), ..Diagnostic::default() });
         }
@@ -43,12 +43,12 @@ fn find_idle_label(
     labels: &Labels,
 ) -> Option<String> {
     if installed.is_none() && labels.get(MODE_LABEL).is_some_and(|value| value == Mode::Enforce.name()) {
-        return None; // An installation that can't be read may select it.
+        return None; // The installation could not be read, and may enforce by this label.
     }
     let enforcing = installed.and_then(|installed| installed.enforce_label.as_ref());
     if let Some(label) = enforcing.filter(|label| label.is_among(labels)) {
-        if let Some(why) = reach.why_excluded(policies, namespace) {
-            return Some(format!("the label {label} has no effect: {why}"));
+        if let Some(reason) = reach.why_excluded(policies, namespace) {
+            return Some(format!("the label {label} has no effect: {reason}"));
         }
         let policy = policies.of(&Target::namespace(namespace));
         if policy.mode < Mode::Enforce {

@@ -1,4 +1,4 @@
-//! `plimsoll man`: the manual pages, made of what `--help` says.
+//! `plimsoll man`: generates manual pages from the `--help` texts.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -22,7 +22,7 @@ pub(crate) struct Man {
 }
 
 impl Man {
-    /// Prints one page of a program, or writes all.
+    /// Prints the manual page of one command, or with `--dir` writes the pages of all commands.
     pub(crate) fn run(&self, program: Command) -> Result<ExitCode, Failure> {
         let mut program = program.disable_help_subcommand(true);
         program.build();
@@ -36,17 +36,18 @@ impl Man {
     }
 }
 
-/// The command under its names, from the outside in.
-fn find_command<'a>(program: &'a Command, path: &[String]) -> Result<&'a Command, Failure> {
+/// Returns the subcommand of `program` at `command_path`, such as `["policy", "impact"]`.
+fn find_command<'a>(program: &'a Command, command_path: &[String]) -> Result<&'a Command, Failure> {
     let mut command = program;
-    for name in path {
-        let Some(below) = command.find_subcommand(name) else {
-            let all: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
-            let all = if all.is_empty() { "it has none".to_owned() } else { format!("one of {}", all.join(", ")) };
-            let above = command.get_bin_name().unwrap_or_else(|| command.get_name());
-            return Err(Failure::Usage(format!("`{above}` has no command `{name}`: {all}")));
+    for name in command_path {
+        let Some(subcommand) = command.find_subcommand(name) else {
+            let choices: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
+            let choices =
+                if choices.is_empty() { "it has none".to_owned() } else { format!("one of {}", choices.join(", ")) };
+            let parent = command.get_bin_name().unwrap_or_else(|| command.get_name());
+            return Err(Failure::Usage(format!("`{parent}` has no command `{name}`: {choices}")));
         };
-        command = below;
+        command = subcommand;
     }
     Ok(command)
 }
@@ -56,17 +57,17 @@ fn render_page(command: &Command) -> Result<Vec<u8>, Failure> {
     let mut page = Vec::new();
     let rendered = Page::new(command.clone()).source(source).manual("Plimsoll").render(&mut page);
     rendered.map_err(|error| Failure::Run(error.to_string()))?;
-    // The empty date has to be there, or what follows it would move up by one.
+    // The page's header needs an empty date argument, or the arguments after the date would shift by one position.
     Ok(String::from_utf8_lossy(&page).replacen(" 1  ", " 1 \"\" ", 1).into_bytes())
 }
 
 fn write_pages(program: &Command, folder: &Path) -> Result<(), Failure> {
     fs::create_dir_all(folder).map_err(|error| write_failure(folder, &error))?;
-    let mut all = vec![program];
-    while let Some(command) = all.pop() {
+    let mut pending = vec![program];
+    while let Some(command) = pending.pop() {
         let path = folder.join(Page::new(command.clone()).get_filename());
         fs::write(&path, render_page(command)?).map_err(|error| write_failure(&path, &error))?;
-        all.extend(command.get_subcommands());
+        pending.extend(command.get_subcommands());
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! `plimsoll generate manifests` and `generate audit`: the files of `deploy/` with the user's options applied.
 //!
-//! The Helm chart renders the same objects; `tests/it/chart` holds the two equal.
+//! The Helm chart renders the same objects, and `tests/it/chart` checks that both stay equal.
 
 use std::path::PathBuf;
 
@@ -25,7 +25,7 @@ const WEBHOOKS: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 const AUDIT_RBAC: &str = include_str!("../../deploy/audit/rbac.yaml");
 const AUDIT: &str = include_str!("../../deploy/audit/deployment.yaml");
 
-/// The namespace and the image that the files name.
+/// The namespace and the image that appear in the built-in manifests.
 const DEFAULT_NAMESPACE: &str = "plimsoll-system";
 const DEFAULT_IMAGE: &str = concat!("plimsoll:", env!("CARGO_PKG_VERSION"));
 
@@ -94,8 +94,9 @@ impl ManifestsCommand {
         self.mode.check_beside(self.enforce_label.as_ref())?;
         let bundle = self.read_bundle()?;
         let is_self_managed = bundle.is_none() && !self.cert_manager;
-        let files: &[&str] = if is_self_managed { &[RBAC, TLS, SERVER, WEBHOOKS] } else { &[RBAC, SERVER, WEBHOOKS] };
-        let mut objects = self.installation.objects(files)?;
+        let manifests: &[&str] =
+            if is_self_managed { &[RBAC, TLS, SERVER, WEBHOOKS] } else { &[RBAC, SERVER, WEBHOOKS] };
+        let mut objects = self.installation.objects(manifests)?;
         for object in &mut objects {
             if object["kind"] == "Deployment" {
                 if let Some(label) = &self.enforce_label {
@@ -118,7 +119,7 @@ impl ManifestsCommand {
             } else if object["webhooks"].is_array() {
                 self.configure_webhooks(object, bundle.as_deref());
             } else if object["kind"] == "PodDisruptionBudget" && !self.enforces_anywhere() {
-                // Requests pass without Plimsoll, so no drain waits for it.
+                // Requests are admitted while Plimsoll is down, so the PodDisruptionBudget need not block a node drain.
                 object["spec"]["maxUnavailable"] = json!("100%");
             }
         }
@@ -129,7 +130,7 @@ impl ManifestsCommand {
         matches!(self.mode, Mode::Enforce) || self.enforce_label.is_some()
     }
 
-    /// Reads the `caBundle`, if the user gives one.
+    /// Reads the `--ca-bundle` file and returns it base64-encoded, for `caBundle`; `None` if the option is not given.
     fn read_bundle(&self) -> Result<Option<String>, Failure> {
         let Some(file) = &self.ca_bundle else { return Ok(None) };
         let (name, text) = text_file::read(file, CERTIFICATES)?;
@@ -139,7 +140,7 @@ impl ManifestsCommand {
         Ok(Some(STANDARD.encode(text)))
     }
 
-    fn configure_webhooks(&self, configuration: &mut Value, bundle: Option<&str>) {
+    fn configure_webhooks(&self, configuration: &mut Value, ca_bundle: Option<&str>) {
         let namespace = &self.installation.namespace;
         if self.cert_manager {
             let certificate = json!(format!("{namespace}/plimsoll-tls"));
@@ -149,8 +150,8 @@ impl ManifestsCommand {
         excluded.dedup();
         for webhook in items(configuration, "/webhooks") {
             webhook["clientConfig"]["service"]["namespace"] = json!(namespace);
-            if let Some(bundle) = bundle {
-                webhook["clientConfig"]["caBundle"] = json!(bundle);
+            if let Some(ca_bundle) = ca_bundle {
+                webhook["clientConfig"]["caBundle"] = json!(ca_bundle);
             }
             if !self.enforces_anywhere() {
                 fail_open(webhook);
@@ -174,24 +175,24 @@ impl Installation {
     pub(crate) fn audit_objects(&self) -> Result<Vec<Value>, Failure> {
         let mut objects = self.objects(&[AUDIT_RBAC, AUDIT])?;
         for object in &mut objects {
-            for word in items(object, &format!("{CONTAINER}/args")) {
-                if has_prefix(word, "--lease-namespace=") {
-                    *word = json!(format!("--lease-namespace={}", self.namespace));
+            for argument in items(object, &format!("{CONTAINER}/args")) {
+                if has_prefix(argument, "--lease-namespace=") {
+                    *argument = json!(format!("--lease-namespace={}", self.namespace));
                 }
             }
         }
         Ok(objects)
     }
 
-    /// Returns the namespace and the objects of these files, with the options applied.
-    fn objects(&self, files: &[&str]) -> Result<Vec<Value>, Failure> {
+    /// Returns the Namespace and the objects in the YAML `manifests`, with the installation options applied.
+    fn objects(&self, manifests: &[&str]) -> Result<Vec<Value>, Failure> {
         warn_of_unknown(self.ruleset);
-        // Fail here rather than in the Pods.
+        // An invalid profile fails here, rather than later when the Pods start.
         Policies::pinned_profile(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
             .map_err(|error| Failure::Usage(error.to_string()))?;
         let mut objects = self.namespace_objects()?;
-        for file in files {
-            for mut object in parse(file)? {
+        for manifest in manifests {
+            for mut object in parse(manifest)? {
                 self.move_to_namespace(&mut object);
                 if object["kind"] == "Deployment" {
                     self.configure_deployment(&mut object);
@@ -202,7 +203,8 @@ impl Installation {
         Ok(objects)
     }
 
-    /// Only Plimsoll's own namespace gets Pod Security `restricted`: in another, the label could stop other Pods.
+    /// Returns the Namespace to create, unless it is `default` or `kube-*`. Only `plimsoll-system` gets the Pod
+    /// Security label `restricted`, because in another namespace the label could block other Pods.
     fn namespace_objects(&self) -> Result<Vec<Value>, Failure> {
         match self.namespace.as_str() {
             DEFAULT_NAMESPACE => parse(NAMESPACE),
@@ -242,7 +244,7 @@ impl Installation {
     }
 }
 
-/// A text that can't name a namespace.
+/// The error for a string that is not a valid namespace name.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a namespace has up to 63 lower-case letters, digits and inner hyphens")]
 pub(super) struct NamespaceError;
@@ -251,11 +253,12 @@ pub(super) fn parse_namespace(text: &str) -> Result<String, NamespaceError> {
     if is_label(text) { Ok(text.to_owned()) } else { Err(NamespaceError) }
 }
 
-fn parse(file: &str) -> Result<Vec<Value>, Failure> {
-    serde_saphyr::from_multiple(file).map_err(|error| Failure::Run(format!("a built-in manifest is invalid: {error}")))
+fn parse(yaml: &str) -> Result<Vec<Value>, Failure> {
+    serde_saphyr::from_multiple(yaml).map_err(|error| Failure::Run(format!("a built-in manifest is invalid: {error}")))
 }
 
-/// Lets requests pass without an answer. The retry stays registered without rules, and so keeps its `caBundle`.
+/// Makes the API server admit requests when the webhook does not answer. The retry webhook loses its rules but stays
+/// registered, so that it keeps its `caBundle`.
 fn fail_open(webhook: &mut Value) {
     webhook["failurePolicy"] = json!("Ignore");
     if webhook["name"] == RETRY
@@ -283,14 +286,14 @@ fn fail_closed_by_label(webhooks: Vec<Value>, label: &EnforceLabel) -> Vec<Value
     scoped
 }
 
-fn select_namespaces(mut webhook: Value, operator: &str, label: &EnforceLabel) -> Value {
+fn select_namespaces(mut webhook: Value, selector_operator: &str, label: &EnforceLabel) -> Value {
     if let Some(requirements) = webhook["namespaceSelector"]["matchExpressions"].as_array_mut() {
-        requirements.push(json!({"key": label.key, "operator": operator, "values": [label.value]}));
+        requirements.push(json!({"key": label.key, "operator": selector_operator, "values": [label.value]}));
     }
     webhook
 }
 
-/// Replaces the mounted certificate with the one that Plimsoll keeps in its Secret.
+/// Replaces the Deployment's mounted certificate with the certificate that Plimsoll manages in its own Secret.
 fn use_self_managed_certificate(deployment: &mut Value) {
     for (parent, field) in [(POD, "volumes"), (CONTAINER, "volumeMounts")] {
         if let Some(fields) = deployment.pointer_mut(parent).and_then(Value::as_object_mut) {
@@ -298,12 +301,12 @@ fn use_self_managed_certificate(deployment: &mut Value) {
         }
     }
     if let Some(args) = args_of(deployment) {
-        args.retain(|word| !has_prefix(word, "--tls-"));
+        args.retain(|argument| !has_prefix(argument, "--tls-"));
         args.extend(SELF_MANAGED_ARGS.map(Value::from));
     }
 }
 
-/// Inserts an option right after the subcommand.
+/// Inserts `option` into the container's `args`, right after the subcommand.
 fn insert_option(deployment: &mut Value, option: &str) {
     if let Some(args) = args_of(deployment) {
         args.insert(1, json!(option));
@@ -314,11 +317,11 @@ fn args_of(deployment: &mut Value) -> Option<&mut Vec<Value>> {
     deployment.pointer_mut(CONTAINER)?.get_mut("args")?.as_array_mut()
 }
 
-/// Returns the items of the list at a JSON pointer; none if there is no such list.
+/// Returns the items of the array at a JSON pointer; an empty slice if there is no such array.
 fn items<'a>(object: &'a mut Value, pointer: &str) -> &'a mut [Value] {
     object.pointer_mut(pointer).and_then(Value::as_array_mut).map(Vec::as_mut_slice).unwrap_or_default()
 }
 
-fn has_prefix(word: &Value, prefix: &str) -> bool {
-    word.as_str().is_some_and(|word| word.starts_with(prefix))
+fn has_prefix(argument: &Value, prefix: &str) -> bool {
+    argument.as_str().is_some_and(|argument| argument.starts_with(prefix))
 }

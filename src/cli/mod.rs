@@ -144,7 +144,7 @@ enum Command {
     Man(man::Man),
 }
 
-/// Runs the command that the arguments of this process name.
+/// Parses the command line of this process, runs the chosen command, and returns its exit code.
 #[must_use]
 pub fn run() -> ExitCode {
     if let Some(code) = answer_as_helm() {
@@ -197,25 +197,25 @@ mod tests {
 
     use super::*;
 
-    /// The program and all commands in it.
-    fn all() -> Vec<Command> {
+    /// Returns the root command and all nested subcommands, except `help`.
+    fn list_all_commands() -> Vec<Command> {
         let mut program = Plimsoll::command();
         program.build();
-        let mut all = vec![program];
+        let mut commands = vec![program];
         let mut next = 0;
-        while let Some(command) = all.get(next) {
-            let below: Vec<Command> =
-                command.get_subcommands().filter(|one| one.get_name() != "help").cloned().collect();
-            all.extend(below);
+        while let Some(command) = commands.get(next) {
+            let subcommands: Vec<Command> =
+                command.get_subcommands().filter(|subcommand| subcommand.get_name() != "help").cloned().collect();
+            commands.extend(subcommands);
             next += 1;
         }
-        all
+        commands
     }
 
     #[test]
-    fn whatever_can_be_typed_has_help() {
+    fn every_command_and_argument_has_help() {
         Plimsoll::command().debug_assert();
-        for command in all() {
+        for command in list_all_commands() {
             let name = command.get_bin_name().unwrap_or_default().to_owned();
             assert!(command.get_about().is_some(), "{name}");
             for argument in command.get_arguments() {
@@ -224,7 +224,8 @@ mod tests {
                 if !argument.get_action().takes_values() {
                     continue;
                 }
-                // What clap makes up of the name of a field says nothing.
+                // Each value needs an explicit `value_name`, because the name that clap derives from the field is
+                // unhelpful.
                 let values: Vec<&str> = argument.get_value_names().into_iter().flatten().map(|name| &**name).collect();
                 assert!(
                     values.iter().all(|value| !value.contains('_')) && !values.is_empty(),
@@ -234,17 +235,17 @@ mod tests {
         }
     }
 
-    /// In a terminal of 80 columns nothing is wider, but for what can't be broken: the usage line.
+    /// No help line is wider than the terminal, except the usage line, which can't be wrapped.
     #[test]
     fn help_fits_the_terminal() {
-        for command in all() {
+        for command in list_all_commands() {
             let name = command.get_bin_name().unwrap_or_default().to_owned();
             for (columns, widest_usage) in [(80, 100), (100, 100)] {
                 let mut command = command.clone().term_width(columns);
                 for help in [command.render_long_help().to_string(), command.render_help().to_string()] {
                     for line in help.lines() {
-                        let room = if line.starts_with("Usage: ") { widest_usage } else { columns };
-                        assert!(line.chars().count() <= room, "{name} at {columns}: {line}");
+                        let max_width = if line.starts_with("Usage: ") { widest_usage } else { columns };
+                        assert!(line.chars().count() <= max_width, "{name} at {columns}: {line}");
                     }
                 }
             }

@@ -1,4 +1,4 @@
-//! Printing: colours only on a terminal, and its width. A closed pipe is not a failure.
+//! Prints to standard output, with colours and wrapping only on a terminal. A closed pipe is not an error.
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal as _, Write};
 
@@ -13,7 +13,7 @@ pub(crate) fn print_report<R: ToText + ToJson + ?Sized>(format: Format, report: 
     print(|page| report::write(format, report, page))
 }
 
-/// Prints a report that is for people alone.
+/// Prints a report that has only a human-readable format.
 pub(crate) fn print_text(report: &impl ToText) -> Result<(), Failure> {
     print(|page| report.write_text(page))
 }
@@ -29,23 +29,25 @@ pub(crate) fn print_document(document: &impl Serialize) -> Result<(), Failure> {
     print_bytes(format!("---\n{}", format_yaml(document)?).as_bytes())
 }
 
-/// A YAML document that ends in a newline.
+/// Serializes `document` as YAML that ends in one newline.
 fn format_yaml(document: &impl Serialize) -> Result<String, Failure> {
     let text = serde_saphyr::to_string(document).map_err(|error| Failure::Run(error.to_string()))?;
     Ok(format!("{}\n", text.trim_end()))
 }
 
-/// Prints to standard output; `NO_COLOR` and pipes get no colours.
+/// Calls `write` with a `Page` on standard output. Colours are stripped under `NO_COLOR` and for pipes.
 pub(crate) fn print(write: impl FnOnce(&mut Page<'_>) -> io::Result<()>) -> Result<(), Failure> {
     let width = io::stdout().is_terminal().then(textwrap::termwidth);
-    // The buffer is below the stream that strips colours, which writes piece by piece to a line-buffered output.
+    // `AutoStream` strips colours with many small writes, so it gets a large buffer in front of the line-buffered
+    // stdout.
     let (colours, buffered) = (AutoStream::choice(&io::stdout()), BufWriter::with_capacity(64 << 10, io::stdout()));
     let mut out = BufWriter::new(AutoStream::new(Box::new(buffered) as Box<dyn Write>, colours));
     let written = write(&mut Page::new(&mut out, width));
     end_printing(written.and_then(|()| out.flush()))
 }
 
-/// `plimsoll check | head` ends well.
+/// Converts a write error into a command error, but ignores a broken pipe, so that `plimsoll check | head` does not
+/// fail.
 fn end_printing(result: io::Result<()>) -> Result<(), Failure> {
     match result {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(Failure::Run(format!("can't print: {error}"))),

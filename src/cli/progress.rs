@@ -1,6 +1,6 @@
 //! A progress bar on standard error, if that is a terminal and a command takes more than a second.
 //!
-//! There is one terminal, so there is one bar for the process. Without a [`Progress`] the functions here draw nothing.
+//! The process has one global bar, as it has one terminal. Without a live [`ProgressGuard`], no bar is drawn.
 
 use std::io::{self, IsTerminal as _};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,7 +11,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::manifests::count_parallel_work;
 
-/// Shorter runs show nothing.
+/// The delay before the progress bar appears, so that short runs show no bar.
 const DELAY: Duration = Duration::from_secs(1);
 const TICK: Duration = Duration::from_millis(100);
 const WITH_BAR: &str = "{spinner} {msg} [{bar:30}] {percent}% {elapsed}";
@@ -20,23 +20,24 @@ const WITHOUT_BAR: &str = "{spinner} {msg} {elapsed}";
 static STATE: Mutex<Option<State>> = Mutex::new(None);
 
 struct State {
-    /// Draws only when it is changed.
+    /// The progress bar, which redraws only when it is changed.
     bar: ProgressBar,
-    /// `None` until the first stage: a credential plugin may prompt before it.
+    /// The name of the current stage. While it is `None`, no bar is drawn, because a credential plugin may still
+    /// prompt.
     stage: Option<&'static str>,
-    /// The items of work that were done before this stage.
+    /// The number of work items that were finished before the current stage began.
     done_before: usize,
     is_drawn: bool,
 }
 
-/// Shows the bar until it is dropped or [`finish`] is called.
+/// A guard that shows the progress bar until the guard is dropped or [`remove_bar`] is called.
 pub(super) struct Progress(());
 
 impl Progress {
     pub(super) fn start() -> Self {
         if io::stderr().is_terminal() {
             *lock() = Some(State { bar: ProgressBar::no_length(), stage: None, done_before: 0, is_drawn: false });
-            // Without a thread the command runs without a bar.
+            // If the thread can't be spawned, the command runs without a progress bar.
             let _ = thread::Builder::new().name("progress".to_owned()).spawn(draw_until_finished);
         }
         Self(())
@@ -49,7 +50,7 @@ impl Drop for Progress {
     }
 }
 
-/// Names the work that starts now.
+/// Shows `name` beside the progress bar, and restarts the bar from zero.
 pub(super) fn stage(name: &'static str) {
     if let Some(state) = lock().as_mut() {
         state.stage = Some(name);
@@ -57,7 +58,7 @@ pub(super) fn stage(name: &'static str) {
     }
 }
 
-/// Hides the bar while something else is printed.
+/// Hides the progress bar while `print` runs.
 pub(super) fn suspend(print: impl FnOnce()) {
     match lock().as_ref() {
         Some(state) if state.is_drawn => state.bar.suspend(print),
@@ -65,7 +66,7 @@ pub(super) fn suspend(print: impl FnOnce()) {
     }
 }
 
-/// Removes the bar for good.
+/// Removes the progress bar permanently.
 pub(super) fn finish() {
     if let Some(state) = lock().take() {
         if !state.is_drawn {
@@ -85,15 +86,16 @@ fn draw_until_finished() {
 impl State {
     fn draw(&mut self) {
         let Some(stage) = self.stage else { return };
-        let (done, all) = count_parallel_work();
-        let template = if done < all { WITH_BAR } else { WITHOUT_BAR };
+        let (done, total) = count_parallel_work();
+        let template = if done < total { WITH_BAR } else { WITHOUT_BAR };
         if let Ok(style) = ProgressStyle::with_template(template) {
             self.bar.set_style(style.progress_chars("=> "));
         }
-        let [done, all] = [done, all].map(|count| u64::try_from(count.saturating_sub(self.done_before)).unwrap_or(0));
+        let [done, total] =
+            [done, total].map(|count| u64::try_from(count.saturating_sub(self.done_before)).unwrap_or(0));
         self.bar.set_message(stage);
         self.bar.update(|state| {
-            state.set_len(all);
+            state.set_len(total);
             state.set_pos(done);
         });
         self.bar.tick();

@@ -1,11 +1,11 @@
-//! The notes on purposes that have no effect.
+//! Prints notes about declared purposes (cache, queue or store) that have no effect.
 
 use super::args::diagnostics::print_note;
 use crate::manifests::{ManifestSet, Project, is_declared_in};
 use crate::policy::{Declaration, Policies, Target};
 use crate::rules::ruleset::{self, Ruleset};
 
-/// Names the workloads in plimsoll.toml that are not among the manifests.
+/// Prints a note for each workload that a `[[purpose]]` entry of plimsoll.toml names but the manifests lack.
 pub(super) fn note_unmatched(project: &Project, declarations: &[Declaration]) {
     for declaration in declarations {
         for name in &declaration.workloads {
@@ -17,7 +17,7 @@ pub(super) fn note_unmatched(project: &Project, declarations: &[Declaration]) {
     }
 }
 
-/// Says so if the ruleset ignores the purpose of one of these servers.
+/// Prints a note if a workload has a purpose, but the ruleset of its policy is too old to use purposes.
 pub(super) fn note_ignored_purposes<'a>(sets: impl IntoIterator<Item = &'a ManifestSet>, policies: &Policies) {
     if !policies.any(|policy| !ruleset::follows_purposes(policy.ruleset)) {
         return;
@@ -30,7 +30,7 @@ pub(super) fn note_ignored_purposes<'a>(sets: impl IntoIterator<Item = &'a Manif
     }
 }
 
-/// Says that a declared purpose waits for its ruleset.
+/// Prints a note that declared purposes take effect only under a newer ruleset, and names that ruleset.
 pub(super) fn note_older_ruleset() {
     let ruleset = Ruleset::first_with(ruleset::follows_purposes);
     print_note(format!("declared purposes change no value yet; name ruleset {ruleset}"));

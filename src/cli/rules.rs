@@ -1,4 +1,4 @@
-//! `plimsoll rules`: the table of all.
+//! `plimsoll rules`: prints a table of all rules.
 
 use std::process::ExitCode;
 
@@ -39,7 +39,7 @@ fn list_groups() -> PossibleValuesParser {
     PossibleValuesParser::new(groups)
 }
 
-/// The shipped profiles by name, with the full action of every rule.
+/// Returns the shipped profiles with their names, under the current ruleset, so that no rule's action is capped.
 pub(crate) fn load_profiles() -> Result<Vec<(&'static str, Policies)>, Failure> {
     let mut profiles = Vec::new();
     for name in PROFILE_NAMES {

@@ -1,4 +1,4 @@
-//! `plimsoll serve`: the webhook as a process. Flags and environment become a server's configuration; signals end it.
+//! `plimsoll serve`: configures the webhook server from flags and environment variables, and runs it until a signal.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -24,10 +24,10 @@ use crate::kubernetes::Quantity;
 use crate::policy::{EnforceLabel, Policies};
 use crate::rules::Ruleset;
 
-/// Threads for reviews of large objects and for reading certificates; each may hold one such object.
+/// The number of threads that review large objects and read certificates. Each may keep one large object in memory.
 const BLOCKING_THREADS: usize = 8;
 
-/// With less than this not even the usual reviews fit.
+/// The smallest `--memory-budget`, in bytes. With less, even ordinary admission requests would not fit.
 const MIN_MEMORY_BUDGET: usize = 8 << 20;
 
 /// Every flag has an environment variable; the flag wins.
@@ -81,9 +81,9 @@ pub(crate) struct Serve {
     print_config: bool,
 }
 
-fn refuse_latest(ruleset: clap::Arg) -> clap::Arg {
+fn refuse_latest(ruleset_option: clap::Arg) -> clap::Arg {
     let help = "The version whose rules the profile enforces, such as 0.7; without it, rules after 0.1 warn at most";
-    ruleset.value_parser(str::parse::<Ruleset>).help(help).long_help(None)
+    ruleset_option.value_parser(str::parse::<Ruleset>).help(help).long_help(None)
 }
 
 impl Serve {
@@ -103,14 +103,14 @@ impl Serve {
         let runtime = runtime.enable_all().max_blocking_threads(BLOCKING_THREADS).build();
         let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
         let result = runtime.block_on(self.serve(policies, certificate));
-        runtime.shutdown_background(); // A review that computes past its deadline must not hold the process.
+        runtime.shutdown_background(); // A review that runs past its deadline must not delay the exit.
         result.map(|()| ExitCode::SUCCESS)
     }
 
     async fn serve(&self, policies: Policies, certificate: Certificate) -> Result<(), Failure> {
-        let cannot = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
-        let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
-        let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
+        let signal_error = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
+        let mut terminate = signal(SignalKind::terminate()).map_err(signal_error)?;
+        let mut interrupt = signal(SignalKind::interrupt()).map_err(signal_error)?;
         let client = self.client().await?;
         let names = self.managed.names(client.default_namespace());
         let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
@@ -162,12 +162,13 @@ impl Serve {
     }
 
     fn limits(&self) -> Limits {
-        let usual = Limits::default();
-        let memory_budget = self.memory_budget.or_else(|| Some(memory_limit()? / 2)).unwrap_or(usual.memory_budget);
-        Limits { shutdown_delay: Duration::from_secs(self.shutdown_delay.into()), memory_budget, ..usual }
+        let defaults = Limits::default();
+        let memory_budget = self.memory_budget.or_else(|| Some(memory_limit()? / 2)).unwrap_or(defaults.memory_budget);
+        Limits { shutdown_delay: Duration::from_secs(self.shutdown_delay.into()), memory_budget, ..defaults }
     }
 
-    /// What is watched in the cluster: all policy objects; with policies from files, only what those need.
+    /// Starts watching the cluster's policy objects. If the policies come from files, watches only the Namespaces, or
+    /// returns `None` if the policies don't need them.
     async fn watch_policies(&self, client: &Client, policies: &Policies) -> Option<PolicyWatch> {
         if !self.policies.are_files() {
             return Some(PolicyWatch::start_for_cluster(client.clone(), policies.clone()).await);
@@ -180,23 +181,24 @@ impl Serve {
 
     fn certificate(&self) -> Result<Certificate, Failure> {
         if self.managed.is_given() {
-            return Ok(Certificate::Loopback); // No webhook trusts it; the Secret's replaces it.
+            return Ok(Certificate::Loopback); // An untrusted placeholder until the Secret's certificate is loaded.
         }
         let (Some(certificate), Some(key)) = (self.tls_cert.clone(), self.tls_key.clone()) else {
-            let what = "the API server calls webhooks over TLS only: give --tls-cert FILE and --tls-key FILE, or --tls-secret NAME";
-            return Err(Failure::Usage(what.to_owned()));
+            let message = "the API server calls webhooks over TLS only: give --tls-cert FILE and --tls-key FILE, or --tls-secret NAME";
+            return Err(Failure::Usage(message.to_owned()));
         };
         Ok(Certificate::Files { certificate, key })
     }
 
-    /// The API server waits for us: what fails is unknown at once, and not asked again.
+    /// Connects to the API server without retries. An admission request is waiting for each look-up, so a failed
+    /// look-up counts as unknown at once.
     async fn client(&self) -> Result<Client, Failure> {
         let connection = Connection { kubeconfig: self.kubeconfig.clone(), ..Connection::default() };
         connection.connect().await.map_err(|error| Failure::Usage(error.to_string()))
     }
 }
 
-/// Looks after a managed certificate, if there is one. Never returns.
+/// Maintains the managed certificate, if there is one. Never returns.
 async fn lead(leader: Option<&mut CertificateLeader>) {
     match leader {
         Some(leader) => leader.run().await,
@@ -215,17 +217,17 @@ async fn resign(leader: Option<CertificateLeader>) {
 #[error("write an amount of memory, 8Mi or more")]
 struct MemoryBudgetError;
 
-/// An amount as Kubernetes writes it, such as `48Mi`.
+/// Parses `--memory-budget`, a Kubernetes quantity such as `48Mi`, into bytes.
 fn parse_bytes(text: &str) -> Result<usize, MemoryBudgetError> {
     let bytes = Quantity::parse(text).ok().and_then(|amount| usize::try_from(amount.bytes()?).ok());
     bytes.filter(|bytes| *bytes >= MIN_MEMORY_BUDGET).ok_or(MemoryBudgetError)
 }
 
-/// The memory limit of the container that this runs in, in bytes; nothing where there is none.
+/// Returns the cgroup memory limit of this process's container, in bytes; `None` if there is no limit.
 fn memory_limit() -> Option<usize> {
     let files = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
     let limit: u64 = files.iter().find_map(|file| fs::read_to_string(file).ok())?.trim().parse().ok()?;
-    // The first version of control groups writes "none" as a number that no machine has.
+    // cgroup v1 reports "no limit" as a number that is larger than any machine's memory.
     usize::try_from(limit).ok().filter(|_| limit < 1 << 50)
 }
 
@@ -245,14 +247,14 @@ mod tests {
     }
 
     #[track_caller]
-    fn refuses(arguments: &[&str], part: &str) {
+    fn refuses(arguments: &[&str], expected_message: &str) {
         let failure = serve(arguments).run().unwrap_err();
         assert_eq!(failure.code(), 2);
-        assert!(failure.to_string().contains(part), "{failure}");
+        assert!(failure.to_string().contains(expected_message), "{failure}");
     }
 
     #[test]
-    fn usage_errors_end_it_before_anything_starts() {
+    fn rejects_invalid_options_before_starting() {
         refuses(&[], "--tls-cert FILE and --tls-key FILE");
         refuses(&["--profile", "strict"], "`strict` does not exist");
         refuses(&["--policy", "absent.yaml"], "absent.yaml");
@@ -261,11 +263,11 @@ mod tests {
     }
 
     #[test]
-    fn a_managed_certificate_takes_all_three_names_and_no_files() {
+    fn managed_certificate_requires_all_three_names_and_no_files() {
         let names = ["serve", "--tls-secret=a", "--tls-service=b", "--webhook-configuration=c"];
         assert!(Alone::try_parse_from(names).is_ok());
-        for left_out in 1..names.len() {
-            assert!(Alone::try_parse_from([&names[..left_out], &names[left_out + 1..]].concat()).is_err());
+        for omitted in 1..names.len() {
+            assert!(Alone::try_parse_from([&names[..omitted], &names[omitted + 1..]].concat()).is_err());
         }
         for more in ["--tls-cert=a.crt", "--tls-key=a.key", "--namespace=A.b"] {
             assert!(Alone::try_parse_from([&names[..], &[more]].concat()).is_err(), "{more}");
@@ -273,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_in_a_policy_has_its_line() {
+    fn reports_the_line_of_a_policy_error() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("mine.yaml");
         let text =

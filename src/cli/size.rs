@@ -1,4 +1,4 @@
-//! `plimsoll size`: the memory, claim and CPU that a data set takes.
+//! `plimsoll size`: computes the memory, storage and CPU that Redis needs for a data set.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -163,7 +163,7 @@ impl Size {
         }
     }
 
-    /// Returns the load of the server that is named, if any.
+    /// Returns the load measured from `--info` or `--live-address`; an empty load if neither option is given.
     fn measure(&self) -> Result<Given, Failure> {
         let (source, answers) = match (&self.info, &self.live_address) {
             (Some(path), _) => {

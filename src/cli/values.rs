@@ -1,4 +1,4 @@
-//! `plimsoll generate values`: what Plimsoll wrote into a workload, as lines for its manifest or values of its chart.
+//! `plimsoll generate values`: prints the owned values of a workload, as lines for its manifest or as Helm values.
 
 use std::process::ExitCode;
 
@@ -18,7 +18,7 @@ use crate::patch::{MARK_ANNOTATION, Mark};
 use crate::redis::holds_no_secret;
 use crate::report::MarkedWorkload;
 
-/// The exit code where there is nothing to take over.
+/// The exit code if no workload has a value that Plimsoll wrote.
 const NOTHING: u8 = 3;
 
 /// The arguments.
@@ -40,7 +40,7 @@ enum Format {
 }
 
 impl Values {
-    /// Prints a document for each workload that holds values set by Plimsoll.
+    /// Prints a YAML document for each workload that has values set by Plimsoll.
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let mut is_empty = true;
         let mut missing = Vec::new();
@@ -62,7 +62,7 @@ impl Values {
             is_empty = false;
             match self.output {
                 Format::Patch => missing.extend(print_patch(given, lines)?),
-                // One workload without a chart must not hide the later ones.
+                // With `-A`, a workload without a known chart must not stop the output for the remaining workloads.
                 Format::Chart
                     if self.workload.all_namespaces && find_owned_values(&given.workload, &given.object).is_none() =>
                 {
@@ -94,24 +94,24 @@ fn print_comment(text: &str) -> Result<(), Failure> {
     print_bytes(format!("# {text}\n").as_bytes())
 }
 
-/// Returns the owned values that it leaves out.
-fn print_patch(given: &GivenWorkload, mut lines: Value) -> Result<Vec<String>, Failure> {
+/// Prints a workload's owned values as a patch. Returns the names of the values that are omitted to protect passwords.
+fn print_patch(given: &GivenWorkload, mut patch: Value) -> Result<Vec<String>, Failure> {
     let name = &given.workload.object;
-    let mut by_hand = take_out_secrets(&mut lines, &still_owned(&given.object));
+    let mut by_hand = take_out_secrets(&mut patch, &still_owned(&given.object));
     by_hand.extend(list_values_omitted_for_passwords(&given.object));
-    // Kustomize replaces the lists of a custom resource whole, so there these lines are no patch.
+    // Kustomize replaces a custom resource's lists instead of merging them, so the output is not offered as a patch.
     if Kind::of(name).is_some_and(Kind::is_optional) {
         print_comment(&format!("{name}: lines for its manifest"))?;
     } else {
         let target = format!("{{kind: {}, name: {}}}", name.kind, name.name);
         print_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
     }
-    print_document(&lines)?;
+    print_document(&patch)?;
     by_hand.iter().try_for_each(|value| print_comment(&value.advice))?;
     Ok(by_hand.iter().map(|value| format!("{} of {name}", value.name)).collect())
 }
 
-/// Returns the owned values that the chart has no key for.
+/// Prints a workload's owned values as Helm values. Returns the names of the values for which the chart has no key.
 fn print_values(given: &GivenWorkload) -> Result<Vec<String>, Failure> {
     let name = &given.workload.object;
     let Some(OwnedValues { values, shared_keys, missing }) = find_owned_values(&given.workload, &given.object) else {
@@ -126,18 +126,19 @@ fn print_values(given: &GivenWorkload) -> Result<Vec<String>, Failure> {
     Ok(missing)
 }
 
-/// Takes out the words of containers among which there may be a password: written without it they would do harm. Says what
-/// is to be written there by hand.
-fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
+/// Removes each container's `command`, `args` or `env` from `patch` if the field may contain a password, because a copy
+/// without the password would do harm. Returns the owned values that the user must then add by hand.
+fn take_out_secrets(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
     let mut by_hand = Vec::new();
-    let template = if lines["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
+    let template = if patch["kind"] == "Pod" { "/spec" } else { "/spec/template/spec" };
     for list in ["containers", "initContainers"] {
-        let containers = lines.pointer_mut(&format!("{template}/{list}")).and_then(Value::as_array_mut);
+        let containers = patch.pointer_mut(&format!("{template}/{list}")).and_then(Value::as_array_mut);
         for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
-            for (field, vias) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])] {
+            for (field, deliveries) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])]
+            {
                 if !container.get(field).is_none_or(holds_no_secret) {
-                    let words = container.shift_remove(field).unwrap_or_default();
-                    by_hand.extend(describe_words(container, vias, owned, &words));
+                    let removed_field = container.shift_remove(field).unwrap_or_default();
+                    by_hand.extend(describe_words(container, deliveries, owned, &removed_field));
                 }
             }
         }
@@ -145,21 +146,26 @@ fn take_out_secrets(lines: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
     by_hand
 }
 
-/// What is to be written at the end of a container's words.
-fn describe_words(container: &Map<String, Value>, vias: &[&str], owned: &Mark, words: &Value) -> Vec<OmittedValue> {
+/// Returns instructions for appending by hand the owned directives that `removed_field` of the container contained.
+fn describe_words(
+    container: &Map<String, Value>,
+    deliveries: &[&str],
+    owned: &Mark,
+    removed_field: &Value,
+) -> Vec<OmittedValue> {
     let name = container.get("name").and_then(Value::as_str).unwrap_or_default();
     let mut described = Vec::new();
     let mut entries: Vec<_> = owned.entries.iter().filter(|(key, _)| key.container == name).collect();
-    entries.sort_by_cached_key(|(key, _)| find_last_option_offset(words, &key.path));
+    entries.sort_by_cached_key(|(key, _)| find_last_option_offset(removed_field, &key.path));
     for (key, entry) in entries {
-        let Some(path) = entry.via.as_deref().filter(|path| vias.iter().any(|via| path.starts_with(via))) else {
+        let Some(path) = entry.via.as_deref().filter(|path| deliveries.iter().any(|via| path.starts_with(via))) else {
             continue;
         };
         let place =
             if path == "script" { "script's server command" } else { path.strip_prefix("env:").unwrap_or("args") };
         let set = entry.set.as_str().unwrap_or_default();
-        let words = format!("container {name}: append `--{} {set}` to its {place} by hand", key.path);
-        let advice = format!("{words}: the value may also contain a password, so it is not shown");
+        let instruction = format!("container {name}: append `--{} {set}` to its {place} by hand", key.path);
+        let advice = format!("{instruction}: the value may also contain a password, so it is not shown");
         described.push(OmittedValue { name: key.path.clone(), advice });
     }
     described
@@ -172,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_password_is_printed_and_none_is_lost() {
+    fn omits_args_with_a_password_and_lists_their_owned_values() {
         let mark = json!({"v": 1, "redis/maxmemory": {"via": "args", "set": "768mb"}});
         let args = json!(["--requirepass", "hunter2", "--maxmemory", "768mb"]);
         let container = json!({"name": "redis", "image": "redis:7", "args": args});

@@ -1,4 +1,4 @@
-//! `plimsoll audit --watch`: the audit as a process that keeps report objects current until it is asked to end.
+//! `plimsoll audit --watch`: runs the audit continuously, and keeps the report objects current until a signal stops it.
 
 use std::io;
 use std::net::SocketAddr;
@@ -16,7 +16,7 @@ use crate::audit::{AuditStatus, ContinuousAudit, LiveQueries};
 use crate::cluster::{Lease, replica_identity};
 use crate::policy::Policies;
 
-/// The Lease of the replica that writes.
+/// The name of the Lease that elects the one audit replica that writes reports.
 const LEASE: &str = "plimsoll-audit";
 
 /// What only a process that goes on is told.
@@ -36,42 +36,42 @@ pub(crate) struct WatchArgs {
     log: LogArgs,
 }
 
-/// What is watched.
+/// The namespaces, policies and live queries of a continuous audit.
 pub(crate) struct Watched {
-    /// Nothing for the namespace of the context.
+    /// The namespace to audit; `None` for the namespace of the kubeconfig context.
     pub(crate) namespace: Option<String>,
     pub(crate) all_namespaces: bool,
     pub(crate) policies: Policies,
-    /// Whether the policies and exceptions of the cluster hold over these.
+    /// True if the cluster's policies and exceptions apply on top of `policies`.
     pub(crate) follows_cluster: bool,
     /// `None` if running servers are not queried.
     pub(crate) live: Option<LiveQueries>,
 }
 
 impl WatchArgs {
-    /// Watches until SIGTERM or SIGINT.
-    pub(crate) fn run(&self, cluster: &ClusterArgs, watched: Watched) -> Result<ExitCode, Failure> {
+    /// Runs the continuous audit until SIGTERM or SIGINT.
+    pub(crate) fn run(&self, cluster: &ClusterArgs, config: Watched) -> Result<ExitCode, Failure> {
         self.log.start();
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
         let runtime = runtime.map_err(|error| Failure::Run(format!("can't start threads: {error}")))?;
-        let result = runtime.block_on(self.watch(cluster, watched));
-        runtime.shutdown_background(); // A look that computes on must not hold the process.
+        let result = runtime.block_on(self.watch(cluster, config));
+        runtime.shutdown_background(); // An audit pass that is still running must not delay the exit.
         result.map(|()| ExitCode::SUCCESS)
     }
 
-    async fn watch(&self, cluster: &ClusterArgs, watched: Watched) -> Result<(), Failure> {
-        let cannot = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
-        let mut terminate = signal(SignalKind::terminate()).map_err(cannot)?;
-        let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot)?;
+    async fn watch(&self, cluster: &ClusterArgs, config: Watched) -> Result<(), Failure> {
+        let signal_error = |error: io::Error| Failure::Run(format!("can't install signal handlers: {error}"));
+        let mut terminate = signal(SignalKind::terminate()).map_err(signal_error)?;
+        let mut interrupt = signal(SignalKind::interrupt()).map_err(signal_error)?;
         let cluster = cluster.connect().await?;
-        let namespace = watched.namespace.unwrap_or(cluster.namespace);
+        let namespace = config.namespace.unwrap_or(cluster.namespace);
         let audit = ContinuousAudit {
             client: cluster.client,
             reader: cluster.reader,
-            namespace: (!watched.all_namespaces).then_some(namespace),
-            policies: watched.policies,
-            follows_cluster: watched.follows_cluster,
-            live: watched.live,
+            namespace: (!config.all_namespaces).then_some(namespace),
+            policies: config.policies,
+            follows_cluster: config.follows_cluster,
+            live: config.live,
             status: Arc::default(),
         };
         let probes = self.metrics_listen.map(|address| serve_probes_and_metrics(address, Arc::clone(&audit.status)));
@@ -98,7 +98,7 @@ impl Health for AuditStatus {
     }
 }
 
-/// Watches and writes as long as no other replica does.
+/// Runs the audit whenever this replica holds the Lease. Never returns.
 async fn lead(audit: &ContinuousAudit, lease: &mut Lease) {
     lease.set_own_account_as_owner().await;
     loop {

@@ -1,4 +1,4 @@
-//! `plimsoll why`: the last decision on a workload, read off its mark.
+//! `plimsoll why`: shows Plimsoll's last decision on a workload, as recorded in the workload's mark.
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use super::failure::Failure;
 use super::output::print_report;
 use crate::report::{Format, MarkedWorkload, Marks};
 
-/// The exit code where there is nothing to speak of.
+/// The exit code if no workload was found.
 const NOTHING: u8 = 3;
 
 /// The arguments.
@@ -23,7 +23,7 @@ pub(crate) struct Why {
 }
 
 impl Why {
-    /// Prints what the marks of the workloads say.
+    /// Prints the values that each workload's mark records.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         let mut marks = Marks { workloads: Vec::new() };
         let workloads = self.workload.read()?;
