@@ -171,7 +171,7 @@ enum LifetimeError {
 
 fn parse_lifetime(text: &str) -> Result<Lifetime, LifetimeError> {
     let unit = text.chars().last().ok_or(LifetimeError::Syntax)?;
-    let number = text.strip_suffix(unit).filter(|_| matches!(unit, 'h' | 'd' | 'w')).ok_or(LifetimeError::Syntax)?;
+    let number = text.strip_suffix(['h', 'd', 'w']).ok_or(LifetimeError::Syntax)?;
     let digits = number.strip_prefix('-').unwrap_or(number);
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return Err(LifetimeError::Syntax);

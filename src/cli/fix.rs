@@ -76,6 +76,13 @@ pub(crate) struct Fix {
     policies: PolicyArgs,
 }
 
+/// The fixes that `plimsoll fix` computed for its input.
+struct ComputedFixes {
+    outcome: Outcome,
+    /// True if an input that may contain Redis could not be read or rendered.
+    has_unread: bool,
+}
+
 impl Fix {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let rules = self.resolve_rules()?;
@@ -105,7 +112,7 @@ impl Fix {
         input.leave_out(settings.file.baseline.as_ref());
         let settings_summary = settings.trace(&policies).to_sentence();
         let stdin = read_stream(&input)?;
-        let (mut outcome, has_unread) = match &stdin {
+        let ComputedFixes { mut outcome, has_unread } = match &stdin {
             Some(bytes) => {
                 let selection = Selection { holds_as_in_0_6: !spares_streams_restarts(ruleset), ..selection };
                 fix_stream(bytes, &input, &settings, policies, &selection)?
@@ -179,14 +186,14 @@ fn read_stream(input: &Input) -> Result<Option<Vec<u8>>, Failure> {
     read_stdin().map(Some).map_err(|error| Failure::Run(format!("{STDIN}: {error}")))
 }
 
-/// Fixes the manifests from standard input. The `bool` is true if a document that may contain Redis was unreadable.
+/// Computes the fixes for the manifests that were read from standard input.
 fn fix_stream(
     bytes: &[u8],
     input: &Input,
     settings: &Settings,
     policies: Policies,
     selection: &Selection,
-) -> Result<(Outcome, bool), Failure> {
+) -> Result<ComputedFixes, Failure> {
     let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| Failure::Run(format!("{STDIN} {error}")))?;
     let mut set = ManifestSet::of_text(STDIN, &text, input.options.namespace.as_deref());
     print_notes(&set);
@@ -197,17 +204,16 @@ fn fix_stream(
     let waiting = find_waiting([&set], &policies, selection);
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
-    Ok((outcome, set.unread_redis > 0))
+    Ok(ComputedFixes { outcome, has_unread: set.unread_redis > 0 })
 }
 
-/// Computes the fixes for the input's files. The `bool` is true if an input that may contain Redis could not be read or
-/// rendered.
+/// Computes the fixes for the input's files, without writing them.
 fn fix_paths(
     input: &Input,
     settings: &Settings,
     policies: Policies,
     selection: &Selection,
-) -> Result<(Outcome, bool), Failure> {
+) -> Result<ComputedFixes, Failure> {
     let _progress = Progress::start();
     let LoadedProject { mut project, policies, editable } = input.load(settings, policies, FileAccess::Edit)?;
     if project.plain.absent {
@@ -217,7 +223,7 @@ fn fix_paths(
     check_workloads(&project.sets().collect::<Vec<_>>(), selection)?;
     let has_unread = project.unjudged.has_level(MessageLevel::Error) || project.sets().any(|set| set.unread_redis > 0);
     progress::stage("Finding fixes");
-    Ok((fix_project(&mut project, &editable, &policies, selection), has_unread))
+    Ok(ComputedFixes { outcome: fix_project(&mut project, &editable, &policies, selection), has_unread })
 }
 
 /// Fails if a `--workload` names no object in the manifests.

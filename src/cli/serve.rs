@@ -228,7 +228,7 @@ fn memory_limit() -> Option<usize> {
     let files = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
     let limit: u64 = files.iter().find_map(|file| fs::read_to_string(file).ok())?.trim().parse().ok()?;
     // cgroup v1 reports "no limit" as a number that is larger than any machine's memory.
-    usize::try_from(limit).ok().filter(|_| limit < 1 << 50)
+    if limit < 1 << 50 { usize::try_from(limit).ok() } else { None }
 }
 
 #[cfg(test)]

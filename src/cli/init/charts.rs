@@ -24,7 +24,7 @@ impl Pairing {
     pub(super) fn add(&mut self, values: &UnpairedValues, questions: &mut Questions) -> Result<(), Failure> {
         let UnpairedValues { file, charts } = values;
         let entry = |path| ChartEntry { path, values: vec![file.clone()], ..ChartEntry::default() };
-        let guess = charts.first().filter(|_| charts.len() == 1).map(|chart| chart.public_name());
+        let guess = if let [chart] = &charts[..] { Some(chart.public_name()) } else { None };
         let Some(answer) = ask_for_chart(file, guess.as_deref(), questions)? else {
             if !charts.is_empty() {
                 say(&format!("{file} fits several charts. Get yours with one of these commands:"))?;

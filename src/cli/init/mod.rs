@@ -24,7 +24,7 @@ use self::gate::{Coverage, Exclusions};
 use self::images::Images;
 use self::new_file::NewFile;
 use self::questions::{Questions, say, say_below};
-use self::servers::{PurposeFlag, describe_cost, read_servers};
+use self::servers::{PurposeFlag, Server, describe_cost, read_servers};
 use super::args::project::ProjectArgs;
 use super::args::settings::{FILE, Settings};
 use super::args::text_file;
@@ -217,21 +217,7 @@ impl Init {
         let shared = settings_text::Rules { ruleset, profile, default_memory };
         let text = settings_text::format(&shared, chart_folders, &exclusions, &pairing, &images, &survey.servers);
         file.write(&text, &format!("ruleset {ruleset}, profile {profile}"))?;
-        if !pairing.entries.is_empty() {
-            say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
-        }
-        if survey.servers.iter().any(servers::Server::needs_declaration) {
-            say_below("It lists the servers whose purpose you have not declared yet.")?;
-        }
-        if survey.servers.iter().any(servers::Server::is_inferred_queue) {
-            say_below("Declare each inferred queue there, or `check` passes although it can lose jobs.")?;
-        }
-        if images.has_open() {
-            say_below(
-                "It has each unconfirmed image as a comment, and such a server is judged only in part. Remove the comment \
-                 signs to confirm one, or give a first `init` --image-like IMAGE=PUBLIC.",
-            )?;
-        }
+        print_settings_advice(&pairing, &survey.servers, &images)?;
         for paragraph in refusals::describe(&survey.project, &survey.boundary, &input.load_settings()?)? {
             say_below(&paragraph)?;
         }
@@ -268,6 +254,26 @@ impl Init {
         }
         steps
     }
+}
+
+/// Prints which entries of a new plimsoll.toml the user should review or complete.
+fn print_settings_advice(pairing: &Pairing, servers: &[Server], images: &Images) -> Result<(), Failure> {
+    if !pairing.entries.is_empty() {
+        say_below("Its [[chart]] entries pair charts with values files; correct them if you deploy others.")?;
+    }
+    if servers.iter().any(Server::needs_declaration) {
+        say_below("It lists the servers whose purpose you have not declared yet.")?;
+    }
+    if servers.iter().any(Server::is_inferred_queue) {
+        say_below("Declare each inferred queue there, or `check` passes although it can lose jobs.")?;
+    }
+    if images.has_open() {
+        say_below(
+            "It has each unconfirmed image as a comment, and such a server is judged only in part. Remove the comment \
+             signs to confirm one, or give a first `init` --image-like IMAGE=PUBLIC.",
+        )?;
+    }
+    Ok(())
 }
 
 fn resolve_folder(folder: &Path) -> Result<PathBuf, Failure> {

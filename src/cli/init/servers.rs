@@ -109,7 +109,10 @@ pub(super) fn read_servers(
 /// Guesses which public image each private image of a workload copies, and adds one alias for all tags of that image.
 fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
     // An operator's workloads are skipped, because the operator decides how their images start.
-    for container in manifest.workload.containers.iter().filter(|_| manifest.component().is_none()) {
+    if manifest.component().is_some() {
+        return;
+    }
+    for container in &manifest.workload.containers {
         let Some(like) = guess_original(container, manifest.object()) else { continue };
         let pattern = split_image(&container.image).0.to_owned();
         if guesses.iter().all(|guess| guess.pattern != pattern) {

@@ -46,9 +46,9 @@ impl Diff {
         let [old, new] = &reports;
         let difference = Difference::new(old, new);
         let ruleset = new.sections.settings.as_ref().and_then(RunSettings::newest_ruleset);
-        let saved = new.sections.gate.filter(|_| keeps_gate(ruleset));
+        let saved = if keeps_gate(ruleset) { new.sections.gate } else { None };
         let is_given = self.given.contains("threshold") || self.given.contains("fail_on");
-        let gate = saved.filter(|_| !is_given).map_or(self.gate.gate(), SavedGate::gate);
+        let gate = if is_given { self.gate.gate() } else { saved.map_or(self.gate.gate(), SavedGate::gate) };
         // The text output already begins with these warnings, so they are printed separately only for other formats.
         if !outputs.prints_text() {
             new.compare_runs(old).into_iter().for_each(print_note);
