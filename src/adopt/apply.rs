@@ -1,6 +1,7 @@
-//! `--apply`: marks the workloads whose data fits and, with `--now`, sets maxmemory on their servers.
+//! `adopt --apply`: annotates the workloads whose data fits their memory limit. With `--now`, it also sets maxmemory on
+//! their running servers.
 //!
-//! The annotation names each server before that is written to. So an interrupted run can be repeated or undone.
+//! Each server is recorded in the annotation before it is changed, so an interrupted run can be repeated or undone.
 
 use std::sync::Arc;
 
@@ -20,7 +21,7 @@ use crate::report::counted;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED, Measurement, SetMaxmemory};
 
-/// When the servers get their maxmemory.
+/// The time at which adopted servers get their maxmemory: at the next rollout, or now through `CONFIG SET`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Timing {
     AtRollout,
@@ -28,12 +29,12 @@ pub(crate) enum Timing {
 }
 
 impl Plan {
-    /// Says what [`Plan::apply`] would change; `None` if that is nothing.
+    /// Summarises the changes that [`AdoptionPlan::apply`] would make; `None` if there are none.
     pub(crate) fn describe_apply(&self, timing: Timing) -> Option<String> {
-        let due: Vec<&Entry> = self.entries.iter().filter(|entry| entry.is_due()).collect();
-        let workloads = counted(due.len(), "workload");
-        match due.iter().map(|entry| entry.list_to_set(timing).len()).sum() {
-            _ if due.is_empty() => None,
+        let to_annotate: Vec<&Entry> = self.entries.iter().filter(|entry| entry.is_due()).collect();
+        let workloads = counted(to_annotate.len(), "workload");
+        match to_annotate.iter().map(|entry| entry.list_to_set(timing).len()).sum() {
+            _ if to_annotate.is_empty() => None,
             0 => Some(format!("Annotate {workloads}")),
             servers => {
                 Some(format!("Annotate {workloads} and set maxmemory on {}", counted(servers, "running server")))
@@ -41,40 +42,41 @@ impl Plan {
         }
     }
 
-    /// Names the workloads that wait for `--allow-eviction`, in a line each.
+    /// Returns one line of text for each workload that gets no maxmemory without `--allow-eviction`.
     pub(crate) fn list_unallowed(&self) -> Vec<String> {
         let waiting = self.in_order().into_iter().filter(|entry| entry.decision.needs_consent);
         waiting.map(|entry| format!("{}: no maxmemory without --allow-eviction", entry.subject.name())).collect()
     }
 
-    /// Measures again, and makes the changes of the plan that still hold. `report` gets a line for each workload.
+    /// Measures the servers again, and makes the planned changes that are still valid. `print_progress` is called with
+    /// one line for each workload.
     ///
     /// # Errors
-    /// When the Pods can't be listed. Nothing is changed then.
+    /// Fails if the Pods can't be listed. In that case nothing is changed.
     pub(crate) async fn apply(
         &mut self,
         survey: &Survey,
         reader: &ClusterReader,
         timing: Timing,
-        report: &dyn Fn(&str),
+        print_progress: &dyn Fn(&str),
     ) -> Result<(), ReadError> {
-        let mut due: Vec<&mut Entry> = self.entries.iter_mut().filter(|entry| entry.is_due()).collect();
-        let agreed: Vec<_> =
-            due.iter().map(|entry| (entry.decision.step.fits(), entry.decision.targets.clone())).collect();
-        measure(survey, &mut due).await?;
-        for (entry, (fitted, targets)) in due.iter_mut().zip(agreed) {
+        let mut to_annotate: Vec<&mut Entry> = self.entries.iter_mut().filter(|entry| entry.is_due()).collect();
+        let confirmed: Vec<_> =
+            to_annotate.iter().map(|entry| (entry.decision.step.fits(), entry.decision.targets.clone())).collect();
+        measure(survey, &mut to_annotate).await?;
+        for (entry, (fitted, targets)) in to_annotate.iter_mut().zip(confirmed) {
             if fitted != entry.decision.step.fits() || targets != entry.decision.targets {
                 entry.failures.push("it has changed since the plan was made".to_owned());
             }
         }
-        due.retain(|entry| entry.failures.is_empty() && entry.is_due());
-        // Charts keep a master and its replicas in two workloads.
-        let (masters, replicas): (Vec<_>, Vec<_>) = due.into_iter().partition(|entry| entry.has_master());
+        to_annotate.retain(|entry| entry.failures.is_empty() && entry.is_due());
+        // Helm charts put a master and its replicas into separate workloads. The replicas are changed first.
+        let (masters, replicas): (Vec<_>, Vec<_>) = to_annotate.into_iter().partition(|entry| entry.has_master());
         let annotator = &Annotator(reader.clone());
         for wave in [replicas, masters] {
             let work = stream::iter(wave).for_each_concurrent(AT_ONCE, |entry| async move {
                 entry.apply(survey, annotator, timing).await;
-                entry.report_progress(report);
+                entry.report_progress(print_progress);
             });
             work.await;
         }
@@ -83,8 +85,8 @@ impl Plan {
 }
 
 impl Entry {
-    /// Returns true if it is to be annotated. An adopted workload that has outgrown its limit gets the new measurement alone,
-    /// by which the webhook withholds the maxmemory.
+    /// Returns true if `--apply` should annotate this workload. An adopted workload that has outgrown its memory limit
+    /// gets only the new measurement, which makes the webhook withhold the maxmemory.
     pub(super) fn is_due(&self) -> bool {
         let is_outgrown = matches!(self.decision.step, AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit)
             && self.subject.is_adopted
@@ -94,7 +96,7 @@ impl Entry {
         self.decision.step.fits() || is_outgrown || !self.decision.restored.is_empty()
     }
 
-    /// Lists the servers to write to, by their index and with their maxmemory, replicas first.
+    /// Lists the servers that need a `CONFIG SET`, as pairs of index and new maxmemory in bytes. Replicas come first.
     pub(super) fn list_to_set(&self, timing: Timing) -> Vec<(usize, u64)> {
         let mut servers = Vec::new();
         for (index, server) in self.servers.iter().enumerate().filter(|(_, server)| server.takes_config) {
@@ -104,17 +106,18 @@ impl Entry {
         servers.into_iter().map(|(_, index, bytes)| (index, bytes)).collect()
     }
 
-    /// Returns the measurement to record before the servers are written to.
+    /// Builds the measurement that is stored in the workload's annotation before any server is changed.
     pub(super) fn to_record(&self, timing: Timing, now: Timestamp) -> Measurement {
         let subject = &self.subject;
         let mut measurement = Measurement::new(now);
         measurement.annotated = !subject.is_adopted || subject.measurement.as_ref().is_some_and(|old| old.annotated);
         for server in &self.servers {
             let Ok(sample) = &server.sample else { continue };
-            // A full server is a little above its maxmemory, which must not cost it that bound at its rollout.
+            // A full server uses slightly more than its maxmemory. Recording that excess would make the next rollout
+            // withhold the maxmemory.
             let data = if sample.maxmemory == 0 { sample.data } else { sample.data.min(sample.maxmemory) };
-            let most = measurement.data.entry(server.container.clone()).or_default();
-            *most = data.max(*most);
+            let largest = measurement.data.entry(server.container.clone()).or_default();
+            *largest = data.max(*largest);
             measurement.set.extend(subject.find_set(server).cloned());
         }
         for (index, bytes) in self.list_to_set(timing) {
@@ -132,9 +135,9 @@ impl Entry {
         measurement
     }
 
-    pub(super) fn report_progress(&self, report: &dyn Fn(&str)) {
+    pub(super) fn report_progress(&self, print_progress: &dyn Fn(&str)) {
         let outcome = if self.failures.is_empty() { "done" } else { "failed" };
-        report(&format!("{}: {outcome}", self.subject.name()));
+        print_progress(&format!("{}: {outcome}", self.subject.name()));
     }
 
     async fn apply(&mut self, survey: &Survey, annotator: &Annotator, timing: Timing) {
@@ -144,10 +147,12 @@ impl Entry {
             return;
         }
         self.changes.push(change.to_owned());
-        let refusing = self.servers.iter().filter(|it| !it.takes_config && self.find_change(it, timing).is_some());
+        let refusing =
+            self.servers.iter().filter(|server| !server.takes_config && self.find_change(server, timing).is_some());
         self.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
         let unchanged = self.bound_servers(survey, &to_set).await;
-        // The audit takes a recorded server for bounded.
+        // The audit assumes that each recorded server has a maxmemory, so unchanged servers are removed from the
+        // record.
         if !unchanged.is_empty() {
             measurement.set.retain(|set| !unchanged.contains(set));
             self.record(annotator, &measurement).await;
@@ -158,7 +163,7 @@ impl Entry {
         self.decide();
     }
 
-    /// Fails for each server that had a maxmemory, and that the plan can't give it back.
+    /// Records a failure for each server that has lost its maxmemory and can't get it back under this plan.
     fn report_lost_bounds(&mut self) {
         for server in &self.servers {
             if let Some(bytes) = self.subject.lost_bound(server)
@@ -169,7 +174,7 @@ impl Entry {
         }
     }
 
-    /// Writes both annotations, and returns true if they were stored.
+    /// Writes the `ADOPT` and `MEASURED` annotations to the workload. Returns true if the API server stored them.
     async fn record(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
@@ -188,23 +193,24 @@ impl Entry {
         }
     }
 
-    /// Writes to the servers in this order, and returns the values that were certainly not set.
-    async fn bound_servers(&mut self, survey: &Survey, to_set: &[(usize, u64)]) -> Vec<SetMaxmemory> {
+    /// Sets maxmemory on the listed servers in order, and returns the planned values that were certainly not set.
+    async fn bound_servers(&mut self, survey: &Survey, bytes_by_server_index: &[(usize, u64)]) -> Vec<SetMaxmemory> {
         let (mut unchanged, mut is_stopped) = (Vec::new(), false);
-        let room = if self.decision.step.fits() { Room::ToGrow } else { Room::ForData };
-        for &(index, bytes) in to_set {
+        let headroom = if self.decision.step.fits() { Room::ToGrow } else { Room::ForData };
+        for &(index, bytes) in bytes_by_server_index {
             let Some(server) = self.servers.get_mut(index) else { continue };
             let planned = describe_set(server, bytes);
             if is_stopped {
                 unchanged.extend(planned);
                 continue;
             }
-            match bound(survey, server, bytes, room).await {
+            match bound(survey, server, bytes, headroom).await {
                 Ok(()) => self.changes.push(format!("set maxmemory {} on {}", size::directive(bytes), server.pod)),
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));
                     unchanged.extend(planned.filter(|_| !error.may_have_written()));
-                    // Anything else casts doubt on the measurement of the other servers too.
+                    // Any error other than a refused `CONFIG` suggests that the other servers' measurements are stale
+                    // too.
                     is_stopped = !error.is_refusal_of_config();
                 }
             }
@@ -213,8 +219,8 @@ impl Entry {
     }
 
     fn find_change(&self, server: &Server, timing: Timing) -> Option<u64> {
-        let runs = server.sample.as_ref().ok()?.maxmemory;
-        self.planned(server).filter(|bytes| timing == Timing::Now && self.may_bound(server) && *bytes != runs)
+        let current = server.sample.as_ref().ok()?.maxmemory;
+        self.planned(server).filter(|bytes| timing == Timing::Now && self.may_bound(server) && *bytes != current)
     }
 
     fn has_master(&self) -> bool {
@@ -222,17 +228,23 @@ impl Entry {
     }
 }
 
-async fn bound(survey: &Survey, server: &mut Server, bytes: u64, room: Room) -> Result<(), WriteError> {
+async fn bound(survey: &Survey, server: &mut Server, maxmemory: u64, headroom: Room) -> Result<(), WriteError> {
     let mut writer = Writer::open(survey, server).await?;
     server.sample = Ok(writer.sample.clone());
-    writer.bound(bytes, room).await?;
+    writer.bound(maxmemory, headroom).await?;
     server.sample = Ok(writer.sample);
     Ok(())
 }
 
-fn describe_set(server: &Server, bytes: u64) -> Option<SetMaxmemory> {
+fn describe_set(server: &Server, maxmemory: u64) -> Option<SetMaxmemory> {
     let run = server.sample.as_ref().ok()?.run.clone();
-    Some(SetMaxmemory { pod: server.pod.clone(), container: server.container.clone(), run, bytes, rewrites: None })
+    Some(SetMaxmemory {
+        pod: server.pod.clone(),
+        container: server.container.clone(),
+        run,
+        bytes: maxmemory,
+        rewrites: None,
+    })
 }
 
 fn is_replica(server: &Server) -> bool {

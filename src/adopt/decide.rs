@@ -1,4 +1,4 @@
-//! The one next step for a workload, from its configuration and the numbers of its servers. It does no I/O.
+//! Chooses the next adoption step for a workload, from its configuration and its servers' `INFO`. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,54 +11,54 @@ use crate::report::counted;
 use crate::rules::is_unbounded;
 use crate::rules::maxmemory::size;
 
-/// Limits are advised in multiples of this.
+/// Advised memory limits are rounded up to a multiple of this many bytes.
 const LIMIT_STEP: u64 = 32 << 20;
-/// No limit is searched above 1Pi: a server may report any size.
+/// The search for a sufficient memory limit stops at 1Pi, because a server may report any data size.
 const HIGHEST_LIMIT: u64 = 1 << 50;
-/// A container is in a crash loop after so many restarts, until the kubelet resets its back-off.
+/// A container with this many restarts counts as crash-looping until the kubelet resets its back-off.
 const LOOP_RESTARTS: u64 = 3;
 const LOOP_SECONDS: u64 = 10 * 60;
-/// For so long after an OOM kill, the data counts as still growing back.
+/// For this long after an OOM kill, a server's data is assumed to be still growing back.
 const REFILL_SECONDS: u64 = 24 * 60 * 60;
 
-/// A next step, in the order in which they are printed.
+/// The next step in the adoption of a workload. Workloads are printed in the order of these variants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum AdoptionStep {
     AdoptNow,
-    /// It fits, but its servers refuse `CONFIG`.
+    /// The data fits, but the servers refuse `CONFIG`, so only a rollout can set maxmemory.
     AdoptAtRollout,
-    /// It is marked, and a server still runs without its maxmemory.
+    /// The workload is annotated as adopted, but a server still runs without its maxmemory.
     RollOut,
-    /// It fits, but a maxmemory would wake an eviction policy.
+    /// The data fits, but a maxmemory would activate an eviction policy, which needs `--allow-eviction`.
     NeedsConsent,
     RaiseLimit,
     NeedsLimit,
-    /// Only its owner can write the maxmemory.
+    /// The user has to change the workload's configuration, because `adopt` can't.
     Configure,
     CannotAsk,
     Excluded,
-    /// Its servers run with the maxmemory of an adoption.
+    /// The servers run with the maxmemory that the adoption gave them.
     Adopted,
-    /// Its servers run with a maxmemory of their own.
+    /// The servers run with a maxmemory that `adopt` did not set.
     Bounded,
 }
 
-/// The decision on a workload.
+/// The next step that `adopt` has chosen for a workload, with its message and the maxmemory values.
 #[derive(Debug, Clone)]
 pub(super) struct NextStep {
     pub(super) step: AdoptionStep,
     pub(super) message: String,
-    /// The limit that it needs, in bytes.
+    /// The memory limit that the workload needs, in bytes; `None` if no new limit is advised.
     pub(super) limit: Option<u64>,
-    /// For each container, the maxmemory that its limit gives, in bytes.
+    /// The maxmemory in bytes that is derived from each container's memory limit, by container name.
     pub(super) targets: BTreeMap<String, u64>,
-    /// The servers that have no room to grow, but get a lost maxmemory back, by their run.
+    /// The `run_id`s of the servers that get back a maxmemory lost in a restart, although their data has no headroom.
     pub(super) restored: BTreeSet<String>,
-    /// True if a maxmemory waits for `--allow-eviction`.
+    /// True if the maxmemory is withheld until the user passes `--allow-eviction`.
     pub(super) needs_consent: bool,
 }
 
-/// A server that has answered.
+/// A server that has answered `INFO`, with the maxmemory that is planned for its container.
 #[derive(Clone, Copy)]
 struct Asked<'a> {
     server: &'a Server,
@@ -67,7 +67,7 @@ struct Asked<'a> {
 }
 
 impl AdoptionStep {
-    /// Returns its name in JSON.
+    /// Returns the step's name in the JSON output.
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::AdoptNow => "adopt-now",
@@ -75,7 +75,8 @@ impl AdoptionStep {
             Self::RollOut => "roll-out",
             Self::RaiseLimit => "raise-limit",
             Self::NeedsLimit => "needs-limit",
-            // The released schema lists all names, so a field of its own tells these two apart.
+            // The released JSON schema fixes the step names, so the `needs_consent` field distinguishes these two
+            // steps.
             Self::Configure | Self::NeedsConsent => "configure",
             Self::CannotAsk => "cannot-ask",
             Self::Excluded => "excluded",
@@ -84,7 +85,7 @@ impl AdoptionStep {
         }
     }
 
-    /// Returns true if every server has answered, its data fits, and no consent is missing.
+    /// Returns true if every server has answered, the data fits the maxmemory, and `--allow-eviction` is not missing.
     pub(super) fn fits(self) -> bool {
         matches!(self, Self::AdoptNow | Self::AdoptAtRollout | Self::RollOut | Self::Adopted)
     }
@@ -95,8 +96,8 @@ impl NextStep {
         Self { step, message, limit: None, targets: BTreeMap::new(), restored: BTreeSet::new(), needs_consent: false }
     }
 
-    fn cannot_ask(why: &str) -> Self {
-        Self::new(AdoptionStep::CannotAsk, format!("skipped: {why}"))
+    fn cannot_ask(reason: &str) -> Self {
+        Self::new(AdoptionStep::CannotAsk, format!("skipped: {reason}"))
     }
 }
 
@@ -105,21 +106,21 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> NextStep {
     for container in subject.workload.servers() {
         targets.extend(subject.target(&container.name, servers).map(|target| (container.name.clone(), target)));
     }
-    let mut asked = Vec::new();
+    let mut answering = Vec::new();
     for server in servers {
         let target = targets.get(&server.container).copied();
-        asked.extend(server.sample.as_ref().ok().map(|sample| Asked { server, sample, target }));
+        answering.extend(server.sample.as_ref().ok().map(|sample| Asked { server, sample, target }));
     }
     let mut decision = find_exclusion(subject)
         .or_else(|| find_unfit_eviction(subject, servers))
         .or_else(|| find_oom_kill(subject, servers))
         .or_else(|| find_unmeasured(subject, servers))
-        .or_else(|| find_small_replica(subject, &asked))
-        .or_else(|| judge_own_values(subject, &asked))
-        .or_else(|| find_misfit(subject, &asked))
-        .unwrap_or_else(|| choose_adoption(subject, &asked));
+        .or_else(|| find_small_replica(subject, &answering))
+        .or_else(|| judge_own_values(subject, &answering))
+        .or_else(|| find_misfit(subject, &answering))
+        .unwrap_or_else(|| choose_adoption(subject, &answering));
     if decision.step == AdoptionStep::RaiseLimit {
-        decision.restored = list_restorable(subject, &asked);
+        decision.restored = list_restorable(subject, &answering);
     }
     if let Some(policy) = find_unallowed(subject, servers) {
         wait_for_consent(&mut decision, &policy);
@@ -127,7 +128,8 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> NextStep {
     NextStep { targets, ..decision }
 }
 
-/// Refuses to wake the eviction policy of a queue or store. `--allow-eviction` is for caches, and covers a whole run.
+/// Returns a refusal if a maxmemory would activate the eviction policy of a queue or store. `--allow-eviction` does not
+/// override this: the flag is meant for caches, and applies to all workloads of a run.
 fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     let purpose = subject.purpose.as_ref().filter(|purpose| purpose.keeps_keys())?;
     let policy = list_dormant(subject, servers).pop_first()?;
@@ -137,10 +139,10 @@ fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<NextStep
     Some(NextStep::new(AdoptionStep::Configure, message))
 }
 
-/// Lists the runs of the servers that a restart has cost their maxmemory, and whose data is still below it.
-fn list_restorable(subject: &Subject, asked: &[Asked]) -> BTreeSet<String> {
+/// Lists the `run_id`s of the servers that lost their maxmemory in a restart, and whose data is still below it.
+fn list_restorable(subject: &Subject, answering: &[Asked]) -> BTreeSet<String> {
     let mut runs = BTreeSet::new();
-    for Asked { server, sample, target } in asked {
+    for Asked { server, sample, target } in answering {
         let Some((lost, target)) = subject.lost_bound(server).zip(*target) else { continue };
         if lost <= target && sample.data < target && !sample.is_loading {
             runs.insert(sample.run.clone());
@@ -149,9 +151,10 @@ fn list_restorable(subject: &Subject, asked: &[Asked]) -> BTreeSet<String> {
     runs
 }
 
-/// Holds back whatever would wake this eviction policy.
-fn wait_for_consent(decision: &mut NextStep, policy: &str) {
-    let cost = format!("a maxmemory wakes {policy}, and a full server then {}", describe_when_full(policy));
+/// Changes the decision so that it sets no maxmemory, since that would activate this eviction policy.
+fn wait_for_consent(decision: &mut NextStep, eviction_policy: &str) {
+    let cost =
+        format!("a maxmemory wakes {eviction_policy}, and a full server then {}", describe_when_full(eviction_policy));
     if matches!(decision.step, AdoptionStep::AdoptNow | AdoptionStep::AdoptAtRollout | AdoptionStep::RollOut) {
         decision.step = AdoptionStep::NeedsConsent;
         decision.message = format!("add --allow-eviction, or set `maxmemory-policy noeviction` first: {cost}");
@@ -163,10 +166,10 @@ fn wait_for_consent(decision: &mut NextStep, policy: &str) {
     }
 }
 
-/// Finds the replica that needs the highest limit, among those that can't hold a full master.
-fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
+/// Advises a higher memory limit if a replica is too small for its master's maxmemory. The highest such limit wins.
+fn find_small_replica(subject: &Subject, answering: &[Asked]) -> Option<NextStep> {
     let mut decisions = Vec::new();
-    for Asked { server, sample, .. } in asked.iter().filter(|asked| subject.ignores_maxmemory(asked.server)) {
+    for Asked { server, sample, .. } in answering.iter().filter(|answer| subject.ignores_maxmemory(answer.server)) {
         let Some(master) = subject.masters.of(sample) else { continue };
         let advised = master.advise_replica(subject.limit_of(server).unwrap_or(0));
         let Some((limit, maxmemory)) = advised.zip(master.maxmemory) else { continue };
@@ -183,10 +186,11 @@ fn find_small_replica(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
 }
 
 fn find_exclusion(subject: &Subject) -> Option<NextStep> {
-    subject.exclusion.as_ref().map(|why| NextStep::new(AdoptionStep::Excluded, format!("left alone: {why}")))
+    subject.exclusion.as_ref().map(|reason| NextStep::new(AdoptionStep::Excluded, format!("left alone: {reason}")))
 }
 
-/// A server that was killed for its size restarts small, so its present data proves nothing.
+/// Advises a higher memory limit after a recent OOM kill. The server restarts small, so its current data size proves
+/// nothing.
 fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     for server in servers.iter().filter(|server| server.restarts.was_oom_killed) {
         let is_refilling = server.sample.as_ref().is_ok_and(|sample| {
@@ -207,7 +211,7 @@ fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     for server in servers {
         let (pod, restarts) = (&server.pod, server.restarts);
         let is_young = server.sample.as_ref().is_ok_and(|sample| sample.uptime_seconds < LOOP_SECONDS);
-        let why = match &server.sample {
+        let reason = match &server.sample {
             _ if restarts.is_down || (is_young && restarts.count >= LOOP_RESTARTS) => format!(
                 "{pod} keeps ending ({}); see `kubectl logs -n {} {pod} -c {} --previous`",
                 counted(usize::try_from(restarts.count).unwrap_or(usize::MAX), "restart"),
@@ -219,7 +223,7 @@ fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
             Ok(sample) if !runs.insert(&sample.run) => format!("the port of container {} is unknown", server.container),
             Ok(_) => continue,
         };
-        return Some(NextStep::cannot_ask(&why));
+        return Some(NextStep::cannot_ask(&reason));
     }
     let pods: BTreeSet<&str> = servers.iter().map(|server| server.pod.as_str()).collect();
     match (u64::try_from(pods.len()).unwrap_or(u64::MAX), subject.expected_pods()) {
@@ -233,37 +237,42 @@ fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
     }
 }
 
-/// Decides on a workload in which every server runs with a maxmemory that this command may not replace.
-fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
-    let is_unconfigured = |one: &Asked| subject.container(&one.server.container).is_some_and(is_unbounded);
-    // A value that was set by hand needs only the mark, if the webhook would write the same.
-    let is_markable = |one: &Asked| is_unconfigured(one) && one.target == Some(one.sample.maxmemory);
-    if asked.iter().any(|one| subject.may_set(one.server) || (is_markable(one) && subject.resource.is_none())) {
+/// Decides on a workload whose servers all run with a maxmemory that `adopt` may not replace; `None` for other
+/// workloads.
+fn judge_own_values(subject: &Subject, answering: &[Asked]) -> Option<NextStep> {
+    let is_unconfigured = |answer: &Asked| subject.container(&answer.server.container).is_some_and(is_unbounded);
+    // A manually set maxmemory that equals the webhook's value only needs the adoption annotation.
+    let is_markable = |answer: &Asked| is_unconfigured(answer) && answer.target == Some(answer.sample.maxmemory);
+    if answering
+        .iter()
+        .any(|answer| subject.may_set(answer.server) || (is_markable(answer) && subject.resource.is_none()))
+    {
         return None;
     }
-    for one in asked {
-        let (pod, runs) = (&one.server.pod, size::directive(one.sample.maxmemory));
-        let needed = subject.derivation.limit_for(one.sample.maxmemory);
-        let reason = format!("{pod} runs with maxmemory {runs}");
-        match subject.limit_of(one.server) {
-            None => return Some(advise_limit(subject, one.server, needed, &reason)),
-            Some(limit) if one.sample.maxmemory >= limit => {
+    for answer in answering {
+        let (pod, current) = (&answer.server.pod, size::directive(answer.sample.maxmemory));
+        let needed = subject.derivation.limit_for(answer.sample.maxmemory);
+        let reason = format!("{pod} runs with maxmemory {current}");
+        match subject.limit_of(answer.server) {
+            None => return Some(advise_limit(subject, answer.server, needed, &reason)),
+            Some(limit) if answer.sample.maxmemory >= limit => {
                 return Some(advise_limit(
                     subject,
-                    one.server,
+                    answer.server,
                     needed,
                     &format!("{reason}, which its limit can't hold"),
                 ));
             }
-            Some(_) if is_unconfigured(one) && subject.resource.is_none() => {
-                let fix = subject.describe_fix(&one.server.container, one.sample.maxmemory);
+            Some(_) if is_unconfigured(answer) && subject.resource.is_none() => {
+                let fix = subject.describe_fix(&answer.server.container, answer.sample.maxmemory);
                 return Some(NextStep::new(AdoptionStep::Configure, format!("{fix}: {reason}, which a restart loses")));
             }
             Some(_) => {}
         }
     }
-    // A server that evicts is full all the time, and slightly above its maxmemory between two commands.
-    if let Some(full) = asked.iter().find(|asked| asked.sample.data - asked.sample.data / 100 > asked.sample.maxmemory)
+    // An evicting server is always full, and slightly above its maxmemory between two commands, so 1% is tolerated.
+    if let Some(full) =
+        answering.iter().find(|answer| answer.sample.data - answer.sample.data / 100 > answer.sample.maxmemory)
     {
         let message = format!(
             "{} holds more than its maxmemory, and evicts keys or refuses writes: raise the limit, or delete keys",
@@ -274,43 +283,47 @@ fn judge_own_values(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
     Some(NextStep::new(AdoptionStep::Bounded, "nothing to do: it runs with a maxmemory".to_owned()))
 }
 
-/// Finds the server that needs the highest limit, among those whose data does not fit.
-fn find_misfit(subject: &Subject, asked: &[Asked]) -> Option<NextStep> {
-    let misfits = asked.iter().filter(|one| one.target.is_none_or(|target| one.needs() > target));
-    let one = misfits.max_by_key(|one| one.needs())?;
-    let Asked { server, sample, target } = *one;
+/// Advises a higher limit or maxmemory if a server's data does not fit. The server that needs the most memory decides.
+fn find_misfit(subject: &Subject, answering: &[Asked]) -> Option<NextStep> {
+    let misfits = answering.iter().filter(|answer| answer.target.is_none_or(|target| answer.needs() > target));
+    let answer = misfits.max_by_key(|answer| answer.needs())?;
+    let Asked { server, sample, target } = *answer;
     let mut reason = format!("{} holds {}", server.pod, size::about(sample.data));
-    if one.needs() == sample.peak && sample.peak > sample.data {
+    if answer.needs() == sample.peak && sample.peak > sample.data {
         reason = format!("{reason}, and {} at its peak", size::about(sample.peak));
     }
-    let mut limit = find_limit(subject, server, one.needs());
-    let Some((target, now)) = target.zip(subject.limit_of(server)) else {
+    let mut limit = find_limit(subject, server, answer.needs());
+    let Some((target, current_limit)) = target.zip(subject.limit_of(server)) else {
         return Some(advise_limit(subject, server, limit, &reason));
     };
     reason = format!("{reason}; maxmemory {} leaves no room to grow", size::directive(target));
     let container = subject.container(&server.container);
-    let derived = container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, now));
+    let derived =
+        container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, current_limit));
     if container.and_then(configured_maxmemory) == Some(target) {
-        if limit <= now {
+        if limit <= current_limit {
             return Some(NextStep::new(
                 AdoptionStep::Configure,
                 format!("raise the maxmemory in its configuration: {reason}"),
             ));
         }
     } else if derived > Some(target) {
-        // The webhook's policy gives a smaller share than the one that is known here.
-        let scaled = (u128::from(now) * u128::from(one.needs())).div_ceil(u128::from(target));
+        // The webhook's policy derives a smaller maxmemory than the policy that this command sees, so the limit is
+        // scaled up.
+        let scaled = (u128::from(current_limit) * u128::from(answer.needs())).div_ceil(u128::from(target));
         limit = limit.max(round_up(u64::try_from(scaled).unwrap_or(u64::MAX)));
     }
     Some(advise_limit(subject, server, limit, &reason))
 }
 
-/// Chooses the step for a workload whose data fits.
-fn choose_adoption(subject: &Subject, asked: &[Asked]) -> NextStep {
-    let due: Vec<&Asked> =
-        asked.iter().filter(|one| subject.may_set(one.server) && one.target != Some(one.sample.maxmemory)).collect();
+/// Chooses the adoption step for a workload whose data fits its maxmemory.
+fn choose_adoption(subject: &Subject, answering: &[Asked]) -> NextStep {
+    let to_change: Vec<&Asked> = answering
+        .iter()
+        .filter(|answer| subject.may_set(answer.server) && answer.target != Some(answer.sample.maxmemory))
+        .collect();
     let is_marked = subject.is_adopted && subject.measurement.is_some();
-    let Some(first) = due.first() else {
+    let Some(first) = to_change.first() else {
         return if is_marked {
             NextStep::new(AdoptionStep::Adopted, "adopted".to_owned())
         } else {
@@ -325,7 +338,7 @@ fn choose_adoption(subject: &Subject, asked: &[Asked]) -> NextStep {
         );
     }
     let refusing = format!("{} refuses CONFIG", first.server.pod);
-    let (step, message) = match (due.iter().any(|one| one.server.takes_config), is_marked) {
+    let (step, message) = match (to_change.iter().any(|answer| answer.server.takes_config), is_marked) {
         (true, false) => (AdoptionStep::AdoptNow, "adopt now".to_owned()),
         (true, true) => {
             (AdoptionStep::RollOut, "adopted; set its maxmemory with --apply --now, or roll it out".to_owned())
@@ -340,9 +353,9 @@ fn choose_adoption(subject: &Subject, asked: &[Asked]) -> NextStep {
 }
 
 impl Asked<'_> {
-    /// Returns the maxmemory that the server needs, in bytes.
+    /// Returns the lowest maxmemory that the server's data needs, in bytes.
     fn needs(&self) -> u64 {
-        // A cache that runs with this maxmemory is meant to be full.
+        // A cache that already runs with the planned maxmemory is meant to be full, so it needs no headroom.
         let is_full_cache = self.sample.evicts_any_key() && self.target == Some(self.sample.maxmemory);
         if is_full_cache { 0 } else { self.sample.lowest_maxmemory() }
     }
@@ -358,7 +371,7 @@ fn advise_limit(subject: &Subject, server: &Server, limit: u64, reason: &str) ->
     NextStep { limit: Some(limit), ..decision }
 }
 
-/// Finds a round limit from which the policy derives at least this maxmemory.
+/// Returns a rounded memory limit from which the policy derives at least this maxmemory. Both are in bytes.
 fn find_limit(subject: &Subject, server: &Server, maxmemory: u64) -> u64 {
     let mut limit = round_up(subject.derivation.limit_for(maxmemory));
     let Some(container) = subject.container(&server.container) else { return limit };

@@ -1,19 +1,20 @@
-//! Eviction policies that an adoption wakes. A policy does nothing until its server has a maxmemory.
+//! Finds the eviction policies that an adoption would activate. A `maxmemory-policy` has no effect until its server has
+//! a maxmemory.
 
 use std::collections::BTreeSet;
 
 use super::server::Server;
 use super::subject::Subject;
 
-/// Lists the policies that would begin to delete keys, at once or at the next rollout.
+/// Lists the eviction policies that would begin to delete keys after the adoption, at once or at the next rollout.
 pub(super) fn list_dormant(subject: &Subject, servers: &[Server]) -> BTreeSet<String> {
     let mut policies = BTreeSet::new();
     for server in servers {
         let Ok(sample) = &server.sample else { continue };
         let at_rollout = subject.rollout.policies.get(&server.container);
         for policy in [&sample.policy].into_iter().chain(at_rollout) {
-            let is_awake = sample.maxmemory > 0 && *policy == sample.policy;
-            if evicts(policy) && !is_awake {
+            let is_active = sample.maxmemory > 0 && *policy == sample.policy;
+            if evicts(policy) && !is_active {
                 policies.insert(policy.clone());
             }
         }
@@ -21,7 +22,7 @@ pub(super) fn list_dormant(subject: &Subject, servers: &[Server]) -> BTreeSet<St
     policies
 }
 
-/// Finds a dormant policy that the user has not allowed, in this run or an earlier one.
+/// Finds an eviction policy that the adoption would activate, and that no `--allow-eviction` has allowed so far.
 pub(super) fn find_unallowed(subject: &Subject, servers: &[Server]) -> Option<String> {
     if subject.allows_eviction {
         return None;
@@ -30,17 +31,17 @@ pub(super) fn find_unallowed(subject: &Subject, servers: &[Server]) -> Option<St
     dormant.find(|policy| subject.measurement.as_ref().is_none_or(|measurement| !measurement.evicts.contains(policy)))
 }
 
-/// Says what a full server does under a policy.
-pub(super) fn describe_when_full(policy: &str) -> &'static str {
-    if !evicts(policy) {
+/// Describes the behaviour of a server that has reached its maxmemory under this eviction policy.
+pub(super) fn describe_when_full(maxmemory_policy: &str) -> &'static str {
+    if !evicts(maxmemory_policy) {
         "refuses writes, which can stop a queue's workers too"
-    } else if policy.starts_with("volatile-") {
+    } else if maxmemory_policy.starts_with("volatile-") {
         "deletes keys that have an expiry, such as locks and sessions, and then refuses writes"
     } else {
         "deletes any key without an error, so a queue loses jobs"
     }
 }
 
-fn evicts(policy: &str) -> bool {
-    !policy.is_empty() && policy != "noeviction"
+fn evicts(maxmemory_policy: &str) -> bool {
+    !maxmemory_policy.is_empty() && maxmemory_policy != "noeviction"
 }

@@ -1,4 +1,4 @@
-//! A plan for programs. `docs/schemas/adopt.schema.json` is its contract.
+//! The JSON output of `adopt`. `docs/schemas/adopt.schema.json` specifies it.
 
 use serde_json::{Value, json};
 
@@ -20,8 +20,8 @@ fn describe_workload(entry: &Entry) -> Value {
     let (next_rollout, reason) = match &subject.rollout.outlook {
         Outlook::Configured => ("configured", None),
         Outlook::Kept => ("kept", None),
-        Outlook::Lost(why) => ("lost", Some(*why)),
-        Outlook::Unknown(why) => ("unknown", Some(why.as_str())),
+        Outlook::Lost(reason) => ("lost", Some(*reason)),
+        Outlook::Unknown(reason) => ("unknown", Some(reason.as_str())),
     };
     let servers: Vec<Value> = entry.servers.iter().map(|server| describe_server(entry, server)).collect();
     json!({

@@ -1,4 +1,5 @@
-//! The masters that a workload's replicas follow. A replica ignores its own maxmemory, so its master's decides its size.
+//! The masters that a workload's replicas follow. A replica ignores its own maxmemory, so the master's maxmemory
+//! decides how much memory the replica needs.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +9,24 @@ use crate::rules::maxmemory::headroom::floor_of_use;
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, is_unbounded};
 use crate::workload::Container;
 
-/// A master and its size. Amounts are in bytes.
+/// The maxmemory and the memory limit of a master, in bytes.
 #[derive(Debug, Clone)]
 pub(super) struct Master {
-    /// Its Pod, or its workload if it was not asked.
+    /// The name of the master's Pod, or of its workload if the master was not queried.
     pub(super) name: String,
-    /// The maxmemory that it has or would get; `None` if there is none, or it is unknown.
+    /// The maxmemory that the master has or would get; `None` if there is none, or if it is unknown.
     pub(super) maxmemory: Option<u64>,
     pub(super) limit: Option<u64>,
-    /// True if it runs with that maxmemory, or the plan gives it one.
+    /// True if the master already runs with a maxmemory, or the adoption plan sets it.
     pub(super) is_bounded: bool,
 }
 
 /// The masters of one workload's replicas.
 #[derive(Debug, Default)]
 pub(super) struct Masters {
-    /// Those that have answered, by replication id.
+    /// The masters that answered `INFO`, by replication ID.
     pub(super) running: BTreeMap<String, Master>,
-    /// The one that the configuration names. It stands in where the plan leaves the master out.
+    /// The master that the replicas' configuration names. It is used if the running master was not queried.
     declared: Option<Master>,
 }
 
@@ -40,17 +41,18 @@ impl Masters {
 }
 
 impl Master {
-    /// Returns the limit to advise for a replica; `None` if its own holds a full master, or is no lower than the master's.
-    pub(super) fn advise_replica(&self, limit: u64) -> Option<u64> {
+    /// Returns the memory limit to advise for a replica of this master; `None` if the replica's limit is enough for a
+    /// full master, or is at least the master's limit.
+    pub(super) fn advise_replica(&self, replica_limit: u64) -> Option<u64> {
         let needed = floor_of_use(self.maxmemory?);
-        if limit >= needed.min(self.limit.unwrap_or(u64::MAX)) {
+        if replica_limit >= needed.min(self.limit.unwrap_or(u64::MAX)) {
             return None;
         }
         Some(needed.max(self.limit.unwrap_or(0)))
     }
 }
 
-/// Returns true if a server keeps to its maxmemory even as a replica.
+/// Returns true if the server has `replica-ignore-maxmemory no`, and so enforces its maxmemory even as a replica.
 pub(super) fn evicts_by_itself(container: &Container) -> bool {
     let Some(config) = &container.config else { return false };
     config.directive("replica-ignore-maxmemory").value().is_some_and(|setting| setting.value == "no")

@@ -1,7 +1,8 @@
-//! `plimsoll adopt`: gives running servers a maxmemory where their data fits, without a restart.
+//! `plimsoll adopt`: gives running servers a maxmemory without a restart, if their data fits.
 //!
-//! `subject` reads a workload, `rollout` asks what its next rollout gives, `server` holds a server's numbers, and `decide`
-//! turns these into one next step, without I/O. `apply` and `undo` act on it. Only `write` has a command that changes a server.
+//! `subject` reads a workload, `rollout` predicts its next rollout, and `server` parses a server's `INFO`. From these,
+//! `decide` chooses the next step, without I/O. `apply` and `undo` carry it out. Only `write` sends commands that
+//! change a server.
 
 mod apply;
 mod decide;

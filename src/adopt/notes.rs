@@ -1,4 +1,5 @@
-//! The notes below a plan: the later effects of an adoption, and the command for each. Workloads share equal notes.
+//! The notes that are printed below an adoption plan. Each explains a later effect of the adoption, and the command to
+//! run then. A note that applies to several workloads is printed once.
 
 use std::collections::BTreeSet;
 
@@ -8,15 +9,17 @@ use super::plan::Entry;
 use super::rollout::Outlook;
 use crate::kubernetes::shell_word;
 
-/// Lists the notes on a workload. `command` makes the same plan again.
-pub(super) fn list_notes(entry: &Entry, command: &str) -> Vec<String> {
+/// Lists the notes for one workload. `adopt_command` is the command line that produces the same plan again.
+pub(super) fn list_notes(entry: &Entry, adopt_command: &str) -> Vec<String> {
     let mut notes = BTreeSet::new();
     let Entry { subject, decision, .. } = entry;
     if decision.step.fits() {
-        notes.insert(note_on_rollout(&subject.rollout.outlook, command));
+        notes.insert(note_on_rollout(&subject.rollout.outlook, adopt_command));
     }
     if !decision.restored.is_empty() {
-        notes.insert(format!("a restart has cost a server its maxmemory; `{command} --apply --now` gives it back."));
+        notes.insert(format!(
+            "a restart has cost a server its maxmemory; `{adopt_command} --apply --now` gives it back."
+        ));
     }
     if decision.needs_consent && subject.is_adopted && subject.rollout.outlook == Outlook::Kept {
         notes.insert(
@@ -42,21 +45,22 @@ pub(super) fn list_notes(entry: &Entry, command: &str) -> Vec<String> {
     notes.into_iter().collect()
 }
 
-pub(super) fn note_on_undo(entry: &Entry, command: &str) -> Option<String> {
+pub(super) fn note_on_undo(entry: &Entry, adopt_command: &str) -> Option<String> {
     if entry.subject.rollout.outlook != Outlook::Configured {
         return None;
     }
     Some(format!(
         "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` takes it \
-         away, with a restart (docs/lifecycle.md). Then undo again with `{command} --undo`: a rollback restores the adoption \
+         away, with a restart (docs/lifecycle.md). Then undo again with `{adopt_command} --undo`: a rollback restores the adoption \
          of a Deployment.",
         shell_word(&entry.subject.name().namespace)
     ))
 }
 
-/// Says what a restart and the next rollout do to a workload that is adopted, or can be.
-fn note_on_rollout(outlook: &Outlook, command: &str) -> String {
-    let restart = format!("a server that restarts has no maxmemory again; `{command} --apply --now` sets it anew");
+/// Explains the effect of a restart and of the next rollout on the maxmemory of an adopted workload.
+fn note_on_rollout(outlook: &Outlook, adopt_command: &str) -> String {
+    let restart =
+        format!("a server that restarts has no maxmemory again; `{adopt_command} --apply --now` sets it anew");
     match outlook {
         Outlook::Configured => {
             format!(
@@ -66,11 +70,11 @@ fn note_on_rollout(outlook: &Outlook, command: &str) -> String {
         Outlook::Kept => {
             format!("once adopted, the webhook writes maxmemory at the next rollout. Until then, {restart}.")
         }
-        Outlook::Lost(why) => format!(
-            "the next rollout will NOT keep maxmemory, because {why}. Write it into the configuration. Until then, {restart}."
+        Outlook::Lost(reason) => format!(
+            "the next rollout will NOT keep maxmemory, because {reason}. Write it into the configuration. Until then, {restart}."
         ),
-        Outlook::Unknown(why) => {
-            format!("it is unknown whether the next rollout keeps maxmemory: {why}. Until one does, {restart}.")
+        Outlook::Unknown(reason) => {
+            format!("it is unknown whether the next rollout keeps maxmemory: {reason}. Until one does, {restart}.")
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The plan for all workloads: their servers are asked side by side, and each gets its next step.
+//! The adoption plan: queries the servers of all workloads concurrently, and chooses the next step for each workload.
 
 use std::collections::BTreeMap;
 
@@ -18,43 +18,43 @@ use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Role;
 
-/// The workloads with servers, and what has been done to them.
+/// The plan of one `adopt` run: each workload with Redis servers, its next step, and the changes made so far.
 pub(crate) struct Plan {
     pub(super) time: Timestamp,
     pub(super) entries: Vec<Entry>,
-    /// True for the plan of `--undo`, which has no next steps.
+    /// True if the command is `adopt --undo`, whose output shows no next steps.
     pub(super) is_undo: bool,
-    /// See [`PlanOptions::command`].
+    /// The command line that produces this plan again. The printed notes quote it.
     pub(super) command: String,
 }
 
-/// The user's choices for a plan.
+/// The command-line options that affect an adoption plan.
 pub(crate) struct PlanOptions {
-    /// True if a maxmemory may wake an eviction policy.
+    /// True if `--allow-eviction` was given, so that setting a maxmemory may activate an eviction policy.
     pub(crate) allows_eviction: bool,
-    /// The command line that makes this plan again.
+    /// The command line that produces this plan again. The printed notes quote it.
     pub(crate) command: String,
 }
 
-/// One workload of a plan.
+/// The part of an adoption plan that concerns one workload.
 pub(super) struct Entry {
     pub(super) subject: Subject,
     pub(super) query: WorkloadQuery,
     pub(super) servers: Vec<Server>,
     pub(super) decision: NextStep,
-    /// The changes that this run has made.
+    /// A message for each change that this run has made.
     pub(super) changes: Vec<String>,
-    /// The servers that it has skipped, as the plan foresaw.
+    /// A message for each server that this run has skipped as planned, because the server refuses `CONFIG`.
     pub(super) skipped: Vec<String>,
-    /// The changes that it could not make.
+    /// A message for each change that this run could not make.
     pub(super) failures: Vec<String>,
 }
 
 impl Plan {
-    /// Asks the servers of these workloads. It changes nothing.
+    /// Queries the servers of these workloads, and chooses the next step for each workload. It changes nothing.
     ///
     /// # Errors
-    /// When the Pods can't be listed.
+    /// Fails if the Pods can't be listed.
     pub(crate) async fn make(
         survey: &Survey,
         reader: &ClusterReader,
@@ -89,17 +89,17 @@ impl Plan {
     }
 }
 
-/// Asks the servers of these workloads, and decides on each.
+/// Queries the servers of these workloads, and updates the decision for each workload.
 pub(super) async fn measure(survey: &Survey, entries: &mut [&mut Entry]) -> Result<(), ReadError> {
     let queries: Vec<WorkloadQuery> = entries.iter().map(|entry| entry.query.clone()).collect();
-    for (entry, asked) in entries.iter_mut().zip(survey.ask_pods(&queries).await?) {
-        entry.servers = asked.into_iter().filter_map(Server::read).collect();
+    for (entry, pod_servers) in entries.iter_mut().zip(survey.ask_pods(&queries).await?) {
+        entry.servers = pod_servers.into_iter().filter_map(Server::read).collect();
         entry.decide();
     }
     Ok(())
 }
 
-/// Tells each workload the masters of its replicas, and decides on it again.
+/// Records in each workload the running masters of its replicas, and then updates the workload's decision.
 pub(super) fn link_replicas(entries: &mut [Entry]) {
     let mut masters = BTreeMap::new();
     for entry in &*entries {
@@ -128,7 +128,8 @@ pub(super) fn link_replicas(entries: &mut [Entry]) {
     }
 }
 
-/// Leaves out Sentinels, and Pods that are listed beside their workload.
+/// Returns true if the workload may run a Redis server. It is false for Sentinels, and for a Pod whose owning workload
+/// is listed too.
 fn may_run_server(manifest: &ManifestWorkload) -> bool {
     let mut containers = manifest.workload.containers.iter();
     manifest.standing != OwnerRelation::ShrunkPod
@@ -147,7 +148,7 @@ impl Entry {
         self.decision = decide(&self.subject, &self.servers);
     }
 
-    /// Returns the maxmemory that a server would get; `None` if it keeps its own, or none can be derived.
+    /// Returns the maxmemory that a server would get; `None` if the server keeps its own value, or none can be derived.
     pub(super) fn planned(&self, server: &Server) -> Option<u64> {
         if !self.subject.may_set(server) {
             return None;
@@ -155,25 +156,27 @@ impl Entry {
         self.decision.targets.get(&server.container).copied()
     }
 
-    /// Returns true if the plan lets a server have its planned maxmemory.
+    /// Returns true if the decision allows setting the planned maxmemory on this server.
     pub(super) fn may_bound(&self, server: &Server) -> bool {
         self.decision.step.fits()
             || server.sample.as_ref().is_ok_and(|sample| self.decision.restored.contains(&sample.run))
     }
 
-    /// Returns true if the user has to know the effects of an adoption: it is made, or only a flag away.
+    /// Returns true if the output should show the adoption's effects: it can go ahead, or lacks only
+    /// `--allow-eviction`.
     pub(super) fn shows_effects(&self) -> bool {
         self.decision.step.fits()
             || self.decision.step == AdoptionStep::NeedsConsent
             || !self.decision.restored.is_empty()
     }
 
-    /// Returns the bytes that the next rollout adds to the memory requests of all its Pods.
+    /// Returns the bytes that the next rollout adds to the memory requests, summed over the workload's Pods.
     pub(super) fn added_request(&self) -> u64 {
         self.subject.rollout.added_request.saturating_mul(self.subject.expected_pods())
     }
 
-    /// Lists the lines for its manifest or values, if it comes from Git or no webhook would write them.
+    /// Lists the maxmemory edits that the user should make in the manifest or Helm values. The list is empty unless a
+    /// GitOps tool manages the workload, or no webhook would write the maxmemory.
     pub(super) fn lines_for_repository(&self) -> Vec<String> {
         let is_wanted = match self.subject.rollout.outlook {
             Outlook::Configured => false,

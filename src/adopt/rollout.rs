@@ -1,7 +1,7 @@
-//! The maxmemory and the other values that the next rollout of an adopted workload gives.
+//! Predicts the maxmemory and the other values that the webhook writes at an adopted workload's next rollout.
 //!
-//! The engine predicts it from the policies that the command sees. The webhook may run with another profile or mode, or not at
-//! all, so a dry run of the rollout has the last word.
+//! The engine first simulates admission under the policies that this command sees. The real webhook may run with
+//! another profile or mode, or not at all, so the result of a server-side dry run takes precedence.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,13 +18,13 @@ use crate::report::MarkedWorkload;
 use crate::rules::{ADOPT, MEASURED, Measurement};
 use crate::workload::Workload;
 
-/// The outcome of the next rollout.
+/// The predicted result of a workload's next rollout.
 #[derive(Debug, Default)]
 pub(super) struct NextRollout {
-    /// The maxmemory of each container in bytes: what it gets, or else what an enforcing webhook would give it.
+    /// The maxmemory in bytes that each container gets, or else would get from an enforcing webhook.
     pub(super) maxmemory: BTreeMap<String, u64>,
     pub(super) outlook: Outlook,
-    /// The eviction policy of each container that gets a maxmemory.
+    /// The `maxmemory-policy` of each container that gets a maxmemory, by container name.
     pub(super) policies: BTreeMap<String, String>,
     /// The values that the webhook adds or changes.
     pub(super) changes: Vec<Change>,
@@ -32,26 +32,26 @@ pub(super) struct NextRollout {
     pub(super) added_request: u64,
 }
 
-/// A value that a rollout writes.
+/// A value that the webhook writes into a container at a rollout.
 #[derive(Debug, PartialEq, Eq, serde::Serialize)]
 pub(super) struct Change {
     pub(super) container: String,
-    /// A directive, or a path in the container.
+    /// The name of a Redis directive, or the path of a field in the container.
     pub(super) setting: String,
     pub(super) value: String,
 }
 
-/// Whether the servers have a maxmemory after the next rollout.
+/// The state of the servers' maxmemory after the next rollout.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) enum Outlook {
-    /// Their configuration has one already.
+    /// The servers' configuration already has a maxmemory.
     Configured,
-    /// The webhook adds one.
+    /// The webhook adds a maxmemory at the rollout.
     #[default]
     Kept,
-    /// Nothing adds one, for this reason.
+    /// The rollout adds no maxmemory. The text gives the reason.
     Lost(&'static str),
-    /// The dry run failed, for this reason.
+    /// The dry run of the rollout failed. The text gives the reason.
     Unknown(String),
 }
 
@@ -82,7 +82,7 @@ impl NextRollout {
         let read = |object: &Arc<Value>| Self::compare(policies, manifest, &plan::expand_plan_if_present(object));
         let predicted =
             read(&simulate_admission(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
-        let tried = match reader.try_merge(&workload.object, &patch).await {
+        let dry_run = match reader.try_merge(&workload.object, &patch).await {
             Ok(object) => read(&Arc::new(object)),
             Err(error) if error.to_string().contains("cannot patch") => {
                 return Self {
@@ -94,20 +94,21 @@ impl NextRollout {
                 return Self { outlook: Outlook::Unknown(format!("its dry run was refused: {error}")), ..predicted };
             }
         };
-        if tried.maxmemory.len() == servers {
-            return tried;
+        if dry_run.maxmemory.len() == servers {
+            return dry_run;
         }
-        let why = if predicted.maxmemory.len() == servers {
+        let reason = if predicted.maxmemory.len() == servers {
             "no enforcing webhook patches it"
         } else {
             "its policy or its configuration keeps the webhook from writing one"
         };
-        Self { maxmemory: predicted.maxmemory, outlook: Outlook::Lost(why), ..tried }
+        Self { maxmemory: predicted.maxmemory, outlook: Outlook::Lost(reason), ..dry_run }
     }
 
-    /// Compares a workload with the unfolded object that its rollout would store.
-    fn compare(policies: &Policies, manifest: &ManifestWorkload, object: &Arc<Value>) -> Self {
-        let Some(rolled) = policies.read_workload(object, manifest.inventory()) else { return Self::default() };
+    /// Builds the prediction by comparing a workload with the object that its rollout would store. The caller has
+    /// already expanded that object's plan annotation.
+    fn compare(policies: &Policies, manifest: &ManifestWorkload, rolled_object: &Arc<Value>) -> Self {
+        let Some(rolled) = policies.read_workload(rolled_object, manifest.inventory()) else { return Self::default() };
         let mut rollout = Self { maxmemory: list_maxmemory(&rolled), ..Self::default() };
         for server in rolled.servers().filter(|server| rollout.maxmemory.contains_key(&server.name)) {
             if let Some(policy) = server.config.as_ref().and_then(|config| config.maxmemory_policy.value()) {
@@ -115,14 +116,14 @@ impl NextRollout {
             }
         }
         let before = list_written(&manifest.workload, &plan::expand_plan_if_present(manifest.resource()));
-        rollout.changes = list_written(&rolled, object);
+        rollout.changes = list_written(&rolled, rolled_object);
         rollout.changes.retain(|change| !before.contains(change));
         rollout.added_request = sum_requests(&rolled).saturating_sub(sum_requests(&manifest.workload));
         rollout
     }
 }
 
-/// Lists Plimsoll's values in an object, without any that may hold a password.
+/// Lists the owned values in an object, except those that may contain a password.
 fn list_written(workload: &Workload, object: &Value) -> Vec<Change> {
     let values = MarkedWorkload::read(workload, object).values.into_iter().filter(|value| value.holds);
     values.map(|value| Change { container: value.container, setting: value.path, value: value.set }).collect()
@@ -132,14 +133,15 @@ fn sum_requests(workload: &Workload) -> u64 {
     let mut sum: u64 = 0;
     for container in &workload.containers {
         let memory = &container.memory;
-        // Kubernetes takes the limit for a missing request.
+        // Kubernetes defaults a missing memory request to the limit.
         let written = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);
         sum = sum.saturating_add(written.or(memory.default_request).unwrap_or(0));
     }
     sum
 }
 
-/// Returns a merge patch. Its empty measurement hides an earlier one, which `--apply` replaces.
+/// Returns a merge patch that adopts and restarts a workload. The patch blanks the stored measurement, because
+/// `--apply` would replace that too.
 fn adopt_and_restart(now: Timestamp) -> Value {
     json!({
         "metadata": {"annotations": {ADOPT: "true", MEASURED: Measurement::new(now).to_annotation()}},
@@ -148,10 +150,11 @@ fn adopt_and_restart(now: Timestamp) -> Value {
 }
 
 fn list_maxmemory(workload: &Workload) -> BTreeMap<String, u64> {
-    let mut found = BTreeMap::new();
+    let mut by_container = BTreeMap::new();
     for server in workload.servers() {
         let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
-        found.extend(setting.filter(|setting| setting.value > 0).map(|setting| (server.name.clone(), setting.value)));
+        by_container
+            .extend(setting.filter(|setting| setting.value > 0).map(|setting| (server.name.clone(), setting.value)));
     }
-    found
+    by_container
 }

@@ -1,10 +1,10 @@
-//! One running server, and the numbers that decide whether it can be given a maxmemory.
+//! A running Redis server, and the `INFO` values that decide whether it can be given a maxmemory.
 
 use crate::live::{Contact, PodServer, Refusal, Restarts};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::Answers;
 
-/// The server in one container of a Pod.
+/// The Redis server in one container of a Pod, with the result of querying it.
 #[derive(Debug, Clone)]
 pub(super) struct Server {
     pub(super) pod: String,
@@ -12,40 +12,40 @@ pub(super) struct Server {
     /// The memory limit of the running container, in bytes.
     pub(super) limit: Option<u64>,
     pub(super) restarts: Restarts,
-    /// Its numbers, or the input that it takes to get them.
+    /// The server's `INFO` values, or a description of the missing input (such as a password) needed to read them.
     pub(super) sample: Result<Sample, String>,
-    /// False if `CONFIG` is renamed, or not permitted.
+    /// False if the server's `CONFIG` command is renamed or not permitted.
     pub(super) takes_config: bool,
     pub(super) contact: Contact,
 }
 
-/// The numbers of one `INFO`. Amounts are in bytes.
+/// The values from one `INFO` reply that adoption needs. Amounts are in bytes.
 #[derive(Debug, Clone)]
 pub(super) struct Sample {
-    /// The `run_id`, which changes at each start.
+    /// The `run_id`, which changes each time the server starts.
     pub(super) run: String,
-    /// The memory that Redis compares with maxmemory.
+    /// The used memory that Redis compares with maxmemory.
     pub(super) data: u64,
     pub(super) peak: u64,
-    /// 0 for none.
+    /// The current maxmemory; 0 means unlimited.
     pub(super) maxmemory: u64,
     pub(super) uptime_seconds: u64,
     pub(super) is_replica: bool,
     /// The `master_replid`, which a master shares with its replicas.
     pub(super) replication_id: String,
-    /// The `maxmemory-policy`; empty if the server does not say.
+    /// The `maxmemory-policy`; empty if `INFO` does not report it.
     pub(super) policy: String,
-    /// True if it was started with a configuration file, which `CONFIG REWRITE` may change.
+    /// True if the server was started with a configuration file, which `CONFIG REWRITE` may change.
     pub(super) has_file: bool,
-    /// True while it loads its file, or its first copy from a master.
+    /// True while the server loads its data from disk or syncs from a master, or has never synced.
     pub(super) is_loading: bool,
 }
 
 impl Server {
-    /// Returns `None` for a Sentinel that was taken for a server.
-    pub(super) fn read(asked: PodServer) -> Option<Self> {
-        let PodServer { live, refusals, mut restarts, contact } = asked;
-        // In a loop of OOM kills, the Pod's status lags behind.
+    /// Reads the result of querying a Pod's server; `None` if the process turns out to be a Sentinel.
+    pub(super) fn read(pod_server: PodServer) -> Option<Self> {
+        let PodServer { live, refusals, mut restarts, contact } = pod_server;
+        // In a loop of OOM kills the Pod's status lags behind, so a refused connection also counts as down.
         restarts.is_down |= restarts.was_oom_killed && matches!(refusals.first(), Some(Refusal::ConnectionRefused(_)));
         let info = &live.answers.info;
         if info.text("redis_mode").or(info.text("server_mode")) == Some("sentinel") {
@@ -89,20 +89,20 @@ impl Sample {
         })
     }
 
-    /// Returns true if it may evict any key, so that it never refuses a write.
+    /// Returns true if the policy is `allkeys-*`, under which a full server evicts keys and never refuses a write.
     pub(super) fn evicts_any_key(&self) -> bool {
         self.policy.starts_with("allkeys-")
     }
 
-    /// Returns the lowest maxmemory that leaves room to grow: the data takes four fifths of it, and the peak fits.
+    /// Returns the lowest maxmemory with enough headroom: the data takes at most 80% of it, and the peak usage fits.
     pub(super) fn lowest_maxmemory(&self) -> u64 {
         self.data.saturating_add(self.data / 4).max(self.peak)
     }
 }
 
-/// Cuts a field down to one word. It is stored in an annotation, and a server may say anything.
-fn to_word(field: &str) -> String {
-    /// The length of a real `run_id`.
+/// Keeps at most 40 letters, digits and hyphens of an `INFO` value, which is untrusted and is stored in an annotation.
+fn to_word(info_value: &str) -> String {
+    /// The length of a genuine Redis `run_id`.
     const MAX_LENGTH: usize = 40;
-    field.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '-').take(MAX_LENGTH).collect()
+    info_value.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '-').take(MAX_LENGTH).collect()
 }

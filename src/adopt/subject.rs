@@ -1,4 +1,4 @@
-//! A workload as `adopt` sees it: its model, its policy and its annotations.
+//! A workload that `adopt` considers, with its model, its policy and its annotations.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,30 +17,30 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, is_unbounded};
 use crate::workload::{Container, Workload};
 
-/// A workload with servers.
+/// A workload with Redis servers that `adopt` considers.
 pub(super) struct Subject {
     pub(super) workload: Workload,
-    /// The object as it is stored: the workload, or an operator's resource.
+    /// The stored object: the workload itself, or the operator's custom resource that it comes from.
     pub(super) stored: Arc<Value>,
     pub(super) derivation: Derivation,
-    /// The reason why its owner or its policy wants it left alone.
+    /// The reason why an annotation, an exception or the policy excludes the workload from adoption.
     pub(super) exclusion: Option<String>,
-    /// The operator's resource that decides its configuration.
+    /// The name, for messages, of the operator's custom resource that configures the workload.
     pub(super) resource: Option<String>,
     pub(super) is_adopted: bool,
     pub(super) measurement: Option<Measurement>,
-    /// For each container, the fix of its missing maxmemory.
+    /// The description of the fix for each container's missing maxmemory, by container name.
     pub(super) fixes: BTreeMap<String, String>,
     pub(super) rollout: NextRollout,
     pub(super) masters: Masters,
-    /// True if this run may wake its eviction policy.
+    /// True if `--allow-eviction` was given, so that this run may activate the workload's eviction policy.
     pub(super) allows_eviction: bool,
-    /// `None` under a ruleset that does not follow purposes.
+    /// The workload's purpose, such as cache or queue; `None` if it is unknown, or the ruleset ignores purposes.
     pub(super) purpose: Option<KnownPurpose>,
 }
 
 impl Subject {
-    /// Returns a workload of which only its object is known.
+    /// Creates a candidate from the stored object alone, without the policy's findings or a rollout prediction.
     pub(super) fn new(workload: Workload, stored: Arc<Value>, derivation: Derivation) -> Self {
         let adopt = field(&stored, "/metadata/annotations", ADOPT);
         let exclusion = if is_opted_out(&stored) {
@@ -82,8 +82,8 @@ impl Subject {
             subject.exclusion = Some(format!("its policy switches {} off", rule.info.id));
         }
         for judged in manifest.judge(policies).into_iter().filter(|judged| judged.finding.rule == rule.info.id) {
-            if let Some(by) = judged.suppressed_by {
-                subject.exclusion = Some(format!("{} is suppressed ({by})", rule.info.id));
+            if let Some(suppressor) = judged.suppressed_by {
+                subject.exclusion = Some(format!("{} is suppressed ({suppressor})", rule.info.id));
             }
             subject.fixes.extend(judged.finding.fix.map(|fix| (judged.finding.subject, fix.description)));
         }
@@ -94,7 +94,7 @@ impl Subject {
         &self.workload.object
     }
 
-    /// Returns the number of Pods that it should have.
+    /// Returns the number of Pods that the workload should have.
     pub(super) fn expected_pods(&self) -> u64 {
         let scheduled = self.stored.pointer("/status/desiredNumberScheduled").and_then(Value::as_u64);
         self.workload.replicas.value().copied().or(scheduled).unwrap_or(1)
@@ -104,20 +104,22 @@ impl Subject {
         self.workload.servers().find(|container| container.name == name)
     }
 
-    /// Returns the lower of the limit that a server runs under and the one that it would restart with.
+    /// Returns the lower of two memory limits: that of the running container, and that in the Pod template.
     pub(super) fn limit_of(&self, server: &Server) -> Option<u64> {
         let declared = self.container(&server.container).and_then(|container| container.memory.limit_bytes());
         [server.limit, declared].into_iter().flatten().filter(|limit| *limit > 0).min()
     }
 
-    /// Returns the maxmemory for a container's servers; `None` if they have no limit, or a tiny one.
-    pub(super) fn target(&self, container: &str, servers: &[Server]) -> Option<u64> {
-        let model = self.container(container)?;
-        let own = servers.iter().filter(|server| server.container == container);
-        let limit = own.map(|server| self.limit_of(server)).min().unwrap_or(model.memory.limit_bytes())?;
+    /// Returns the maxmemory to give a container's servers; `None` if they have no memory limit, or a tiny limit.
+    pub(super) fn target(&self, container_name: &str, servers: &[Server]) -> Option<u64> {
+        let model = self.container(container_name)?;
+        let container_servers = servers.iter().filter(|server| server.container == container_name);
+        let limit =
+            container_servers.map(|server| self.limit_of(server)).min().unwrap_or(model.memory.limit_bytes())?;
         let derived = self.derivation.maxmemory_for(&self.workload, model, limit)?;
-        Some(match self.rollout.maxmemory.get(container) {
-            // A user's own value may be above the limit, and a Pod may have been resized.
+        Some(match self.rollout.maxmemory.get(container_name) {
+            // The next rollout's value may not fit the running Pod: a user's maxmemory may exceed the limit, and a Pod
+            // may have been resized.
             Some(next) if configured_maxmemory(model).is_some() || model.memory.limit_bytes() != Some(limit) => {
                 derived.min(*next)
             }
@@ -126,25 +128,26 @@ impl Subject {
         })
     }
 
-    /// Finds the record of a running maxmemory that this command has set, also if a rewritten file has brought it back.
+    /// Finds the record showing that `adopt` set the server's current maxmemory. The record also matches after a
+    /// restart, if a rewritten configuration file may have restored the value.
     pub(super) fn find_set(&self, server: &Server) -> Option<&SetMaxmemory> {
         let sample = server.sample.as_ref().ok()?;
         let may_be_from_file = sample.has_file && self.container(&server.container).is_some_and(is_unbounded);
         self.records_of(server).find(|set| set.bytes == sample.maxmemory && (set.run == sample.run || may_be_from_file))
     }
 
-    /// Lists the values that were set in a server's container, on this process or an earlier one.
+    /// Lists the recorded maxmemory values that `adopt` set in this server's container, also before its last restart.
     pub(super) fn records_of<'a>(&'a self, server: &Server) -> impl Iterator<Item = &'a SetMaxmemory> {
         let records = self.measurement.iter().flat_map(|measurement| &measurement.set);
         records.filter(|set| set.pod == server.pod && set.container == server.container)
     }
 
-    /// Returns true if a server runs without maxmemory, or with one that this command has set.
+    /// Returns true if a server runs without a maxmemory, or with a maxmemory that `adopt` has set.
     pub(super) fn may_set(&self, server: &Server) -> bool {
         server.sample.as_ref().is_ok_and(|sample| sample.maxmemory == 0) || self.find_set(server).is_some()
     }
 
-    /// Returns the recorded maxmemory of an adopted server that runs without one.
+    /// Returns the recorded maxmemory of an adopted server that now runs without any, such as after a restart.
     pub(super) fn lost_bound(&self, server: &Server) -> Option<u64> {
         if !self.is_adopted || server.sample.as_ref().ok()?.maxmemory > 0 {
             return None;
@@ -152,23 +155,23 @@ impl Subject {
         self.measurement.as_ref()?.bound_of(&server.container)
     }
 
-    /// Returns true for a replica that takes all its master's data, whatever its own maxmemory.
+    /// Returns true if the server is a replica that takes all of its master's data, regardless of its own maxmemory.
     pub(super) fn ignores_maxmemory(&self, server: &Server) -> bool {
         server.sample.as_ref().is_ok_and(|sample| sample.is_replica)
             && !self.container(&server.container).is_some_and(evicts_by_itself)
     }
 
-    /// Says where a container's maxmemory is written: in a manifest, a chart's values or a resource.
-    pub(super) fn describe_fix(&self, container: &str, bytes: u64) -> String {
-        let value = size::directive(bytes);
-        match self.fixes.get(container).filter(|fix| fix.contains(&format!(" {value}"))) {
+    /// Returns an instruction for setting a container's maxmemory in its manifest, Helm values or custom resource.
+    pub(super) fn describe_fix(&self, container_name: &str, maxmemory: u64) -> String {
+        let value = size::directive(maxmemory);
+        match self.fixes.get(container_name).filter(|fix| fix.contains(&format!(" {value}"))) {
             Some(fix) => fix.clone(),
-            None => format!("set `maxmemory {value}` in the configuration of container {container}"),
+            None => format!("set `maxmemory {value}` in the configuration of container {container_name}"),
         }
     }
 }
 
-/// Returns the maxmemory of a container's configuration; `None` if it has none, or can't be read.
+/// Returns the maxmemory in a container's configuration; `None` if it is unset, 0 or unknown.
 pub(super) fn configured_maxmemory(container: &Container) -> Option<u64> {
     Some(container.config.as_ref()?.maxmemory.value()?.value).filter(|bytes| *bytes > 0)
 }

@@ -1,4 +1,4 @@
-//! The plan's decisions, on servers that are given as numbers. `tests/it/node/adopt` runs it on real ones.
+//! Tests of the adoption decisions, with made-up `INFO` values. `tests/it/node/adopt` tests them on real servers.
 
 use std::sync::Arc;
 
@@ -22,24 +22,24 @@ use crate::workload::Workload;
 
 const MIB: u64 = 1 << 20;
 
-fn set(replicas: usize) -> Value {
+fn stateful_set(replicas: usize) -> Value {
     let container = json!({"name": "redis", "image": "redis:7.4", "resources": {"limits": {"memory": "128Mi"}}});
     json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a", "namespace": "shop"},
         "spec": {"replicas": replicas, "template": {"spec": {"containers": [container]}}}})
 }
 
-fn set_with(field: &str, value: Value) -> Value {
-    let mut set = set(1);
+fn stateful_set_with(field: &str, value: Value) -> Value {
+    let mut set = stateful_set(1);
     set["spec"]["template"]["spec"]["containers"][0][field] = value;
     set
 }
 
-/// A master without maxmemory that holds so many MiB.
-fn server(index: usize, data: u64) -> Server {
+/// Returns a master that has no maxmemory and stores `data_mib` MiB of data.
+fn server(index: usize, data_mib: u64) -> Server {
     let sample = Sample {
         run: format!("run{index}"),
-        data: data * MIB,
-        peak: data * MIB,
+        data: data_mib * MIB,
+        peak: data_mib * MIB,
         maxmemory: 0,
         uptime_seconds: 100_000,
         is_replica: false,
@@ -59,7 +59,7 @@ fn server(index: usize, data: u64) -> Server {
     }
 }
 
-fn with(mut server: Server, change: impl FnOnce(&mut Sample)) -> Server {
+fn with_sample(mut server: Server, change: impl FnOnce(&mut Sample)) -> Server {
     change(server.sample.as_mut().unwrap());
     server
 }
@@ -72,7 +72,7 @@ fn plan(object: Value, servers: Vec<Server>) -> Entry {
     entry
 }
 
-/// Records an adoption with `--now`, and leaves these servers running.
+/// Simulates `--apply --now`, after which `servers` are the running servers.
 fn after_apply(mut entry: Entry, servers: Vec<Server>) -> Entry {
     entry.subject.measurement = Some(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH));
     entry.subject.is_adopted = true;
@@ -82,93 +82,106 @@ fn after_apply(mut entry: Entry, servers: Vec<Server>) -> Entry {
 }
 
 #[track_caller]
-fn is_left_alone(entry: &Entry, step: AdoptionStep, words: &str) {
+fn assert_not_adopted(entry: &Entry, step: AdoptionStep, expected_message: &str) {
     assert_eq!(entry.decision.step, step, "{}", entry.decision.message);
-    assert!(entry.decision.message.contains(words), "{}", entry.decision.message);
+    assert!(entry.decision.message.contains(expected_message), "{}", entry.decision.message);
     assert!(!entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
 }
 
 #[test]
 fn data_fits_up_to_four_fifths_of_the_maxmemory() {
-    let fitting = plan(set(1), vec![server(0, 76)]);
+    let fitting = plan(stateful_set(1), vec![server(0, 76)]);
     assert_eq!(
         (fitting.decision.step, fitting.list_to_set(Timing::Now)),
         (AdoptionStep::AdoptNow, vec![(0, 96 * MIB)])
     );
     assert!(fitting.is_due() && fitting.list_to_set(Timing::AtRollout).is_empty());
-    is_left_alone(&plan(set(1), vec![server(0, 77)]), AdoptionStep::RaiseLimit, "raise the limit to 160Mi first");
-    let peaked = with(server(0, 10), |sample| sample.peak = 100 * MIB);
-    is_left_alone(&plan(set(1), vec![peaked]), AdoptionStep::RaiseLimit, "100mb at its peak");
+    assert_not_adopted(
+        &plan(stateful_set(1), vec![server(0, 77)]),
+        AdoptionStep::RaiseLimit,
+        "raise the limit to 160Mi first",
+    );
+    let peaked = with_sample(server(0, 10), |sample| sample.peak = 100 * MIB);
+    assert_not_adopted(&plan(stateful_set(1), vec![peaked]), AdoptionStep::RaiseLimit, "100mb at its peak");
 }
 
 #[test]
-fn the_advised_limit_holds_the_data() {
+fn advises_a_limit_that_fits_the_data() {
     for data in [1, 30, 143, 1000, 70_000] {
-        let unlimited = plan(set_with("resources", json!({})), vec![Server { limit: None, ..server(0, data) }]);
-        is_left_alone(&unlimited, AdoptionStep::NeedsLimit, "needs a limit of");
+        let unlimited =
+            plan(stateful_set_with("resources", json!({})), vec![Server { limit: None, ..server(0, data) }]);
+        assert_not_adopted(&unlimited, AdoptionStep::NeedsLimit, "needs a limit of");
         let limit = unlimited.decision.limit.unwrap();
         assert!(limit <= data * MIB * 2 + 32 * MIB, "{data}: {limit}");
-        let limited = set_with("resources", json!({"limits": {"memory": limit.to_string()}}));
+        let limited = stateful_set_with("resources", json!({"limits": {"memory": limit.to_string()}}));
         let entry = plan(limited, vec![Server { limit: Some(limit), ..server(0, data) }]);
         assert_eq!(entry.decision.step, AdoptionStep::AdoptNow, "{data}");
     }
 }
 
 #[test]
-fn every_pod_must_answer_and_fit() {
+fn adopts_only_if_every_pod_answers_and_fits() {
     let silent = Server { sample: Err("a password for a-1".to_owned()), ..server(1, 1) };
     let looping = Server { restarts: Restarts { count: 5, ..Restarts::default() }, ..server(1, 1) };
-    for (others, step, words) in [
+    for (others, step, expected_message) in [
         (vec![server(1, 90)], AdoptionStep::RaiseLimit, "a-1 holds 90mb"),
         (vec![silent], AdoptionStep::CannotAsk, "a password for a-1"),
         (vec![], AdoptionStep::CannotAsk, "only 1 of its 2 Pods"),
-        (vec![with(server(1, 1), |sample| sample.is_loading = true)], AdoptionStep::CannotAsk, "has not loaded"),
+        (vec![with_sample(server(1, 1), |sample| sample.is_loading = true)], AdoptionStep::CannotAsk, "has not loaded"),
         (
-            vec![with(looping, |sample| sample.uptime_seconds = 5)],
+            vec![with_sample(looping, |sample| sample.uptime_seconds = 5)],
             AdoptionStep::CannotAsk,
             "a-1 keeps ending (5 restarts)",
         ),
     ] {
-        is_left_alone(&plan(set(2), [vec![server(0, 1)], others].concat()), step, words);
+        assert_not_adopted(&plan(stateful_set(2), [vec![server(0, 1)], others].concat()), step, expected_message);
     }
 }
 
 #[test]
-fn a_server_that_was_oom_killed_is_small_only_for_now() {
+fn advises_a_higher_limit_after_a_recent_oom_kill() {
     let killed = Server { restarts: Restarts { count: 1, is_down: false, was_oom_killed: true }, ..server(0, 1) };
-    assert_eq!(plan(set(1), vec![killed.clone()]).decision.step, AdoptionStep::AdoptNow, "it was long ago");
-    let recent = with(killed, |sample| sample.uptime_seconds = 60);
-    is_left_alone(&plan(set(1), vec![recent.clone()]), AdoptionStep::RaiseLimit, "a-0 was OOM-killed at 128Mi");
-    let cache = with(recent, |sample| sample.policy = "allkeys-lru".to_owned());
-    assert_eq!(plan(set(1), vec![cache]).decision.step, AdoptionStep::NeedsConsent);
+    assert_eq!(plan(stateful_set(1), vec![killed.clone()]).decision.step, AdoptionStep::AdoptNow, "it was long ago");
+    let recent = with_sample(killed, |sample| sample.uptime_seconds = 60);
+    assert_not_adopted(
+        &plan(stateful_set(1), vec![recent.clone()]),
+        AdoptionStep::RaiseLimit,
+        "a-0 was OOM-killed at 128Mi",
+    );
+    let cache = with_sample(recent, |sample| sample.policy = "allkeys-lru".to_owned());
+    assert_eq!(plan(stateful_set(1), vec![cache]).decision.step, AdoptionStep::NeedsConsent);
 }
 
 #[test]
-fn replicas_come_first_and_a_running_value_of_the_user_stays() {
-    let replica = |index| with(server(index, 1), |sample| sample.is_replica = true);
-    let own = with(replica(2), |sample| sample.maxmemory = 50 * MIB);
-    let entry = plan(set(3), vec![server(0, 1), replica(1), own.clone()]);
+fn sets_replicas_first_and_keeps_a_maxmemory_set_by_the_user() {
+    let replica = |index| with_sample(server(index, 1), |sample| sample.is_replica = true);
+    let own = with_sample(replica(2), |sample| sample.maxmemory = 50 * MIB);
+    let entry = plan(stateful_set(3), vec![server(0, 1), replica(1), own.clone()]);
     assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB), (0, 96 * MIB)]);
-    is_left_alone(&plan(set(1), vec![own.clone()]), AdoptionStep::Configure, "maxmemory 50mb, which a restart loses");
-    is_left_alone(
-        &plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![own]),
+    assert_not_adopted(
+        &plan(stateful_set(1), vec![own.clone()]),
+        AdoptionStep::Configure,
+        "maxmemory 50mb, which a restart loses",
+    );
+    assert_not_adopted(
+        &plan(stateful_set_with("args", json!(["--maxmemory", "50mb"])), vec![own]),
         AdoptionStep::Bounded,
         "nothing to do",
     );
-    let full = with(server(0, 60), |sample| sample.maxmemory = 50 * MIB);
-    is_left_alone(
-        &plan(set_with("args", json!(["--maxmemory", "50mb"])), vec![full]),
+    let full = with_sample(server(0, 60), |sample| sample.maxmemory = 50 * MIB);
+    assert_not_adopted(
+        &plan(stateful_set_with("args", json!(["--maxmemory", "50mb"])), vec![full]),
         AdoptionStep::Bounded,
         "holds more than",
     );
-    let above = with(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
-    is_left_alone(&plan(set(1), vec![above]), AdoptionStep::RaiseLimit, "its limit can't hold");
+    let above = with_sample(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
+    assert_not_adopted(&plan(stateful_set(1), vec![above]), AdoptionStep::RaiseLimit, "its limit can't hold");
 }
 
 #[test]
-fn the_lower_of_the_running_and_the_next_limit_decides() {
+fn derives_maxmemory_from_the_lower_of_running_and_template_limit() {
     for (running, maxmemory) in [(64, 48), (256, 96)] {
-        let mut entry = plan(set(1), vec![Server { limit: Some(running * MIB), ..server(0, 1) }]);
+        let mut entry = plan(stateful_set(1), vec![Server { limit: Some(running * MIB), ..server(0, 1) }]);
         entry.subject.rollout.maxmemory.insert("redis".to_owned(), 96 * MIB);
         entry.decide();
         assert_eq!(entry.list_to_set(Timing::Now), [(0, maxmemory * MIB)]);
@@ -176,49 +189,55 @@ fn the_lower_of_the_running_and_the_next_limit_decides() {
 }
 
 #[test]
-fn the_value_of_the_webhook_wins_over_the_policy_that_is_known_here() {
-    let mut entry = plan(set(1), vec![server(0, 60)]);
+fn prefers_the_webhooks_maxmemory_to_the_local_policy() {
+    let mut entry = plan(stateful_set(1), vec![server(0, 60)]);
     entry.subject.rollout.maxmemory.insert("redis".to_owned(), 64 * MIB);
     entry.decide();
-    is_left_alone(&entry, AdoptionStep::RaiseLimit, "raise the limit to 160Mi first: a-0 holds 60mb; maxmemory 64mb");
+    assert_not_adopted(
+        &entry,
+        AdoptionStep::RaiseLimit,
+        "raise the limit to 160Mi first: a-0 holds 60mb; maxmemory 64mb",
+    );
 }
 
 #[test]
-fn a_server_that_refuses_config_waits_for_a_rollout_that_helps() {
-    let mut entry = plan(set(1), vec![Server { takes_config: false, ..server(0, 1) }]);
+fn defers_to_the_rollout_if_a_server_refuses_config() {
+    let mut entry = plan(stateful_set(1), vec![Server { takes_config: false, ..server(0, 1) }]);
     assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (AdoptionStep::AdoptAtRollout, vec![]));
     entry.subject.rollout.outlook = Outlook::Lost("no webhook");
     entry.decide();
-    is_left_alone(&entry, AdoptionStep::Configure, "set `maxmemory 96mb`");
+    assert_not_adopted(&entry, AdoptionStep::Configure, "set `maxmemory 96mb`");
 }
 
 #[test]
-fn an_owner_or_an_operator_decides() {
+fn skips_opted_out_and_operator_managed_workloads() {
     for (name, value) in [(ADOPT, "false"), ("plimsoll.dev/opt-out", "true")] {
-        let mut set = set(1);
+        let mut set = stateful_set(1);
         set["metadata"]["annotations"] = json!({name: value});
-        is_left_alone(&plan(set, vec![server(0, 1)]), AdoptionStep::Excluded, name);
+        assert_not_adopted(&plan(set, vec![server(0, 1)]), AdoptionStep::Excluded, name);
     }
     for maxmemory in [0, 96 * MIB] {
-        let mut entry = plan(set(2), vec![server(0, 1), with(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
+        let mut entry =
+            plan(stateful_set(2), vec![server(0, 1), with_sample(server(1, 1), |sample| sample.maxmemory = maxmemory)]);
         entry.subject.resource = Some("Redis shop/a".to_owned());
         entry.decide();
-        is_left_alone(&entry, AdoptionStep::Configure, "Redis shop/a decides");
+        assert_not_adopted(&entry, AdoptionStep::Configure, "Redis shop/a decides");
     }
 }
 
 #[test]
 fn a_workload_from_git_gets_the_line_for_its_repository() {
-    assert_eq!(plan(set(1), vec![server(0, 1)]).lines_for_repository(), [""; 0]);
-    let mut tracked = set(1);
+    assert_eq!(plan(stateful_set(1), vec![server(0, 1)]).lines_for_repository(), [""; 0]);
+    let mut tracked = stateful_set(1);
     tracked["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop"});
     assert!(plan(tracked, vec![server(0, 1)]).lines_for_repository()[0].contains("maxmemory 96mb"));
 }
 
 #[test]
 fn an_interrupted_run_is_finished_or_undone() {
-    let before = plan(set(2), vec![server(0, 1), server(1, 1)]);
-    let entry = after_apply(before, vec![with(server(0, 1), |sample| sample.maxmemory = 96 * MIB), server(1, 1)]);
+    let before = plan(stateful_set(2), vec![server(0, 1), server(1, 1)]);
+    let entry =
+        after_apply(before, vec![with_sample(server(0, 1), |sample| sample.maxmemory = 96 * MIB), server(1, 1)]);
     assert_eq!(entry.list_to_set(Timing::Now), [(1, 96 * MIB)]);
     assert_eq!(entry.list_to_unset(), [0]);
     let again = entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH);
@@ -226,11 +245,11 @@ fn an_interrupted_run_is_finished_or_undone() {
 }
 
 #[test]
-fn undo_leaves_what_somebody_else_has_set() {
-    let mut by_hand = set(2);
+fn undo_keeps_values_that_adopt_did_not_set() {
+    let mut by_hand = stateful_set(2);
     by_hand["metadata"]["annotations"] = json!({ADOPT: "true"});
-    let changed = with(server(0, 1), |sample| sample.maxmemory = 90 * MIB);
-    let restarted = with(server(1, 1), |sample| (sample.run, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
+    let changed = with_sample(server(0, 1), |sample| sample.maxmemory = 90 * MIB);
+    let restarted = with_sample(server(1, 1), |sample| (sample.run, sample.maxmemory) = ("new".to_owned(), 96 * MIB));
     let entry = after_apply(plan(by_hand, vec![server(0, 1), server(1, 1)]), vec![changed, restarted]);
     assert!(entry.list_to_unset().is_empty());
     assert!(!entry.subject.measurement.unwrap().annotated);
@@ -239,34 +258,34 @@ fn undo_leaves_what_somebody_else_has_set() {
 #[test]
 fn an_adopted_server_that_has_grown_gets_only_a_new_measurement() {
     for (maxmemory, recorded) in [(0, 97), (96, 96)] {
-        let grown = with(server(0, 97), |sample| sample.maxmemory = maxmemory * MIB);
-        let entry = after_apply(plan(set(1), vec![server(0, 1)]), vec![grown]);
+        let grown = with_sample(server(0, 97), |sample| sample.maxmemory = maxmemory * MIB);
+        let entry = after_apply(plan(stateful_set(1), vec![server(0, 1)]), vec![grown]);
         assert_eq!(entry.decision.step, AdoptionStep::RaiseLimit);
         assert!(entry.is_due() && entry.list_to_set(Timing::Now).is_empty());
         assert_eq!(entry.to_record(Timing::Now, Timestamp::UNIX_EPOCH).data["redis"], recorded * MIB);
     }
 }
 
-fn evicting(data: u64, policy: &str) -> Server {
-    with(server(0, data), |sample| policy.clone_into(&mut sample.policy))
+fn evicting_server(data: u64, policy: &str) -> Server {
+    with_sample(server(0, data), |sample| policy.clone_into(&mut sample.policy))
 }
 
 fn restarted(server: Server) -> Server {
-    with(server, |sample| "new".clone_into(&mut sample.run))
+    with_sample(server, |sample| "new".clone_into(&mut sample.run))
 }
 
 #[test]
-fn a_dormant_policy_needs_a_consent_which_is_kept_for_that_policy_alone() {
-    let mut entry = plan(set(1), vec![evicting(1, "volatile-lru")]);
-    is_left_alone(&entry, AdoptionStep::NeedsConsent, "wakes volatile-lru");
+fn remembers_consent_only_for_the_allowed_eviction_policy() {
+    let mut entry = plan(stateful_set(1), vec![evicting_server(1, "volatile-lru")]);
+    assert_not_adopted(&entry, AdoptionStep::NeedsConsent, "wakes volatile-lru");
     entry.subject.allows_eviction = true;
     entry.decide();
-    let mut entry = after_apply(entry, vec![restarted(evicting(1, "volatile-lru"))]);
+    let mut entry = after_apply(entry, vec![restarted(evicting_server(1, "volatile-lru"))]);
     entry.subject.allows_eviction = false;
     entry.decide();
     assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)]);
-    is_left_alone(
-        &after_apply(entry, vec![evicting(1, "allkeys-lfu")]),
+    assert_not_adopted(
+        &after_apply(entry, vec![evicting_server(1, "allkeys-lfu")]),
         AdoptionStep::NeedsConsent,
         "a queue loses jobs",
     );
@@ -274,24 +293,29 @@ fn a_dormant_policy_needs_a_consent_which_is_kept_for_that_policy_alone() {
 
 #[test]
 fn a_policy_that_the_rollout_adds_needs_consent_too() {
-    let mut entry = plan(set(1), vec![server(0, 1)]);
+    let mut entry = plan(stateful_set(1), vec![server(0, 1)]);
     entry.subject.rollout.policies.insert("redis".to_owned(), "allkeys-lru".to_owned());
     entry.decide();
-    is_left_alone(&entry, AdoptionStep::NeedsConsent, "wakes allkeys-lru");
+    assert_not_adopted(&entry, AdoptionStep::NeedsConsent, "wakes allkeys-lru");
 }
 
 #[test]
-fn a_replica_has_to_hold_a_full_master() {
+fn requires_a_replica_limit_that_fits_the_masters_maxmemory() {
     let follow = |master_limit: Option<u64>, own_maxmemory: u64| {
-        let master = plan(set_with("resources", json!({})), vec![Server { limit: master_limit, ..server(0, 1) }]);
-        let replica = with(server(1, 1), |sample| (sample.is_replica, sample.maxmemory) = (true, own_maxmemory));
-        let mut entries = [master, plan(set(1), vec![replica])];
+        let master =
+            plan(stateful_set_with("resources", json!({})), vec![Server { limit: master_limit, ..server(0, 1) }]);
+        let replica = with_sample(server(1, 1), |sample| (sample.is_replica, sample.maxmemory) = (true, own_maxmemory));
+        let mut entries = [master, plan(stateful_set(1), vec![replica])];
         link_replicas(&mut entries);
         let [_, replica] = entries;
         replica
     };
     for own_maxmemory in [0, 50 * MIB] {
-        is_left_alone(&follow(Some(256 * MIB), own_maxmemory), AdoptionStep::RaiseLimit, "to 256Mi first: replica a-1");
+        assert_not_adopted(
+            &follow(Some(256 * MIB), own_maxmemory),
+            AdoptionStep::RaiseLimit,
+            "to 256Mi first: replica a-1",
+        );
     }
     let warns = |entry: &Entry| list_notes(entry, "").concat().contains("grows with its master");
     let equal = follow(Some(128 * MIB), 0);
@@ -300,25 +324,27 @@ fn a_replica_has_to_hold_a_full_master() {
 }
 
 #[test]
-fn a_grown_server_gets_its_lost_bound_back() {
-    let adopted = || plan(set(1), vec![server(0, 1)]);
+fn restores_the_lost_maxmemory_of_a_grown_server() {
+    let adopted = || plan(stateful_set(1), vec![server(0, 1)]);
     let mut entry = after_apply(adopted(), vec![restarted(server(0, 82))]);
     assert_eq!((entry.decision.step, entry.list_to_set(Timing::Now)), (AdoptionStep::RaiseLimit, vec![(0, 96 * MIB)]));
     entry.subject.measurement = Some(entry.to_record(Timing::AtRollout, Timestamp::UNIX_EPOCH));
     entry.decide();
     assert_eq!(entry.list_to_set(Timing::Now), [(0, 96 * MIB)], "a new measurement keeps the bound");
     let shrunk = Server { limit: Some(120 * MIB), ..server(0, 82) };
-    for server in [shrunk, evicting(82, "allkeys-lru")] {
+    for server in [shrunk, evicting_server(82, "allkeys-lru")] {
         assert!(after_apply(adopted(), vec![restarted(server)]).list_to_set(Timing::Now).is_empty());
     }
 }
 
 #[test]
 fn a_value_that_outlives_a_restart_is_undone_only_if_the_manifest_is_known_to_lack_it() {
-    let back = with(restarted(server(0, 1)), |sample| (sample.has_file, sample.maxmemory) = (true, 96 * MIB));
+    let back = with_sample(restarted(server(0, 1)), |sample| (sample.has_file, sample.maxmemory) = (true, 96 * MIB));
     let undo = |set: Value| find_to_undo(&after_apply(plan(set, vec![server(0, 1)]), Vec::new()).subject, &back);
-    assert!(undo(set(1)).unwrap().is_some());
-    assert!(undo(set_with("args", json!(["/unseen/redis.conf"]))).unwrap_err().reason.contains("CONFIG REWRITE"));
+    assert!(undo(stateful_set(1)).unwrap().is_some());
+    assert!(
+        undo(stateful_set_with("args", json!(["/unseen/redis.conf"]))).unwrap_err().reason.contains("CONFIG REWRITE")
+    );
 }
 
 #[test]
@@ -331,7 +357,7 @@ fn only_a_rewrite_that_may_have_succeeded_counts() {
 }
 
 #[test]
-fn the_measurement_of_a_release_opens_whole() {
+fn round_trips_the_measurement_of_a_released_version() {
     let stored: Value =
         serde_json::from_str(include_str!("../../tests/fixtures/released/8f4318ca/adopted.json")).unwrap();
     let measurement = Measurement::of(&stored).unwrap();
@@ -340,9 +366,10 @@ fn the_measurement_of_a_release_opens_whole() {
 }
 
 #[test]
-fn no_consent_wakes_the_eviction_of_a_queue() {
+fn never_activates_eviction_for_a_queue() {
     for (purpose, is_adopted) in [(Purpose::Cache, true), (Purpose::Queue, false)] {
-        let mut entry = plan(set(1), vec![with(server(0, 10), |sample| sample.policy = "allkeys-lru".to_owned())]);
+        let mut entry =
+            plan(stateful_set(1), vec![with_sample(server(0, 10), |sample| sample.policy = "allkeys-lru".to_owned())]);
         entry.subject.allows_eviction = true;
         entry.subject.purpose = Some(KnownPurpose::declared(purpose, PurposeSource::Annotation));
         entry.decide();

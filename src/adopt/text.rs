@@ -1,4 +1,4 @@
-//! A plan for people: each workload with its next step and its servers, and then what holds for several of them.
+//! The text output of `adopt`: each workload with its next step and its servers, then a summary and shared notes.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,7 +15,7 @@ use crate::report::{Page, ToText, counted};
 use crate::rules::maxmemory::size;
 
 const BOLD: Style = Style::new().bold();
-/// Workloads that a closing note names; of more it gives the number.
+/// The most workloads that a closing note lists by name. For more, the note gives only their number.
 const MAX_NAMED: usize = 3;
 
 impl ToText for Plan {
@@ -26,9 +26,9 @@ impl ToText for Plan {
             return page.wrapped(none, 0);
         }
         let servers = entries.iter().flat_map(|entry| &entry.servers);
-        let width = servers.map(|server| server.pod.len()).max().unwrap_or(0);
+        let pod_name_width = servers.map(|server| server.pod.len()).max().unwrap_or(0);
         for entry in &entries {
-            self.write_entry(page, entry, width)?;
+            self.write_entry(page, entry, pod_name_width)?;
         }
         if !self.is_undo {
             writeln!(page.out)?;
@@ -36,12 +36,12 @@ impl ToText for Plan {
         }
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for entry in &entries {
-            let own = if self.is_undo {
+            let entry_notes = if self.is_undo {
                 Vec::from_iter(note_on_undo(entry, &self.command))
             } else {
                 list_notes(entry, &self.command)
             };
-            for note in own {
+            for note in entry_notes {
                 notes.entry(note).or_default().push(entry.subject.name().to_string());
             }
         }
@@ -94,7 +94,8 @@ impl Plan {
     }
 
     fn describe_server(&self, entry: &Entry, server: &Server) -> String {
-        let limit = entry.subject.limit_of(server).map_or("none".to_owned(), |it| Quantity::of_bytes(it).to_string());
+        let limit =
+            entry.subject.limit_of(server).map_or("none".to_owned(), |bytes| Quantity::of_bytes(bytes).to_string());
         let container = if entry.subject.workload.servers().count() > 1 {
             format!("  ({})", server.container)
         } else {
@@ -132,15 +133,16 @@ fn summarise(entries: &[&Entry]) -> String {
         (&[AdoptionStep::Adopted, AdoptionStep::Bounded], "bounded"),
     ];
     let mut parts = Vec::new();
-    for (steps, words) in groups {
+    for (steps, label) in groups {
         let count = entries.iter().filter(|entry| steps.contains(&entry.decision.step)).count();
         if count > 0 {
-            parts.push(format!("{count} {words}"));
+            parts.push(format!("{count} {label}"));
         }
     }
-    let is_open =
+    let can_adopt_now =
         entries.iter().any(|entry| entry.decision.step == AdoptionStep::AdoptNow && entry.failures.is_empty());
-    let hint = if is_open { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
+    let hint =
+        if can_adopt_now { " With --apply --now, those that fit get their maxmemory without a restart." } else { "" };
     let shown = entries.iter().filter(|entry| entry.shows_effects());
     let requests = match shown.map(|entry| entry.added_request()).fold(0, u64::saturating_add) {
         0 => String::new(),
@@ -151,7 +153,7 @@ fn summarise(entries: &[&Entry]) -> String {
     format!("{}: {}.{hint}{requests}", counted(entries.len(), "workload"), parts.join(", "))
 }
 
-/// Lists the values that the next rollout writes.
+/// Returns one line of text that lists the values that the webhook writes at the next rollout.
 fn describe_rollout(entry: &Entry) -> String {
     let rollout = &entry.subject.rollout;
     let mut values = Vec::new();

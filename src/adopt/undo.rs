@@ -1,6 +1,7 @@
-//! `--undo`: takes back the annotations and the running values that `--apply` has recorded, and nothing else.
+//! `adopt --undo`: removes the annotations and the runtime maxmemory values that `--apply` recorded, and nothing else.
 //!
-//! At a failover, Sentinel makes each server store its running values in its file. Only such a file is rewritten here.
+//! At a failover, Sentinel makes each server save its runtime settings to its configuration file. `--undo` runs `CONFIG
+//! REWRITE` only on a server whose file may have been rewritten like that.
 
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value};
@@ -17,22 +18,22 @@ use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED, Measurement, SetMaxmemory};
 use crate::workload::Topology;
 
-/// A server that keeps its maxmemory, or may get it back.
+/// A failed undo on one server, which keeps its maxmemory or may get it back at a restart.
 #[derive(Debug)]
 pub(super) struct Unfinished {
     pub(super) reason: String,
-    /// The records that the next run needs.
+    /// The records of the server's maxmemory, which stay in the annotation so that the next `--undo` can retry.
     records: Vec<SetMaxmemory>,
 }
 
 impl Plan {
-    /// Keeps the workloads that `--apply` has changed.
+    /// Turns this into a plan for `--undo`, which contains only the workloads that `--apply` has changed.
     pub(crate) fn into_undo(mut self) -> Self {
         self.entries.retain(|entry| entry.subject.measurement.is_some());
         Self { is_undo: true, ..self }
     }
 
-    /// Says what [`Plan::undo`] would change; `None` if that is nothing.
+    /// Summarises the changes that [`AdoptionPlan::undo`] would make; `None` if there are none.
     pub(crate) fn describe_undo(&self) -> Option<String> {
         let workloads = counted(self.entries.len(), "workload");
         let mut samples = self.entries.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.sample);
@@ -51,19 +52,19 @@ impl Plan {
         }
     }
 
-    /// Undoes each adoption. `report` gets a line for each workload.
-    pub(crate) async fn undo(&mut self, survey: &Survey, reader: &ClusterReader, report: &dyn Fn(&str)) {
+    /// Undoes the adoption of each workload. `print_progress` is called with one line for each workload.
+    pub(crate) async fn undo(&mut self, survey: &Survey, reader: &ClusterReader, print_progress: &dyn Fn(&str)) {
         let annotator = &Annotator(reader.clone());
         let work = stream::iter(&mut self.entries).for_each_concurrent(AT_ONCE, |entry| async move {
             entry.undo(survey, annotator).await;
-            entry.report_progress(report);
+            entry.report_progress(print_progress);
         });
         work.await;
     }
 }
 
 impl Entry {
-    /// Lists the servers that still run with the value that was set, by their index.
+    /// Lists the indices of the servers that still run with the maxmemory that `adopt` set.
     pub(super) fn list_to_unset(&self) -> Vec<usize> {
         let servers = self.servers.iter().enumerate();
         servers.filter(|(_, server)| self.subject.find_set(server).is_some()).map(|(index, _)| index).collect()
@@ -85,32 +86,32 @@ impl Entry {
         if was_annotated {
             annotations.insert(ADOPT.to_owned(), Value::Null);
         }
-        // The servers that are left stay on record, for the next run.
-        let left = Some(measurement).filter(|measurement| !measurement.set.is_empty());
-        annotations.insert(MEASURED.to_owned(), left.as_ref().map(Measurement::to_annotation).into());
+        // Servers whose undo failed stay in the annotation, so that the next run can retry them.
+        let remaining = Some(measurement).filter(|measurement| !measurement.set.is_empty());
+        annotations.insert(MEASURED.to_owned(), remaining.as_ref().map(Measurement::to_annotation).into());
         match annotator.annotate(&self.subject.stored, &annotations).await {
             Ok(_) => {
                 let removed = annotations.iter().filter(|(_, value)| value.is_null());
                 self.changes.extend(removed.map(|(name, _)| format!("removed {name}")));
                 self.subject.is_adopted &= !was_annotated;
-                self.subject.measurement = left;
+                self.subject.measurement = remaining;
             }
             Err(error) => self.failures.push(format!("its annotations stay: {error}")),
         }
         self.decide();
     }
 
-    async fn undo_server(&mut self, survey: &Survey, index: usize) -> Result<(), Unfinished> {
-        let Some(server) = self.servers.get_mut(index) else { return Ok(()) };
+    async fn undo_server(&mut self, survey: &Survey, server_index: usize) -> Result<(), Unfinished> {
+        let Some(server) = self.servers.get_mut(server_index) else { return Ok(()) };
         let Some(record) = find_to_undo(&self.subject, server)? else { return Ok(()) };
         let pod = server.pod.clone();
-        let kept = |error: WriteError| Unfinished {
+        let to_unfinished = |error: WriteError| Unfinished {
             reason: format!("{pod} keeps its maxmemory: {error}"),
             records: vec![record.clone()],
         };
-        let mut writer = Writer::open(survey, server).await.map_err(kept)?;
+        let mut writer = Writer::open(survey, server).await.map_err(to_unfinished)?;
         if writer.sample.maxmemory > 0 {
-            writer.unbound().await.map_err(kept)?;
+            writer.unbound().await.map_err(to_unfinished)?;
             server.sample = Ok(writer.sample.clone());
             self.changes.push(format!("removed the maxmemory of {pod}"));
         }
@@ -121,10 +122,12 @@ impl Entry {
     }
 }
 
-/// Finds the record of a value that a server runs with, or may have in its file. It fails if that can't be told.
+/// Finds the record of a maxmemory that `adopt` set, and that the server still runs with or may have in its
+/// configuration file. Fails if that can't be determined.
 pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<SetMaxmemory>, Unfinished> {
     let records: Vec<SetMaxmemory> = subject.records_of(server).cloned().collect();
-    // A container that has ended has lost the value, unless a failover has stored it.
+    // A stopped container has lost its runtime maxmemory, unless a Sentinel failover saved it to the configuration
+    // file.
     if records.is_empty() || (server.restarts.is_down && subject.workload.topology == Topology::Standalone) {
         return Ok(None);
     }
@@ -145,7 +148,7 @@ pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<
         return Ok(None);
     }
     if sample.maxmemory == 0 {
-        // An earlier undo may have stopped before the file.
+        // An earlier undo may have reset the runtime value, and then failed to rewrite the configuration file.
         return Ok(records.into_iter().find(|record| record.run == sample.run));
     }
     if subject.rollout.outlook == Outlook::Configured || records.iter().all(|record| record.bytes != sample.maxmemory) {
@@ -159,11 +162,12 @@ pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<
     Err(Unfinished { reason, records })
 }
 
-/// Rewrites the file of a server that now runs without maxmemory, if the value may be in it. Returns true if it did.
+/// Runs `CONFIG REWRITE` if the removed maxmemory may still be in the server's configuration file. Returns true if the
+/// file was rewritten.
 async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, Unfinished> {
     let has_come_back = record.run != writer.sample.run;
     let run = writer.sample.run.clone();
-    let stored = |error: WriteError, count: u64| Unfinished {
+    let to_unfinished = |error: WriteError, count: u64| Unfinished {
         reason: format!(
             "{} may get maxmemory {} back from its configuration file at a restart: {error}. Run CONFIG REWRITE on it, then undo again",
             record.pod,
@@ -171,8 +175,9 @@ async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, U
         ),
         records: vec![SetMaxmemory { run: run.clone(), rewrites: Some(count), ..record.clone() }],
     };
-    // Without a count, no later one proves that the user has rewritten the file.
-    let rewrites = writer.find_rewrites().await.map_err(|error| stored(error, u64::MAX))?;
+    // If the rewrite count can't be read, `u64::MAX` is recorded, so that no later count passes as a rewrite by the
+    // user.
+    let rewrites = writer.find_rewrites().await.map_err(|error| to_unfinished(error, u64::MAX))?;
     let is_stored = match record.rewrites {
         _ if has_come_back => true,
         Some(at_last_undo) => rewrites.count <= at_last_undo,
@@ -183,8 +188,8 @@ async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, U
     }
     match writer.rewrite().await {
         Ok(()) => Ok(true),
-        // Then Sentinel could not write it either.
+        // If the file is read-only, a Sentinel failover can't have saved the maxmemory to it either.
         Err(WriteError::ReadOnlyFile) if rewrites.count == 0 => Ok(false),
-        Err(error) => Err(stored(error, rewrites.count)),
+        Err(error) => Err(to_unfinished(error, rewrites.count)),
     }
 }

@@ -1,4 +1,5 @@
-//! The only commands that change a running server. They are private to `adopt`, which `audit` and `live` may not import.
+//! The only Redis commands that change a running server. They are private to `adopt`, which `audit` and `live` may not
+//! import.
 
 use std::time::Duration;
 
@@ -8,42 +9,42 @@ use super::server::{Sample, Server};
 use crate::live::{OpenServer, Refusal, Reply, Survey, read_reply, within};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
-/// A command of a [`Writer`]. None takes a name, so no other directive can be set.
+/// A command that a [`MaxmemoryWriter`] can send. No variant takes a directive's name, so only maxmemory can be set.
 #[derive(Debug, Clone, Copy)]
 enum WriteCommand {
-    /// In bytes; 0 for none.
+    /// Sets maxmemory to this many bytes; 0 removes it.
     SetMaxmemory(u64),
     GetMaxmemory,
     CommandStatistics,
     Rewrite,
 }
 
-/// The room that a maxmemory has to leave.
+/// The free memory that a new maxmemory must leave above the server's data.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Room {
     ToGrow,
-    /// Enough for a server that had this maxmemory before.
+    /// The data only has to fit. This is enough for a server that had the same maxmemory before.
     ForData,
 }
 
-/// The signs that a server has rewritten its configuration file since its start.
+/// The evidence in `INFO commandstats` that a server has rewritten its configuration file since it started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Rewrites {
-    /// The successful calls of `CONFIG REWRITE`. Servers before 7.0 don't count them.
+    /// The number of successful `CONFIG REWRITE` calls. Servers before Redis 7.0 don't count them.
     pub(super) count: u64,
-    /// True if such an older server was given another role. Sentinel sends `CONFIG REWRITE` with that.
+    /// True if a server before Redis 7.0 has received `REPLICAOF`, which Sentinel sends together with `CONFIG REWRITE`.
     pub(super) is_likely: bool,
 }
 
-/// A connection to the server that a plan has measured.
+/// A connection for changing the maxmemory of a server that the adoption plan has measured.
 pub(super) struct Writer {
     open: OpenServer,
     timeout: Option<Duration>,
-    /// The server's numbers, a moment ago and over this connection.
+    /// The server's `INFO` values, read when this connection was opened.
     pub(super) sample: Sample,
 }
 
-/// Why the maxmemory of a server was not changed.
+/// The reason why the maxmemory of a server could not be changed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WriteError {
     #[error("it requires {}", .0.requirement("the server"))]
@@ -59,12 +60,12 @@ pub(super) enum WriteError {
 }
 
 impl WriteError {
-    /// Returns true if the server may have the new value all the same, as after a lost reply.
+    /// Returns true if the server may have applied the new value despite the error, for example if the reply was lost.
     pub(super) fn may_have_written(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::NotKept) && !self.is_refusal_of_config()
     }
 
-    /// Returns true if the server is as it was measured, and only does not take the command.
+    /// Returns true if the server only refused the `CONFIG` command, so that its measurement is still valid.
     pub(super) fn is_refusal_of_config(&self) -> bool {
         matches!(self, Self::Refused(Refusal::NotPermitted(_) | Refusal::UnknownCommand(_) | Refusal::Refused(_)))
     }
@@ -81,33 +82,37 @@ impl WriteCommand {
     }
 
     fn to_wire(self) -> String {
-        let mut words: Vec<String> = self.name().split(' ').map(str::to_owned).collect();
+        let mut arguments: Vec<String> = self.name().split(' ').map(str::to_owned).collect();
         match self {
-            Self::SetMaxmemory(bytes) => words.extend([MAXMEMORY.to_owned(), bytes.to_string()]),
-            Self::GetMaxmemory => words.push(MAXMEMORY.to_owned()),
+            Self::SetMaxmemory(bytes) => arguments.extend([MAXMEMORY.to_owned(), bytes.to_string()]),
+            Self::GetMaxmemory => arguments.push(MAXMEMORY.to_owned()),
             Self::CommandStatistics | Self::Rewrite => {}
         }
-        let bulks: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
-        format!("*{}\r\n{bulks}", words.len())
+        let bulks: String = arguments.iter().map(|argument| format!("${}\r\n{argument}\r\n", argument.len())).collect();
+        format!("*{}\r\n{bulks}", arguments.len())
     }
 }
 
 impl Rewrites {
-    /// Reads lines such as `cmdstat_config|rewrite:calls=2,usec=9,failed_calls=1`.
-    pub(super) fn read(statistics: &str) -> Self {
+    /// Parses the lines of `INFO commandstats`, such as `cmdstat_config|rewrite:calls=2,usec=9,failed_calls=1`.
+    pub(super) fn read(commandstats: &str) -> Self {
         let successes = |command: &str| {
             let prefix = format!("cmdstat_{command}:");
-            let fields = statistics.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap_or_default();
+            let fields = commandstats.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap_or_default();
             let number = |name: &str| fields.split(',').find_map(|field| field.strip_prefix(name)?.parse::<u64>().ok());
             number("calls=").unwrap_or(0).saturating_sub(number("failed_calls=").unwrap_or(0))
         };
         let has_new_role = successes("slaveof") > 0 || successes("replicaof") > 0;
-        Self { count: successes("config|rewrite"), is_likely: has_new_role && !statistics.contains("cmdstat_config|") }
+        Self {
+            count: successes("config|rewrite"),
+            is_likely: has_new_role && !commandstats.contains("cmdstat_config|"),
+        }
     }
 }
 
 impl Writer {
-    /// Connects, and makes sure that it is the same process with the same maxmemory and policy.
+    /// Connects to the server. Fails if it has restarted, or changed its maxmemory or eviction policy, since it was
+    /// measured.
     pub(super) async fn open(survey: &Survey, server: &Server) -> Result<Self, WriteError> {
         let open = survey.open(&server.contact).await.map_err(WriteError::Refused)?;
         match (Sample::read(&open.answers), &server.sample) {
@@ -122,19 +127,19 @@ impl Writer {
         }
     }
 
-    /// Sets maxmemory if the data still fits.
-    pub(super) async fn bound(&mut self, bytes: u64, room: Room) -> Result<(), WriteError> {
-        let needed = match room {
+    /// Sets maxmemory if the server's data still fits with the required headroom.
+    pub(super) async fn bound(&mut self, maxmemory: u64, headroom: Room) -> Result<(), WriteError> {
+        let needed = match headroom {
             Room::ToGrow => self.sample.lowest_maxmemory(),
             Room::ForData => self.sample.data,
         };
-        if needed > bytes {
+        if needed > maxmemory {
             return Err(WriteError::Outgrown(self.sample.data));
         }
-        self.set(bytes).await
+        self.set(maxmemory).await
     }
 
-    /// Takes maxmemory away.
+    /// Removes the server's maxmemory by setting it to 0.
     pub(super) async fn unbound(&mut self) -> Result<(), WriteError> {
         self.set(0).await
     }
@@ -144,7 +149,7 @@ impl Writer {
         Ok(Rewrites::read(reply.text().unwrap_or_default()))
     }
 
-    /// Makes the server store all its running settings in its configuration file.
+    /// Sends `CONFIG REWRITE`, which saves all runtime settings to the server's configuration file.
     pub(super) async fn rewrite(&mut self) -> Result<(), WriteError> {
         self.send(WriteCommand::Rewrite).await.map(drop)
     }
@@ -174,8 +179,8 @@ impl Writer {
     }
 }
 
-/// Returns true for the errors of `CONFIG REWRITE` on a mounted ConfigMap, or on a file of another user.
-fn is_read_only_file(error: &str) -> bool {
-    let Some(cause) = error.strip_prefix("ERR Rewriting config file") else { return false };
-    ["Read-only file system", "Permission denied", "busy"].iter().any(|words| cause.contains(words))
+/// Returns true if `CONFIG REWRITE` failed because the file is a mounted ConfigMap, or belongs to another user.
+fn is_read_only_file(error_reply: &str) -> bool {
+    let Some(cause) = error_reply.strip_prefix("ERR Rewriting config file") else { return false };
+    ["Read-only file system", "Permission denied", "busy"].iter().any(|phrase| cause.contains(phrase))
 }
