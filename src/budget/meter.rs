@@ -1,51 +1,53 @@
-//! What one reading of an object has taken so far.
+//! Counts the work and memory that are used to read one object into the model.
 
 use std::cell::Cell;
 
 use super::review::{Budget, MAX_WORK};
 
-/// The most bytes that one reading may write. Well-known charts take half of it.
+/// The most bytes that may be allocated to read one object. Well-known Helm charts need half of this.
 const MAX_MEMORY: usize = 3 << 19;
-/// The most work of all the scripts that one reading runs apart: a sidecar's is run as its start, and beside the server.
+/// The most work for all sidecar scripts of one object together. Each script is run twice: as the sidecar's start, and
+/// beside the server.
 const MAX_WORK_APART: usize = 3 * MAX_WORK;
-/// Bytes that are written in the time in which one is looked at.
+/// The number of written bytes that count as one unit of work, since writing is faster than parsing.
 const WRITTEN: usize = 4;
-/// How much work is done before the review's budget is asked again.
+/// The amount of work that is done between two charges to the review's shared budget.
 const PORTION: usize = 1 << 16;
 
-/// What it would take to know what a reading left out.
+/// The description of the missing input for a fact that is unknown because the budget ran out.
 pub const NEEDS: &str = "scripts and configuration files that take less to read";
 
-/// What one reading of an object has taken so far. Once something does not fit nothing does any more, so that no part of the
-/// answer rests on what was left out.
+/// A counter of the work and memory that are used to read one object. After one charge has failed, all later charges
+/// fail too, so that no result is based on partly read input.
 #[derive(Debug)]
 pub struct Meter {
     review: Option<Budget>,
-    /// What is left of the reading's own part.
+    /// The work that remains for this object.
     work: Cell<usize>,
     memory: Cell<usize>,
-    /// The same of the scripts that are run apart.
+    /// The work that remains for sidecar scripts, which have a separate budget.
     work_apart: Cell<usize>,
     memory_apart: Cell<usize>,
-    /// The least memory that was left, for [`Meter::measure`].
+    /// The lowest value that `memory` has reached, from which [`Meter::measure`] computes the peak usage.
     least_memory: Cell<usize>,
-    /// Whether a cached result was tried, and whether anything did not fit since.
+    /// True if [`Meter::reuse`] has tried to use a cached result.
     has_tried_cache: Cell<bool>,
     ran_out_with_cache: Cell<bool>,
-    /// Work that the review's budget does not know of yet.
+    /// The work that has not yet been charged to the review's shared budget.
     unsettled: Cell<usize>,
-    /// Work that shortcuts have saved.
+    /// The work that the shell interpreter's shortcuts have saved.
     skipped: Cell<usize>,
     state: Cell<State>,
 }
 
-/// What a part of a reading took.
+/// The work and memory that one call of [`Meter::measure`] has used.
 #[derive(Debug, Clone, Copy)]
 pub struct Cost {
-    /// As [`Meter::work`] counts it.
+    /// The work, in the units of [`Meter::work`].
     pub work: usize,
-    /// Bytes that it held at its end, and at most.
+    /// The bytes that were still allocated at the end.
     kept: usize,
+    /// The most bytes that were allocated at any time.
     peak: usize,
     skipped: usize,
 }
@@ -53,21 +55,21 @@ pub struct Cost {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Open,
-    /// The object itself takes more than one reading may: so it does the next time.
+    /// The object exceeded the budget for a single object, so a retry would fail too.
     Spent,
-    /// Its review had nothing left.
+    /// The review's shared budget ran out, so a retry in another review may succeed.
     CutShort,
 }
 
 impl Default for Meter {
-    /// One that belongs to no review.
+    /// Returns a meter that has only the per-object limits, and charges no review's budget.
     fn default() -> Self {
         Self::new(None)
     }
 }
 
 impl Meter {
-    /// That of a new reading, which is a part of this review.
+    /// Creates a meter for reading one object. Its work is also charged to the budget of the `review`, if there is one.
     #[must_use]
     pub fn new(review: Option<&Budget>) -> Self {
         let is_over = review.is_some_and(Budget::is_spent);
@@ -86,24 +88,25 @@ impl Meter {
         }
     }
 
-    /// Whether something did not fit: what was read is not the whole.
+    /// Returns true if a budget has run out, so that the object was read only in part.
     #[must_use]
     pub fn is_spent(&self) -> bool {
         self.state.get() != State::Open
     }
 
-    /// Whether that was for its review, which ended or had nothing left. Another review would read more.
+    /// Returns true if reading stopped because the review's shared budget ran out or was cancelled. Another review
+    /// could read more of the object.
     #[must_use]
     pub fn is_cut_short(&self) -> bool {
         self.state.get() == State::CutShort
     }
 
-    /// Runs a part of the reading, and says what it took.
+    /// Calls `run`, and returns its result with the work and memory that it used.
     pub fn measure<T>(&self, run: impl FnOnce() -> T) -> (T, Cost) {
         let (work, memory) = (self.work.get(), self.memory.get());
         let skipped_before = self.skipped.get();
         let least_before = self.least_memory.replace(memory);
-        let done = run();
+        let result = run();
         let peak = memory.saturating_sub(self.least_memory.get());
         self.least_memory.update(|least| least.min(least_before));
         let cost = Cost {
@@ -112,13 +115,13 @@ impl Meter {
             peak,
             skipped: self.skipped.get().saturating_sub(skipped_before),
         };
-        (done, cost)
+        (result, cost)
     }
 
-    /// Whether the result of another reading may be used: its `cost` fits, and `is_valid` says so.
+    /// Returns true if a cached result may be used: its `cost` fits the remaining budget, and `is_valid` returns true.
     ///
-    /// Then this reading pays that cost, so that it ends at about the same point with and without a cache. Its review pays only
-    /// for what was really done.
+    /// In that case this meter is charged the cost, so that it runs out at about the same point with and without a
+    /// cache. The review's budget is charged only for the work that was really done.
     pub fn reuse(&self, cost: Cost, is_valid: impl FnOnce() -> bool) -> bool {
         if self.is_spent() || cost.work > self.work.get() || cost.peak > self.memory.get() {
             return false;
@@ -133,22 +136,23 @@ impl Meter {
             && self.take(&self.memory, cost.kept.saturating_sub(check.kept))
     }
 
-    /// Whether something did not fit after [`Meter::reuse`] had charged for a result or its check. Without a cache it might fit.
+    /// Returns true if the budget ran out after [`Meter::reuse`] had charged for a cached result or for checking it.
+    /// Without the cache, the budget might have been enough.
     pub fn ran_out_with_cache(&self) -> bool {
         self.ran_out_with_cache.get()
     }
 
-    /// Notes work that a shortcut saves.
+    /// Records work that a shortcut has avoided. The work is not charged.
     pub(crate) fn skip(&self, work: usize) {
         self.skipped.update(|skipped| skipped.saturating_add(work));
     }
 
-    /// Returns true if the reading fits, but would not without its shortcuts.
+    /// Returns true if the budget has not run out, but would have if the work saved by shortcuts had been charged.
     pub(crate) fn needs_shortcuts(&self) -> bool {
         !self.is_spent() && self.skipped.get() > self.work.get()
     }
 
-    /// Ends the reading: nothing fits any more.
+    /// Marks the budget as spent, so that every later charge fails.
     pub fn give_up(&self) {
         if !self.is_spent() {
             self.state.set(State::Spent);
@@ -156,23 +160,24 @@ impl Meter {
         }
     }
 
-    /// Returns a measure of the work and memory that are left, for [`Self::has_used_much`].
+    /// Returns the remaining work and memory as one number, for [`Self::has_used_an_eighth_since`].
     pub(crate) fn left(&self) -> usize {
         self.work.get() + self.memory.get() * MAX_WORK.div_ceil(MAX_MEMORY)
     }
 
-    /// Returns true if about an eighth of a reading's budget has gone since so much was left.
-    pub(crate) fn has_used_much(&self, left: usize) -> bool {
-        left.saturating_sub(self.left()) > MAX_WORK / 8
+    /// Returns true if about an eighth of an object's budget has been used since `remaining_before` was taken from
+    /// [`Self::remaining_budget`].
+    pub(crate) fn has_used_much(&self, remaining_before: usize) -> bool {
+        remaining_before.saturating_sub(self.left()) > MAX_WORK / 8
     }
 
-    /// Bytes of memory that are left.
+    /// Returns the bytes of memory that remain; 0 if the budget is spent.
     pub fn room(&self) -> usize {
         if self.is_spent() { 0 } else { self.memory.get() }
     }
 
-    /// Takes work, in bytes that are looked at one by one, about a nanosecond each, or in what takes as long. Whether there
-    /// was as much.
+    /// Charges work, and returns false if the budget has run out. One unit is the time to examine one byte, about a
+    /// nanosecond.
     pub fn work(&self, bytes: usize) -> bool {
         let unsettled = self.unsettled.get().saturating_add(bytes);
         if unsettled < PORTION {
@@ -183,25 +188,26 @@ impl Meter {
         self.take(&self.work, bytes)
     }
 
-    /// Takes memory for bytes that are written, which is some work as well. Whether there was as much.
+    /// Charges memory for `bytes` that stay allocated, and the work of writing them. Returns false if the budget has
+    /// run out.
     pub fn keep(&self, bytes: usize) -> bool {
         self.work(bytes / WRITTEN) && self.take(&self.memory, bytes)
     }
 
-    /// Takes memory for bytes that are written and thrown away at once. Whether there was as much.
+    /// Charges for `bytes` that are allocated and freed at once. Returns false if the budget has run out.
     pub fn lend(&self, bytes: usize) -> bool {
-        let has_room = self.keep(bytes);
+        let fits = self.keep(bytes);
         self.give_back(bytes);
-        has_room
+        fits
     }
 
-    /// Gives back memory that was taken for a while.
+    /// Returns freed memory to the budget.
     pub fn give_back(&self, bytes: usize) {
         self.memory.set(self.memory.get().saturating_add(bytes).min(MAX_MEMORY));
     }
 
-    /// Runs something that can be done without, within a quarter of what is left. Nothing where that is not enough: what it
-    /// read is not the whole, and everything else goes on.
+    /// Runs optional work with a quarter of the remaining budget. Returns `None` if that is not enough; the rest of the
+    /// object can then still be read.
     pub fn run_within_part<T>(&self, run: impl FnOnce() -> T) -> Option<T> {
         const PARTS: usize = 4;
         if self.is_spent() {
@@ -211,7 +217,7 @@ impl Meter {
         let (work_part, memory_part) = (work / PARTS, memory / PARTS);
         self.work.set(work_part);
         self.memory.set(memory_part);
-        let done = run();
+        let result = run();
         let is_over = self.state.get() == State::Spent;
         if is_over {
             self.state.set(State::Open);
@@ -221,34 +227,34 @@ impl Meter {
         }
         self.work.set(work - work_part + self.work.get());
         self.memory.set(memory - memory_part + self.memory.get());
-        (!self.is_spent()).then_some(done)
+        (!self.is_spent()).then_some(result)
     }
 
-    /// Runs a sidecar's script at no cost to the rest of the reading; its review pays all the same. `None` if it does not fit.
-    /// Of its memory only the `size` of the result stays taken.
-    pub(crate) fn run_apart<T>(&self, run: impl FnOnce() -> T, size: impl FnOnce(&T) -> usize) -> Option<T> {
+    /// Runs a sidecar's script on a separate budget; `None` if that runs out. The review's budget is still charged.
+    /// Afterwards only `result_bytes` of the script's memory stays charged.
+    pub(crate) fn run_apart<T>(&self, run: impl FnOnce() -> T, result_bytes: impl FnOnce(&T) -> usize) -> Option<T> {
         if self.is_spent() {
             return None;
         }
-        let part = self.work_apart.get().min(MAX_WORK);
-        let (work, memory) = (self.work.replace(part), self.memory.replace(self.memory_apart.get()));
+        let allowed_work = self.work_apart.get().min(MAX_WORK);
+        let (work, memory) = (self.work.replace(allowed_work), self.memory.replace(self.memory_apart.get()));
         let least_memory = self.least_memory.get();
-        let done = run();
-        let (work_left, memory_left) = (self.work.replace(work), self.memory.replace(memory));
+        let result = run();
+        let (remaining_work, remaining_memory) = (self.work.replace(work), self.memory.replace(memory));
         self.least_memory.set(least_memory);
-        self.work_apart.update(|left| left.saturating_sub(part));
+        self.work_apart.update(|remaining| remaining.saturating_sub(allowed_work));
         if self.state.get() == State::Spent {
             self.state.set(State::Open);
             return None;
         }
-        self.work_apart.update(|left| left + work_left);
-        self.memory_apart.update(|before| before.saturating_sub(size(&done)).max(memory_left));
-        (!self.is_spent()).then_some(done)
+        self.work_apart.update(|remaining| remaining + remaining_work);
+        self.memory_apart.update(|before| before.saturating_sub(result_bytes(&result)).max(remaining_memory));
+        (!self.is_spent()).then_some(result)
     }
 
-    fn take(&self, left: &Cell<usize>, amount: usize) -> bool {
-        match left.get().checked_sub(amount) {
-            Some(rest) => left.set(rest),
+    fn take(&self, remaining: &Cell<usize>, amount: usize) -> bool {
+        match remaining.get().checked_sub(amount) {
+            Some(rest) => remaining.set(rest),
             None => self.give_up(),
         }
         self.least_memory.update(|least| least.min(self.memory.get()));
@@ -274,7 +280,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn once_something_does_not_fit_nothing_does() {
+    fn every_charge_fails_after_the_first_failure() {
         let meter = Meter::default();
         assert!(meter.keep(MAX_MEMORY) && !meter.is_spent());
         assert!(!meter.keep(1) && meter.is_spent() && !meter.is_cut_short());
@@ -283,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_be_done_without_takes_a_part_only() {
+    fn optional_work_uses_only_part_of_the_budget() {
         let meter = Meter::default();
         assert_eq!(meter.run_within_part(|| meter.keep(1000)), Some(true));
         assert_eq!(meter.room(), MAX_MEMORY - 1000);
@@ -297,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_that_run_apart_have_a_bound_of_their_own() {
+    fn sidecar_scripts_have_a_separate_budget() {
         let budget = Budget::default();
         let meter = Meter::new(Some(&budget));
         assert_eq!(meter.run_apart(|| meter.work(MAX_WORK + 1), |_| 0), None);
@@ -310,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn all_readings_of_a_review_share_its_budget() {
+    fn all_meters_of_a_review_share_its_budget() {
         let budget = Budget::default();
         let mut readings = 0;
         while Meter::new(Some(&budget)).work(MAX_WORK) {
@@ -323,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn small_readings_count_too() {
+    fn small_charges_reach_the_reviews_budget() {
         let budget = Budget::default();
         for _ in 0..MAX_WORK {
             Meter::new(Some(&budget)).work(PORTION - 1);
@@ -335,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reading_ends_soon_after_its_review() {
+    fn a_meter_stops_soon_after_its_review_ends() {
         let budget = Budget::default();
         let meter = Meter::new(Some(&budget));
         assert!(meter.work(1));

@@ -1,8 +1,8 @@
 //! Limits the work and memory that reading objects may take, with one budget for a whole review.
 //!
-//! Who writes an object writes its scripts and files too, and a few lines of them can ask for hours or gigabytes. The core has
-//! no clock, so it counts work instead of time: an object comes to the same however busy the machine is. What is past the
-//! budget is unknown, and that is said.
+//! The author of an object also controls its scripts and files, and a few lines of those can take hours or gigabytes to
+//! evaluate. The core modules have no clock, so they count work instead of time. This also gives the same result
+//! however busy the machine is. Facts that are not read within the budget are reported as unknown.
 
 mod meter;
 mod review;

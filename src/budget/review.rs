@@ -1,22 +1,22 @@
-//! The budget of one review, which all its readings share.
+//! The work budget of one admission review, which is shared by all objects that the review reads.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// The most work of one reading, as [`Meter::work`](super::Meter::work) counts it. The start scripts of well-known charts take
-/// half of it.
+/// The most work for reading one object, in the units of [`Meter::work`](super::Meter::work). The start scripts of
+/// well-known Helm charts need half of this.
 pub(super) const MAX_WORK: usize = 4_500_000;
-/// Readings of the most work each that one review may do. One of a workload reads it a few times, with what was looked up since;
-/// one of a ConfigMap reads every workload that names it, before and after.
+/// A review's budget, as a multiple of `MAX_WORK`. The review of a workload reads it again after each round of
+/// look-ups. The review of a ConfigMap reads every workload that uses it, before and after the change.
 const MAX_READINGS: usize = 64;
 
-/// What the readings of one review may take together. Clones share it.
+/// The total work that one admission review may spend on reading objects. Clones share the same budget.
 #[derive(Debug, Clone)]
 pub struct Budget(Arc<Left>);
 
 #[derive(Debug)]
 struct Left {
-    /// As [`Meter::work`](super::Meter::work) counts it.
+    /// The remaining work, in the units of [`Meter::work`](super::Meter::work).
     work: AtomicUsize,
     is_spent: AtomicBool,
 }
@@ -28,20 +28,22 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// Ends it at once, whatever is left: nobody waits for the review any more. What is being read is soon given up.
+    /// Cancels the budget, because the review's answer is no longer awaited. Objects that are being read are soon
+    /// abandoned.
     pub fn end(&self) {
         self.0.is_spent.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it was ended, or asked for more than was left: some reading was cut short by it.
+    /// Returns true if the budget was cancelled, or if a charge exceeded the remaining work.
     #[must_use]
     pub fn is_spent(&self) -> bool {
         self.0.is_spent.load(Ordering::Relaxed)
     }
 
-    /// Takes work; whether there was as much.
+    /// Charges `work` to the budget, and returns false if the budget has run out.
     pub(super) fn take(&self, work: usize) -> bool {
-        let taken = self.0.work.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(work));
+        let taken =
+            self.0.work.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(work));
         if taken.is_err() {
             self.end();
         }

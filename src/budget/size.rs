@@ -1,11 +1,12 @@
-//! The memory of a value, estimated through its `Hash`. A derived `Hash` visits every field, so a new one can't be forgotten.
+//! Estimates the memory of a value through its `Hash`. A derived `Hash` visits every field, so a new field is counted
+//! automatically.
 
 use std::hash::{Hash, Hasher};
 
-/// Bytes that are counted for each number, tag and length: padding, pointers, and unused room in vectors.
+/// The overhead that is counted for each number, enum tag and length. It covers padding, pointers and spare capacity.
 const FIELD_BYTES: usize = 24;
 
-/// About how many bytes a value takes, with all that it points to. What it holds twice counts twice.
+/// Estimates the bytes that a value takes, including its heap data. Data that it references twice is counted twice.
 pub(crate) fn estimate_bytes(value: &impl Hash) -> usize {
     let mut counter = ByteCounter(0);
     value.hash(&mut counter);
@@ -20,6 +21,6 @@ impl Hasher for ByteCounter {
     }
 
     fn finish(&self) -> u64 {
-        0 // It is never used as a hash.
+        0 // `ByteCounter` only counts bytes, so the hash value is never used.
     }
 }
