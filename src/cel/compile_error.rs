@@ -1,40 +1,40 @@
-//! What is wrong with an expression, and where.
+//! The error for a CEL expression that can't be compiled.
 
 use std::fmt;
 
-/// What is wrong with an expression, and where.
+/// The reason why a CEL expression can't be compiled, with the position in its text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub struct CompileError {
     pub(crate) at: Option<TextPosition>,
     pub(crate) what: String,
 }
 
-/// A place in the text of an expression, in characters.
+/// A position in the text of a CEL expression, counted in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TextPosition {
-    /// How many characters stand before it.
+    /// The number of characters before this position.
     pub(crate) characters: usize,
-    /// From 1.
+    /// The line number, starting at 1.
     line: usize,
-    /// From 1.
+    /// The column number, starting at 1.
     column: usize,
 }
 
 impl CompileError {
-    /// Of the whole expression.
-    pub(crate) fn whole(what: impl Into<String>) -> Self {
-        Self { at: None, what: what.into() }
+    /// Creates an error that concerns the whole expression, and so has no position.
+    pub(crate) fn whole(message: impl Into<String>) -> Self {
+        Self { at: None, what: message.into() }
     }
 }
 
 impl TextPosition {
-    pub(crate) fn after(text: &str, characters: usize) -> Self {
-        let before: String = text.chars().take(characters).collect();
+    pub(crate) fn after(text: &str, char_offset: usize) -> Self {
+        let before: String = text.chars().take(char_offset).collect();
         let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
-        Self { characters, line: before.matches('\n').count() + 1, column }
+        Self { characters: char_offset, line: before.matches('\n').count() + 1, column }
     }
 
-    /// Nothing where the text has no such line.
+    /// Returns the position at a line and column, both counted from 1; `None` if the text has no such line.
     pub(crate) fn of_line(text: &str, line: usize, column: usize) -> Option<Self> {
         if line > text.lines().count().max(1) {
             return None;

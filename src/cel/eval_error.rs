@@ -1,24 +1,24 @@
-//! Why an expression has no answer.
+//! The errors that evaluating a CEL expression can produce.
 
-/// Why an expression has no answer. It never holds a value that was read: that might be a secret.
+/// The reason why evaluating a CEL expression failed. It never contains a field's value, which might be a secret.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EvalError {
-    /// A condition gave something other than a bool.
+    /// A condition evaluated to a value that is not a bool.
     #[error("it is neither true nor false")]
     NotBool,
-    /// A message gave something other than a string.
+    /// A message expression evaluated to a value that is not a string.
     #[error("it is not a string")]
     NotString,
-    /// The model does not know this field.
+    /// The expression read this field, whose value is unknown in the model.
     #[error("{0} could not be determined")]
     Unseen(String),
-    /// The object under a match condition lacks this field.
+    /// A webhook's match condition read this field, which the object lacks.
     #[error("the object has no `{0}`")]
     MissingField(String),
     /// There is no variable or function of this name.
     #[error("`{0}` is not known here")]
     Undeclared(String),
-    /// By `/` or `%`.
+    /// The right operand of `/` or `%` was zero.
     #[error("it divides by zero")]
     DivisionByZero,
     /// Arithmetic overflowed.
@@ -27,7 +27,7 @@ pub enum EvalError {
     /// An index is outside its list.
     #[error("a list has no such entry")]
     IndexOutOfBounds,
-    /// This function failed.
+    /// The function of this name could not handle its argument.
     #[error("`{0}` can't read its argument")]
     Argument(String),
     /// Any other failure of a custom rule.

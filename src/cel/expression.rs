@@ -1,4 +1,5 @@
-//! One CEL expression: bounded before it is parsed, checked before it is kept, and run on a model.
+//! Compiles and evaluates one CEL expression. Its size is limited before parsing, and its types and cost are checked
+//! before it can run.
 
 use std::collections::BTreeSet;
 use std::{fmt, thread};
@@ -18,23 +19,23 @@ use super::types::Type;
 
 /// The longest expression, in bytes.
 const LENGTH: usize = 2048;
-/// The most words and marks: each is a step of nesting at worst, which the parser takes on its stack.
+/// The most tokens in an expression. At worst each token adds a level of nesting to the parser's stack.
 const TOKENS: usize = 600;
-/// Ten times what the deepest expression of so many tokens took in a debug build.
+/// The parser thread's stack size: ten times what the deepest expression of `MAX_TOKENS` tokens used in a debug build.
 const STACK: usize = 32 << 20;
-/// The most steps that a run may take.
+/// The most interpreter steps that one evaluation may take.
 pub(crate) const COST: u64 = 100_000;
 
-/// A checked expression.
+/// A CEL expression that has been parsed and type-checked.
 pub(crate) struct Expression {
     node: IdedExpr,
-    /// The most steps that a run takes.
+    /// The most interpreter steps that one evaluation can take.
     pub(crate) cost: u64,
-    /// The names under which the model may say that it could not see what this reads.
+    /// The names of the model's facts that the expression reads. Any of these may be unknown at run time.
     facts: BTreeSet<&'static str>,
-    /// The keys that it reads of maps.
+    /// The map keys that the expression reads.
     pub(crate) keys: BTreeSet<String>,
-    /// What is certainly not null where it is false.
+    /// The field paths that are certainly non-null if the expression evaluates to false.
     set_where_false: BTreeSet<String>,
 }
 
@@ -49,27 +50,27 @@ impl fmt::Debug for Expression {
 }
 
 impl Expression {
-    /// Reads and checks a condition.
+    /// Parses and type-checks a condition, which must evaluate to a bool.
     pub(crate) fn condition(language: &Language, text: &str) -> Result<Self, CompileError> {
         Self::compile(language, text, Use::Condition, None)
     }
 
-    /// Reads and checks a message, which is asked for only where `condition` is false.
+    /// Parses and type-checks a message expression, which is evaluated only if `condition` is false.
     pub(crate) fn message(language: &Language, text: &str, condition: &Self) -> Result<Self, CompileError> {
         Self::compile(language, text, Use::Message, Some(condition))
     }
 
-    /// The parser goes down the stack with every mark, and is not ours: it gets a thread with a stack of its own, and where
-    /// it panics that is an error of the expression.
+    /// Compiles an expression on a separate thread. The third-party parser recurses for each token, so it needs a large
+    /// stack. If it panics, the panic becomes a `CompileError`.
     fn compile(language: &Language, text: &str, used_for: Use, condition: Option<&Self>) -> Result<Self, CompileError> {
         check_size(language, text)?;
         let failed = || CompileError::whole("it can't be read");
         thread::scope(|scope| {
             let parser = thread::Builder::new().stack_size(STACK);
-            let reading = parser
+            let parser_thread = parser
                 .spawn_scoped(scope, || Self::parse(language, text, used_for, condition))
                 .map_err(|_| failed())?;
-            reading.join().map_err(|_| failed())?
+            parser_thread.join().map_err(|_| failed())?
         })
     }
 
@@ -78,9 +79,9 @@ impl Expression {
         let (mut node, source) =
             parsed.map_err(|errors| explain_syntax_error(text, &errors, language.schema.example))?;
         rewrite_keys(&mut node, language.schema.fields);
-        let set = condition.map(|condition| condition.set_where_false.clone()).unwrap_or_default();
+        let non_null_paths = condition.map(|condition| condition.set_where_false.clone()).unwrap_or_default();
         let mut checker = Checker::new(language, used_for);
-        let checked = checker.check(&node, set).map_err(|error| CompileError {
+        let checked = checker.check(&node, non_null_paths).map_err(|error| CompileError {
             at: find_place(text, &source, error.node),
             what: error.message(used_for),
         })?;
@@ -101,36 +102,36 @@ impl Expression {
         Ok(expression)
     }
 
-    /// Runs it on the samples: it may not fail over the types of its values. A message is asked for only where its
-    /// condition is false.
+    /// Evaluates the expression on the schema's sample models, and rejects it if that gives a type error. A message
+    /// expression is evaluated only on the samples for which its `condition` is false.
     fn try_on_samples(&self, language: &Language, condition: Option<&Self>) -> Result<(), CompileError> {
         for sample in (language.schema.samples)() {
             let context = language.context(&sample.model, &sample.unseen);
-            let is_asked = condition.is_none_or(|condition| condition.holds(&context) == Ok(false));
-            if is_asked && self.error(&context).is_some_and(|error| is_of_types(&error)) {
+            let is_evaluated = condition.is_none_or(|condition| condition.holds(&context) == Ok(false));
+            if is_evaluated && self.error(&context).is_some_and(|error| is_of_types(&error)) {
                 let variable = language.schema.variable;
-                let what = format!("its values don't fit together on a {variable} {}", sample.name);
-                return Err(CompileError::whole(what));
+                let message = format!("its values don't fit together on a {variable} {}", sample.name);
+                return Err(CompileError::whole(message));
             }
         }
         Ok(())
     }
 
-    /// Whether the model passes. The error says why it can't be told.
+    /// Evaluates the expression as a condition, and returns true if the model in `context` satisfies it.
     pub(crate) fn holds(&self, context: &Context) -> Result<bool, EvalError> {
         let value = self.run(context)?;
         value.downcast_ref::<CelBool>().map(|bool| *bool.inner()).ok_or(EvalError::NotBool)
     }
 
-    /// The text that it makes.
+    /// Evaluates a message expression to its text.
     pub(crate) fn text(&self, context: &Context) -> Result<String, EvalError> {
         let value = self.run(context)?;
         value.downcast_ref::<CelString>().map(|text| text.inner().to_owned()).ok_or(EvalError::NotString)
     }
 
-    /// Whether it reads what could not be seen under this name.
-    pub(crate) fn reads(&self, fact: &str) -> bool {
-        self.facts.contains(fact)
+    /// Returns true if the expression reads the model's fact of this name.
+    pub(crate) fn reads(&self, fact_name: &str) -> bool {
+        self.facts.contains(fact_name)
     }
 
     fn run<'a, 'v>(&'a self, context: &'a Context<'_, 'v>) -> Result<CowVal<'a, 'v>, EvalError> {
@@ -145,7 +146,7 @@ impl Expression {
 fn explain_cost(language: &Language, cost: u64) -> CompileError {
     let variable = language.schema.variable;
     let rounds = match language.schema.list_of_objects() {
-        Some((name, most)) => format!(", where each over {name} counts {most} rounds,"),
+        Some((name, max_length)) => format!(", where each over {name} counts {max_length} rounds,"),
         None => String::new(),
     };
     CompileError::whole(format!(
@@ -155,7 +156,7 @@ fn explain_cost(language: &Language, cost: u64) -> CompileError {
 }
 
 fn check_size(language: &Language, text: &str) -> Result<(), CompileError> {
-    let refuse = |what: String| Err(CompileError::whole(what));
+    let refuse = |message: String| Err(CompileError::whole(message));
     if text.trim().is_empty() {
         let example = language.schema.example;
         return refuse(format!("it is empty; write what has to hold, such as has({example})"));
@@ -171,20 +172,20 @@ fn check_size(language: &Language, text: &str) -> Result<(), CompileError> {
     Ok(())
 }
 
-/// Whether a letter starts a word or a mark behind another letter.
-fn starts_token(before: char, letter: char) -> bool {
+/// Returns true if `current` begins a new token, given the character before it.
+fn starts_token(previous: char, current: char) -> bool {
     let is_word = |letter: char| letter.is_alphanumeric() || letter == '_';
-    let goes_on = is_word(before) && is_word(letter);
-    !letter.is_whitespace() && !goes_on
+    let continues_word = is_word(previous) && is_word(current);
+    !current.is_whitespace() && !continues_word
 }
 
-/// The place of a node.
-fn find_place(text: &str, source: &SourceInfo, node: u64) -> Option<TextPosition> {
-    let start = usize::try_from(source.offset_for(node)?.0).ok()?;
+/// Returns the position of a syntax node in the expression's text.
+fn find_place(text: &str, source: &SourceInfo, node_id: u64) -> Option<TextPosition> {
+    let start = usize::try_from(source.offset_for(node_id)?.0).ok()?;
     Some(TextPosition::after(text, start))
 }
 
-/// What went wrong, without any value: it might be a secret.
+/// Converts the interpreter's error to an `EvalError`, and drops any values in it because they might be secrets.
 fn explain_run_error(error: &ExecutionError) -> EvalError {
     match error {
         ExecutionError::NoSuchKey(field) => EvalError::Unseen(field.to_string()),
@@ -196,7 +197,7 @@ fn explain_run_error(error: &ExecutionError) -> EvalError {
     }
 }
 
-/// Whether an error is one of types, which the checker should have found.
+/// Returns true for a type error, which the type checker should have prevented.
 fn is_of_types(error: &ExecutionError) -> bool {
     !matches!(
         error,

@@ -1,27 +1,27 @@
-//! The functions that expressions may call beside CEL's own. Nothing here does input or output, reads time, or takes a
-//! pattern that would have to be compiled at every run.
+//! The functions that Plimsoll adds to CEL's standard library. None of them does I/O, reads the clock, or takes a
+//! regular expression, which would have to be compiled at every evaluation.
 
 use cel::common::types::{CelInt, CelString, INT_TYPE, STRING_TYPE};
 use cel::common::value::CowVal;
 use cel::{Env, ExecutionError};
 
-/// `quantity('1Gi')`: an amount as Kubernetes writes it, in whole units, rounded up.
+/// The name of the CEL function that parses a Kubernetes quantity to whole units, rounded up: `quantity('1Gi')`.
 pub(crate) const QUANTITY: &str = "quantity";
-/// `formatQuantity(1073741824)`: the other way round, for messages.
+/// The name of the CEL function that formats a number as a Kubernetes quantity: `formatQuantity(1073741824)`.
 pub(crate) const FORMAT_QUANTITY: &str = "formatQuantity";
 
-/// How amounts are read and written.
+/// The conversion between quantities, such as `512Mi`, and whole numbers.
 pub(crate) trait Amounts: 'static {
-    /// The whole units of an amount such as `512Mi`; nothing where the text is none.
+    /// Parses a quantity such as `512Mi` to whole units; `None` if the text is not a quantity.
     fn parse(text: &str) -> Option<i64>;
-    /// The amount of so many units.
+    /// Formats a number of units as a quantity, such as `512Mi`.
     fn format(units: i64) -> Option<String>;
 }
 
-/// The environment that expressions run in.
+/// Builds the CEL environment: the standard library, `quantity` and `formatQuantity`.
 pub(crate) fn env<A: Amounts>() -> Env {
     let mut env = Env::stdlib().with_optional_support(false);
-    // Only a name that is taken is refused, and then the checker's table of functions would miss ours in every test.
+    // `add_overload` fails only if the name is already taken, which the tests would reveal, so its result is ignored.
     let _ = env.add_overload(QUANTITY, "string_to_quantity", vec![STRING_TYPE], quantity::<A>);
     let _ = env.add_overload(FORMAT_QUANTITY, "int_to_quantity_text", vec![INT_TYPE], format_quantity::<A>);
     env

@@ -1,4 +1,4 @@
-//! The language of one schema: what parses, checks and runs expressions over it.
+//! The parser and the evaluation context for CEL expressions over one schema.
 
 use std::sync::Arc;
 
@@ -10,13 +10,13 @@ use super::functions::{self, Amounts};
 use super::schema::Schema;
 use super::values;
 
-/// The deepest nesting that the parser follows, far below what a thread's stack holds.
+/// The parser's recursion limit, which is far below the depth that would overflow a thread's stack.
 const DEPTH: u16 = 32;
 
-/// The language of one schema.
+/// A CEL environment, together with the schema of the variable that expressions read.
 pub(crate) struct Language {
     pub(crate) schema: Schema,
-    /// The whole units of an amount, such as bytes.
+    /// Parses a quantity such as `512Mi` to whole units, such as bytes.
     pub(crate) parse_amount: fn(&str) -> Option<i64>,
     env: Arc<Env>,
 }
@@ -26,15 +26,16 @@ impl Language {
         Self { schema, parse_amount: A::parse, env: Arc::new(functions::env::<A>()) }
     }
 
-    /// A parser that knows the macros.
+    /// Returns a parser that expands CEL's macros, such as `has` and `all`, and limits the nesting.
     pub(crate) fn parser(&self) -> Parser {
         self.env.parser().max_recursion_depth(DEPTH)
     }
 
-    /// What expressions run in: a model, and the facts of it that could not be seen.
-    pub(crate) fn context<'v>(&self, model: &'v Value, unseen: &[&str]) -> Context<'v, 'v> {
+    /// Builds the context in which expressions read `model`. Reading one of the `unknown_facts` gives an error.
+    pub(crate) fn context<'v>(&self, model: &'v Value, unknown_facts: &[&str]) -> Context<'v, 'v> {
         let mut context = Context::with_env(Arc::clone(&self.env));
-        context.add_variable_as_val(self.schema.variable, values::model_value(self.schema.fields, model, unseen));
+        context
+            .add_variable_as_val(self.schema.variable, values::model_value(self.schema.fields, model, unknown_facts));
         context
     }
 }

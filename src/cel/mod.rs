@@ -1,7 +1,7 @@
 //! Checks and runs CEL expressions over one JSON variable, within limits on their size and steps.
 //!
-//! What they are about comes in as data, a [`Schema`]: the variable, its fields, samples to try each expression on. How
-//! amounts are read comes in as [`Amounts`]. Nothing here knows Redis.
+//! This module has no Redis-specific code. The caller supplies a [`CelSchema`], which describes the variable, its
+//! fields and sample models for testing expressions, and a [`QuantityFormat`], which parses and formats quantities.
 
 mod checker;
 mod compile_error;

@@ -1,14 +1,15 @@
-//! Rewrites keys of maps and `has(…)` into the forms in which they are checked and run.
+//! Rewrites map accesses and `has(…)` in a CEL syntax tree into the forms that are type-checked and evaluated.
 
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, SelectExpr, operators};
 
 use super::schema::{Field, FieldType};
 
-/// Rewrites `map['key']` to `map.key` and `'key' in map` to `has(map.key)`, so that keys are checked for null as fields are.
+/// Rewrites `map['key']` to `map.key` and `'key' in map` to `has(map.key)`, so that map keys get the same null checks
+/// as fields.
 pub(crate) fn rewrite_keys(node: &mut IdedExpr, fields: &[Field]) {
-    for part in parts_of(node) {
-        rewrite_keys(part, fields);
+    for child in parts_of(node) {
+        rewrite_keys(child, fields);
     }
     let Expr::Call(CallExpr { func_name, args, .. }) = &node.expr else { return };
     let (map, key, test) = match (func_name.as_str(), args.as_slice()) {
@@ -22,7 +23,7 @@ pub(crate) fn rewrite_keys(node: &mut IdedExpr, fields: &[Field]) {
     }
 }
 
-/// `has(a.b.c)` as it runs: `a.b != null && a.b.c != null`, since the model says null where nothing is set.
+/// Rewrites `has(a.b.c)` to `a.b != null && a.b.c != null`, because the model represents an unset field as null.
 pub(crate) fn rewrite_has(node: &mut IdedExpr) {
     match &mut node.expr {
         Expr::Select(select) if select.test => {
@@ -39,32 +40,32 @@ fn parts_of(node: &mut IdedExpr) -> Vec<&mut IdedExpr> {
         Expr::Select(SelectExpr { operand, .. }) => vec![operand],
         Expr::Call(call) => call.target.iter_mut().map(|target| &mut **target).chain(&mut call.args).collect(),
         Expr::List(list) => list.elements.iter_mut().collect(),
-        Expr::Comprehension(loops) => {
+        Expr::Comprehension(comprehension) => {
             vec![
-                &mut loops.iter_range,
-                &mut loops.accu_init,
-                &mut loops.loop_cond,
-                &mut loops.loop_step,
-                &mut loops.result,
+                &mut comprehension.iter_range,
+                &mut comprehension.accu_init,
+                &mut comprehension.loop_cond,
+                &mut comprehension.loop_step,
+                &mut comprehension.result,
             ]
         }
-        // The checker takes neither maps nor structs.
+        // The type checker rejects map and struct literals, so their children need no rewriting.
         Expr::Map(_) | Expr::Struct(_) | Expr::Ident(_) | Expr::Literal(_) | Expr::Unspecified => Vec::new(),
     }
 }
 
 fn asked(node: &IdedExpr) -> IdedExpr {
     let null = IdedExpr { id: node.id, expr: Expr::Literal(LiteralValue::Null) };
-    let asked = operator(node.id, operators::NOT_EQUALS, node.clone(), null);
+    let is_not_null = operator(node.id, operators::NOT_EQUALS, node.clone(), null);
     match &node.expr {
         Expr::Select(select) if matches!(select.operand.expr, Expr::Select(_)) => {
-            operator(node.id, operators::LOGICAL_AND, self::asked(&select.operand), asked)
+            operator(node.id, operators::LOGICAL_AND, self::asked(&select.operand), is_not_null)
         }
-        _ => asked,
+        _ => is_not_null,
     }
 }
 
-fn operator(id: u64, name: &str, one: IdedExpr, other: IdedExpr) -> IdedExpr {
-    let call = CallExpr { func_name: name.to_owned(), target: None, args: vec![one, other] };
-    IdedExpr { id, expr: Expr::Call(call) }
+fn operator(node_id: u64, operator_name: &str, left: IdedExpr, right: IdedExpr) -> IdedExpr {
+    let call = CallExpr { func_name: operator_name.to_owned(), target: None, args: vec![left, right] };
+    IdedExpr { id: node_id, expr: Expr::Call(call) }
 }

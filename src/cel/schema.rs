@@ -1,119 +1,122 @@
-//! What expressions are about, as data: one variable, its fields and what is known of them.
+//! Describes the variable that CEL expressions read: its name, its fields and their types.
 
 use serde_json::Value;
 
-/// What expressions are about.
+/// The description of the variable that CEL expressions read.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Schema {
-    /// The one variable, such as `workload`.
+    /// The name of the only variable, such as `workload`.
     pub(crate) variable: &'static str,
-    /// All its fields.
+    /// The top-level fields of the variable.
     pub(crate) fields: &'static [Field],
-    /// The way to a field that may be null, which messages name as an example.
+    /// The path of a nullable field, which error messages use as an example.
     pub(crate) example: &'static str,
-    /// What to write for a name that there is not: the end of a message, given the name and those that there are.
+    /// Builds the suggestion at the end of an error message, from an unknown name and the list of valid names.
     pub(crate) hint: fn(&str, &[&str]) -> String,
-    /// What every expression is tried on when it is read.
+    /// Returns the sample models on which every expression is test-run when it is compiled.
     pub(crate) samples: fn() -> Vec<Sample>,
 }
 
-/// A model that every expression is tried on: the checker says what can't be, this says that it is so.
+/// A model on which every expression is test-run, to catch type errors that the type checker has missed.
 #[derive(Debug, Clone)]
 pub(crate) struct Sample {
-    /// Behind the name of the variable: `in which nothing is set`.
+    /// The description that follows the variable's name in an error message, such as `in which nothing is set`.
     pub(crate) name: &'static str,
     pub(crate) model: Value,
-    /// The facts that could not be seen.
+    /// The names of the facts that are unknown in this sample.
     pub(crate) unseen: Vec<&'static str>,
 }
 
-/// A field of the model.
+/// The description of one field of the model that CEL expressions can read.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Field {
     pub(crate) name: &'static str,
     pub(crate) kind: FieldType,
-    /// Whether it is null where unset.
+    /// True if the field is null when it is unset.
     pub(crate) nullable: bool,
-    /// The fact under whose name the model says that it could not be seen, where that is not the field's own name.
+    /// The name of the fact that makes this field unknown; `None` if the fact has the field's own name.
     pub(crate) fact: Option<&'static str>,
-    /// The word in it that says that it could not be seen.
+    /// The string value that marks this field as unknown in the model's JSON.
     pub(crate) unseen_word: Option<&'static str>,
-    /// Whether it may hold a password: no message may quote it.
+    /// True if the field may contain a password, so that message expressions may not read it.
     pub(crate) secret: bool,
-    /// All words that it can be; empty where it may be anything.
+    /// The strings that an enum-like field can have; empty if any value is allowed.
     pub(crate) words: &'static [&'static str],
-    /// An expression that reads it.
+    /// An example of a CEL expression that reads this field.
     pub(crate) example: &'static str,
 }
 
-/// What a field holds.
+/// The type of a field in the model.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum FieldType {
     Bool,
-    /// A whole number; what lies beyond 2^63-1 counts as that.
+    /// An integer. Values above `i64::MAX` are clamped.
     Int,
-    /// Text of at most so many bytes: what is longer counts as unseen.
+    /// A string of at most this many bytes. A longer string counts as unknown.
     Text(u64),
-    /// A keyword; anything else counts as unset, since it may be anything.
+    /// A short keyword of lowercase letters and hyphens. Any other value counts as unset, since it could be arbitrary
+    /// text.
     Word,
-    /// A number or a name, such as a probe's port.
+    /// An integer or a string, such as a probe's port.
     Either,
-    /// A list of at most so many entries: what is longer counts as unseen.
+    /// A list with this element type and at most this many elements. A longer list counts as unknown.
     List(&'static FieldType, u64),
     Object(&'static [Field]),
-    /// Texts of at most so many bytes by their keys. A key that is not there is null; a value that is no text is unseen.
+    /// A map whose values are strings of at most this many bytes. A missing key is null, and a non-string value is
+    /// unknown.
     Map(u64),
 }
 
-/// The longest name that Kubernetes takes.
+/// The length of the longest object name that Kubernetes allows.
 pub(crate) const NAME: u64 = 253;
-/// The longest keyword.
+/// The length of the longest value of a keyword field, in bytes.
 pub(crate) const WORD: u64 = 32;
 
-/// A field that is never null.
+/// Declares a field that is never null.
 pub(crate) const fn field(name: &'static str, kind: FieldType, example: &'static str) -> Field {
     Field { name, kind, nullable: false, fact: None, unseen_word: None, secret: false, words: &[], example }
 }
 
-/// A field that is null where unset.
+/// Declares a field that is null when it is unset.
 pub(crate) const fn nullable(name: &'static str, kind: FieldType, example: &'static str) -> Field {
     Field { nullable: true, ..field(name, kind, example) }
 }
 
-/// A field that holds one of a few words.
-pub(crate) const fn one_of(words: &'static [&'static str], field: Field) -> Field {
-    Field { words, ..field }
+/// Restricts a string field to these values.
+pub(crate) const fn one_of(allowed_values: &'static [&'static str], field: Field) -> Field {
+    Field { words: allowed_values, ..field }
 }
 
-/// A field that is unseen together with another one.
-pub(crate) const fn unseen_with(fact: &'static str, field: Field) -> Field {
-    Field { fact: Some(fact), ..field }
+/// Makes `field` unknown whenever the fact of this name is unknown.
+pub(crate) const fn unseen_with(fact_name: &'static str, field: Field) -> Field {
+    Field { fact: Some(fact_name), ..field }
 }
 
-/// A field in which a word says that it could not be seen.
-pub(crate) const fn unseen_as(word: &'static str, field: Field) -> Field {
-    Field { unseen_word: Some(word), ..field }
+/// Makes `field` unknown whenever its JSON value is the string `marker`.
+pub(crate) const fn unseen_as(marker: &'static str, field: Field) -> Field {
+    Field { unseen_word: Some(marker), ..field }
 }
 
 impl Schema {
-    /// A list of objects, with the most entries that are looked at: loops over it make an expression dear.
+    /// Returns the name and maximum length of the first field that is a list of objects. Loops over such a list make an
+    /// expression expensive.
     pub(crate) fn list_of_objects(&self) -> Option<(&'static str, u64)> {
         self.fields.iter().find_map(|field| match field.kind {
-            FieldType::List(FieldType::Object(_), most) => Some((field.name, most)),
+            FieldType::List(FieldType::Object(_), max_length) => Some((field.name, max_length)),
             _ => None,
         })
     }
 }
 
 impl Field {
-    /// The name under which the model says that it could not be seen.
+    /// Returns the name of the fact that makes this field unknown, which by default is the field's own name.
     pub(crate) fn fact(&self) -> &'static str {
         self.fact.unwrap_or(self.name)
     }
 }
 
 impl FieldType {
-    /// The name in documentation.
+    /// Returns the type's name as the documentation writes it.
     #[cfg(test)]
     pub(crate) fn name(self) -> &'static str {
         match self {

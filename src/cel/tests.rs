@@ -1,4 +1,4 @@
-//! The language over another schema than that of workloads: nothing of Redis is built in.
+//! Tests CEL expressions with a schema that describes a box, to show that the module has no Redis-specific code.
 
 use serde_json::{Value, json};
 
@@ -45,13 +45,13 @@ fn language() -> Language {
 }
 
 #[track_caller]
-fn refuses(text: &str, expected: &str) {
+fn assert_compile_error(text: &str, expected: &str) {
     let error = Expression::condition(&language(), text).unwrap_err().to_string();
     assert_eq!(error, expected, "{text}");
 }
 
 #[track_caller]
-fn answers(text: &str, unseen: &[&str], expected: Result<bool, &str>) {
+fn assert_evaluates_to(text: &str, unseen: &[&str], expected: Result<bool, &str>) {
     let language = language();
     let expression = Expression::condition(&language, text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let answer = expression.holds(&language.context(&sample(), unseen));
@@ -59,28 +59,28 @@ fn answers(text: &str, unseen: &[&str], expected: Result<bool, &str>) {
 }
 
 #[test]
-fn messages_speak_of_the_schema() {
-    refuses("", "it is empty; write what has to hold, such as has(box.size)");
-    refuses("workload == 1", "column 1: there is no `workload`; the one variable is `box`");
-    refuses("box.unt == 'a'", "column 4: there is no field `unt`; not `unt` but size or unit or parts");
-    refuses("box.size > 1", "column 4: `box.size` can be null here; write `has(box.size) && …` before it");
-    refuses("quantity('1Gi') > 1", "column 10: `1Gi` is not a quantity; write it as '512Mi' or '2Gi'");
+fn error_messages_use_the_schemas_names() {
+    assert_compile_error("", "it is empty; write what has to hold, such as has(box.size)");
+    assert_compile_error("workload == 1", "column 1: there is no `workload`; the one variable is `box`");
+    assert_compile_error("box.unt == 'a'", "column 4: there is no field `unt`; not `unt` but size or unit or parts");
+    assert_compile_error("box.size > 1", "column 4: `box.size` can be null here; write `has(box.size) && …` before it");
+    assert_compile_error("quantity('1Gi') > 1", "column 10: `1Gi` is not a quantity; write it as '512Mi' or '2Gi'");
     let nested = "box.parts.all(a, box.parts.all(b, box.parts.all(c, [a.name, b.name].all(x, x == c.name))))";
-    refuses(nested, "column 72: loops are nested more than 3 deep");
+    assert_compile_error(nested, "column 72: loops are nested more than 3 deep");
 }
 
 #[test]
-fn values_are_those_of_the_schema() {
-    answers("has(box.size) && box.size == quantity('2dozen')", &[], Ok(true));
-    answers("has(box.size) && formatQuantity(box.size) == '3dozen'", &[], Ok(false));
-    answers("box.parts.exists(p, p.colour == 'red')", &[], Ok(true));
-    answers("box.parts.all(p, p.weight == null)", &[], Ok(true));
+fn evaluates_fields_and_quantities_by_the_schema() {
+    assert_evaluates_to("has(box.size) && box.size == quantity('2dozen')", &[], Ok(true));
+    assert_evaluates_to("has(box.size) && formatQuantity(box.size) == '3dozen'", &[], Ok(false));
+    assert_evaluates_to("box.parts.exists(p, p.colour == 'red')", &[], Ok(true));
+    assert_evaluates_to("box.parts.all(p, p.weight == null)", &[], Ok(true));
 }
 
 #[test]
-fn what_could_not_be_seen_is_an_error() {
-    answers("box.parts.all(p, p.colour == 'red')", &[], Err("colour could not be determined"));
-    answers("box.size == 24", &["size"], Err("size could not be determined"));
-    answers("box.unit == 'cm'", &["size"], Err("unit could not be determined"));
-    answers("box.parts.size() == 2 || box.size == 24", &["size"], Ok(true));
+fn reading_an_unknown_field_is_an_error() {
+    assert_evaluates_to("box.parts.all(p, p.colour == 'red')", &[], Err("colour could not be determined"));
+    assert_evaluates_to("box.size == 24", &["size"], Err("size could not be determined"));
+    assert_evaluates_to("box.unit == 'cm'", &["size"], Err("unit could not be determined"));
+    assert_evaluates_to("box.parts.size() == 2 || box.size == 24", &["size"], Ok(true));
 }

@@ -1,28 +1,29 @@
-//! The types of expressions, with the most that a value of them can hold: what a run costs follows from that.
+//! The types of CEL expressions. String and list types carry a maximum size, from which the evaluation cost is
+//! computed.
 
 use std::fmt;
 
 use super::schema::{Field, FieldType, NAME, WORD};
 
-/// The type of an expression.
+/// The type of a CEL expression.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Type {
     Bool,
     Int,
     Double,
-    /// Text of at most so many bytes.
+    /// A string of at most this many bytes.
     Text(u64),
     Null,
-    /// A number or a text, only to be compared for equality.
+    /// An integer or a string, which expressions may only compare for equality.
     Either,
-    /// A list of at most so many entries.
+    /// A list with this element type and at most this many elements.
     List(Box<Type>, u64),
     Object(&'static [Field]),
-    /// Texts of at most so many bytes by their keys.
+    /// A map whose values are strings of at most this many bytes.
     Map(u64),
-    /// What may be null.
+    /// A value of the inner type, or null.
     Nullable(Box<Type>),
-    /// The entries of an empty list.
+    /// The element type of an empty list.
     Nothing,
 }
 
@@ -35,29 +36,29 @@ impl Type {
         match kind {
             FieldType::Bool => Self::Bool,
             FieldType::Int => Self::Int,
-            FieldType::Text(most) => Self::Text(most),
+            FieldType::Text(max_size) => Self::Text(max_size),
             FieldType::Word => Self::Text(WORD),
             FieldType::Either => Self::Either,
-            FieldType::List(of, most) => Self::List(Box::new(Self::of_kind(*of)), most),
+            FieldType::List(element, max_size) => Self::List(Box::new(Self::of_kind(*element)), max_size),
             FieldType::Object(fields) => Self::Object(fields),
-            FieldType::Map(most) => Self::Map(most),
+            FieldType::Map(max_size) => Self::Map(max_size),
         }
     }
 
-    /// The type without null.
+    /// Returns the non-nullable form of this type.
     pub(crate) fn known(self) -> Self {
         match self {
-            Self::Nullable(of) => *of,
-            of => of,
+            Self::Nullable(inner) => *inner,
+            inner => inner,
         }
     }
 
-    /// The type, or null.
+    /// Returns the nullable form of this type.
     pub(crate) fn or_null(self) -> Self {
         match self {
             Self::Null | Self::Nullable(_) => self,
             Self::Nothing => Self::Null,
-            of => Self::Nullable(Box::new(of)),
+            inner => Self::Nullable(Box::new(inner)),
         }
     }
 
@@ -65,47 +66,48 @@ impl Type {
         matches!(self, Self::Int | Self::Double)
     }
 
-    /// The type of what is one or the other.
+    /// Returns the type that covers the values of both types; `None` if they are incompatible.
     pub(crate) fn join(self, other: Self) -> Option<Self> {
         Some(match (self, other) {
-            (Self::Nothing, one) | (one, Self::Nothing) => one,
-            (Self::Null, one) | (one, Self::Null) => one.or_null(),
-            (Self::Nullable(one), other) | (other, Self::Nullable(one)) => one.join(other.known())?.or_null(),
-            (Self::Text(one), Self::Text(other)) => Self::Text(one.max(other)),
-            (Self::List(one, most), Self::List(other, other_most)) => {
-                Self::List(Box::new(one.join(*other)?), most.max(other_most))
+            (Self::Nothing, ty) | (ty, Self::Nothing) => ty,
+            (Self::Null, ty) | (ty, Self::Null) => ty.or_null(),
+            (Self::Nullable(left), right) | (right, Self::Nullable(left)) => left.join(right.known())?.or_null(),
+            (Self::Text(left), Self::Text(right)) => Self::Text(left.max(right)),
+            (Self::List(left, left_length), Self::List(right, right_length)) => {
+                Self::List(Box::new(left.join(*right)?), left_length.max(right_length))
             }
             (Self::Either, Self::Int | Self::Text(_) | Self::Either) | (Self::Int | Self::Text(_), Self::Either) => {
                 Self::Either
             }
             (Self::Int, Self::Text(_)) | (Self::Text(_), Self::Int) => Self::Either,
-            (one, other) if one == other => one,
+            (left, right) if left == right => left,
             _ => return None,
         })
     }
 
-    /// Whether `==` between the two can ever be true.
+    /// Returns true if `==` between values of these two types can ever be true.
     pub(crate) fn is_comparable(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Nullable(one), other) | (other, Self::Nullable(one)) => {
-                matches!(other, Self::Null) || one.is_comparable(&other.clone().known())
+            (Self::Nullable(left), right) | (right, Self::Nullable(left)) => {
+                matches!(right, Self::Null) || left.is_comparable(&right.clone().known())
             }
             (Self::Null | Self::Nothing, _) | (_, Self::Null | Self::Nothing) => true,
             (Self::Object(_) | Self::Map(_), _) | (_, Self::Object(_) | Self::Map(_)) => false,
-            (Self::Either, one) | (one, Self::Either) => matches!(one, Self::Either | Self::Int | Self::Text(_)),
-            (one, other) if one.is_number() && other.is_number() => true,
-            (Self::List(one, _), Self::List(other, _)) => one.is_comparable(other),
-            (one, other) => std::mem::discriminant(one) == std::mem::discriminant(other),
+            (Self::Either, ty) | (ty, Self::Either) => matches!(ty, Self::Either | Self::Int | Self::Text(_)),
+            (left, right) if left.is_number() && right.is_number() => true,
+            (Self::List(left, _), Self::List(right, _)) => left.is_comparable(right),
+            (left, right) => std::mem::discriminant(left) == std::mem::discriminant(right),
         }
     }
 
-    /// What it costs to copy or compare a value, in units of one step of the interpreter. Objects are shared.
+    /// Returns the cost of copying or comparing a value, in interpreter steps. Objects are shared, so they cost one
+    /// step.
     pub(crate) fn weight(&self) -> u64 {
         match self {
-            Self::Text(most) => 1 + most / 64,
+            Self::Text(max_size) => 1 + max_size / 64,
             Self::Either => Self::Text(NAME).weight(),
-            Self::List(of, most) => most.saturating_mul(of.weight()).saturating_add(1),
-            Self::Nullable(of) => of.weight(),
+            Self::List(inner, max_size) => max_size.saturating_mul(inner.weight()).saturating_add(1),
+            Self::Nullable(inner) => inner.weight(),
             _ => 1,
         }
     }
@@ -120,11 +122,11 @@ impl fmt::Display for Type {
             Self::Text(_) => formatter.write_str("string"),
             Self::Null => formatter.write_str("null"),
             Self::Either => formatter.write_str("int or string"),
-            Self::List(of, _) if **of == Self::Nothing => formatter.write_str("empty list"),
-            Self::List(of, _) => write!(formatter, "list of {of}"),
+            Self::List(inner, _) if **inner == Self::Nothing => formatter.write_str("empty list"),
+            Self::List(inner, _) => write!(formatter, "list of {inner}"),
             Self::Object(_) => formatter.write_str("object"),
             Self::Map(_) => formatter.write_str("map"),
-            Self::Nullable(of) => write!(formatter, "{of} or null"),
+            Self::Nullable(inner) => write!(formatter, "{inner} or null"),
             Self::Nothing => formatter.write_str("nothing"),
         }
     }

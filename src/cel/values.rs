@@ -1,7 +1,8 @@
-//! The model's JSON as CEL values, walked along the table of fields. What could not be seen is left out, so that reading
-//! it is an error that `&&` and `||` pass over where it does not matter, and never a null that would count as unset.
+//! Converts the model's JSON to CEL values, following the schema's fields. An unknown field is left out instead of
+//! being null, which would mean unset. Reading it gives an error, which `&&` and `||` ignore if their other operand
+//! decides the result.
 //!
-//! Values borrow the JSON, and what lies below the first level is only made when it is read: most rules read one field.
+//! The values borrow the JSON. Nested values are converted only when they are read, because most rules read one field.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,18 +17,18 @@ use super::schema::{Field, FieldType, NAME, WORD};
 
 static NULL: Value = Value::Null;
 
-/// The value of the variable; `unseen` names the facts that could not be seen.
-pub(crate) fn model_value<'v>(fields: &'static [Field], model: &'v Value, unseen: &[&str]) -> Box<dyn Val + 'v> {
-    let seen = fields.iter().filter(|field| !unseen.contains(&field.fact()));
+/// Converts the model to the value of the CEL variable, without the fields that depend on one of the `unknown_facts`.
+pub(crate) fn model_value<'v>(fields: &'static [Field], model: &'v Value, unknown_facts: &[&str]) -> Box<dyn Val + 'v> {
+    let seen = fields.iter().filter(|field| !unknown_facts.contains(&field.fact()));
     let fields = seen.filter_map(|field| Some((CelMapKey::String(field.name.into()), of_field(field, model)?)));
     let fields: HashMap<CelMapKey<'v>, Box<dyn Val + 'v>> = fields.collect();
     Box::new(Root(Arc::new(CelMap::from(fields))))
 }
 
-/// The value of a field; nothing where it can't be seen, or is too large to be looked at.
+/// Converts one field of a JSON object to a CEL value; `None` if the field is unknown or exceeds its maximum size.
 fn of_field<'v>(field: &Field, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
     let json = object.get(field.name).unwrap_or(&NULL);
-    if field.unseen_word.is_some_and(|word| json == word) {
+    if field.unseen_word.is_some_and(|marker| json == marker) {
         return None;
     }
     if field.nullable && matches!(field.kind, FieldType::Object(_)) && !json.is_object() {
@@ -39,19 +40,20 @@ fn of_field<'v>(field: &Field, object: &'v Value) -> Option<Box<dyn Val + 'v>> {
 fn of_kind(kind: FieldType, json: &Value) -> Option<Box<dyn Val + '_>> {
     Some(match kind {
         FieldType::Object(fields) => Box::new(Object { members: Members::Fields(fields), json }),
-        FieldType::Map(most) => Box::new(Object { members: Members::Texts(most), json }),
-        FieldType::List(of, most) => match json.as_array() {
-            Some(entries) if is_longer(entries.len(), most) => return None,
+        FieldType::Map(max_size) => Box::new(Object { members: Members::Texts(max_size), json }),
+        FieldType::List(element_type, max_size) => match json.as_array() {
+            Some(entries) if is_longer(entries.len(), max_size) => return None,
             Some(entries) => {
-                let entries: Option<Vec<Box<dyn Val + '_>>> = entries.iter().map(|entry| of_kind(*of, entry)).collect();
-                // What has no right to be in the list is as good as not there.
+                let entries: Option<Vec<Box<dyn Val + '_>>> =
+                    entries.iter().map(|entry| of_kind(*element_type, entry)).collect();
+                // An element of the wrong type has been converted to null, and is dropped from the list.
                 let entries = entries?.into_iter().filter(|entry| !is_null(entry.as_ref())).collect::<Vec<_>>();
                 Box::new(CelList::from(entries))
             }
             None => Box::new(CelNull),
         },
-        FieldType::Text(most) => match json.as_str() {
-            Some(text) if is_longer(text.len(), most) => return None,
+        FieldType::Text(max_size) => match json.as_str() {
+            Some(text) if is_longer(text.len(), max_size) => return None,
             Some(text) => Box::new(CelString::from(text)),
             None => Box::new(CelNull),
         },
@@ -75,15 +77,15 @@ fn is_null(value: &dyn Val) -> bool {
     value.downcast_ref::<CelNull>().is_some()
 }
 
-fn is_longer(length: usize, most: u64) -> bool {
-    u64::try_from(length).is_ok_and(|length| length > most)
+fn is_longer(length: usize, max_size: u64) -> bool {
+    u64::try_from(length).is_ok_and(|length| length > max_size)
 }
 
 fn is_word(text: &str) -> bool {
     !is_longer(text.len(), WORD) && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
 }
 
-/// The variable itself. The interpreter copies what it loops over: this is shared instead.
+/// The top-level CEL variable. It is behind an `Arc` because the interpreter copies the values that it loops over.
 #[derive(Debug, Clone)]
 struct Root<'v>(Arc<CelMap<'v>>);
 
@@ -103,7 +105,7 @@ impl Indexer for Root<'_> {
     }
 }
 
-/// An object or a map in the model.
+/// An object or a map in the model's JSON, whose members are converted to CEL values when they are read.
 #[derive(Debug, Clone, Copy)]
 struct Object<'v> {
     members: Members,
@@ -113,7 +115,7 @@ struct Object<'v> {
 #[derive(Debug, Clone, Copy)]
 enum Members {
     Fields(&'static [Field]),
-    /// Any keys, with texts of at most so many bytes.
+    /// A map with arbitrary keys, whose values are strings of at most this many bytes.
     Texts(u64),
 }
 
@@ -124,8 +126,8 @@ impl<'v> Object<'v> {
             Members::Fields(fields) => {
                 fields.iter().find(|field| field.name == name).and_then(|field| of_field(field, self.json))
             }
-            Members::Texts(most) => match self.json.get(name).unwrap_or(&NULL) {
-                text @ (Value::String(_) | Value::Null) => of_kind(FieldType::Text(most), text),
+            Members::Texts(max_bytes) => match self.json.get(name).unwrap_or(&NULL) {
+                text @ (Value::String(_) | Value::Null) => of_kind(FieldType::Text(max_bytes), text),
                 _ => None,
             },
         };

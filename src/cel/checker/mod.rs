@@ -1,5 +1,6 @@
-//! The type checker: what an expression's parts are, what could be null where it must not be, and what a run can cost at
-//! most. It follows `x != null && …` and `has(x) && …`, so that a comparison with null never happens at run time.
+//! The CEL type checker. It infers the type of each subexpression, rejects uses of values that may be null, and
+//! computes the worst-case cost of an evaluation. It understands the guards `x != null && …` and `has(x) && …`, so a
+//! checked expression never fails on a null at run time.
 
 mod call;
 mod narrow;
@@ -13,14 +14,14 @@ pub(crate) use self::narrow::{path, set_where};
 use super::language::Language;
 use super::types::Type;
 
-/// Loops within loops.
+/// The deepest allowed nesting of CEL loops, such as `all` and `exists`.
 const LOOPS: usize = 3;
-/// Steps of nesting in the parsed expression: each is a call on the stack of the interpreter.
+/// The deepest allowed nesting of a parsed expression. Each level is a call on the interpreter's stack.
 const DEPTH: usize = 64;
-/// What the macros call their running result: no text of a user's can name it.
+/// The name of the accumulator variable in CEL's loop macros. A user's expression can't contain this name.
 pub(crate) const RESULT: &str = "@result";
 
-/// What the checker refuses, and the node of the expression that it is in.
+/// An error of the type checker, with the ID of the syntax node that caused it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CheckError {
     pub(crate) node: u64,
@@ -28,19 +29,19 @@ pub(crate) struct CheckError {
     unset: Option<Unset>,
 }
 
-/// A value that may be null where it must not be.
+/// A field path that an expression uses without a null check, although the value may be null.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Unset {
-    /// The way to it.
+    /// The path of the value that may be null, such as `a.b`.
     null: String,
-    /// The way that the expression goes on from there.
+    /// The whole path that the expression selects through the nullable value, such as `a.b.c`.
     way: String,
-    /// What `has` should ask for: as far down that way as it can.
+    /// The path to suggest inside `has(…)`: the longest part of the selected path that `has` accepts.
     ask: String,
 }
 
 impl CheckError {
-    /// What is wrong, with what helps an expression of this use.
+    /// Returns the error message. For a missing null check, it suggests a guard that suits a condition or a message.
     pub(crate) fn message(&self, used_for: Use) -> String {
         match (&self.unset, used_for) {
             (None, _) => self.what.clone(),
@@ -54,23 +55,23 @@ impl CheckError {
     }
 }
 
-/// What is known of a checked expression.
+/// The type of a checked expression, and its worst-case cost.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Checked {
     pub(crate) ty: Type,
-    /// The most steps that a run takes.
+    /// The most interpreter steps that one evaluation can take.
     pub(crate) cost: u64,
 }
 
-/// What an expression is used for.
+/// The role of a CEL expression in a custom rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Use {
     Condition,
-    /// It ends up before people's eyes: nothing secret may get into it.
+    /// The expression builds a message that users see, so it may not read secret fields.
     Message,
 }
 
-/// The variables in reach, and what is known not to be null.
+/// The variables that are in scope at a node, and the field paths that are known to be non-null there.
 #[derive(Debug, Clone)]
 struct Scope {
     variables: Vec<(String, Type)>,
@@ -79,18 +80,18 @@ struct Scope {
     depth: usize,
 }
 
-/// Checks one expression.
+/// The type checker for one CEL expression. It also collects the facts and map keys that the expression reads.
 pub(crate) struct Checker<'a> {
     language: &'a Language,
     used_for: Use,
-    /// The names under which the model may say that it could not see what the expression reads.
+    /// The names of the model's facts that the expression reads. Any of these may be unknown at run time.
     pub(crate) facts: BTreeSet<&'static str>,
-    /// The keys that it reads of maps.
+    /// The map keys that the expression reads.
     pub(crate) keys: BTreeSet<String>,
 }
 
-pub(crate) fn refuse<T>(node: u64, what: impl Into<String>) -> Result<T, CheckError> {
-    Err(CheckError { node, what: what.into(), unset: None })
+pub(crate) fn refuse<T>(node_id: u64, message: impl Into<String>) -> Result<T, CheckError> {
+    Err(CheckError { node: node_id, what: message.into(), unset: None })
 }
 
 impl<'a> Checker<'a> {
@@ -98,11 +99,15 @@ impl<'a> Checker<'a> {
         Self { language, used_for, facts: BTreeSet::new(), keys: BTreeSet::new() }
     }
 
-    /// Checks a whole expression in which `set` is known not to be null.
-    pub(crate) fn check(&mut self, expression: &IdedExpr, set: BTreeSet<String>) -> Result<Checked, CheckError> {
+    /// Type-checks a whole expression, given the field paths that are already known to be non-null.
+    pub(crate) fn check(
+        &mut self,
+        expression: &IdedExpr,
+        non_null_paths: BTreeSet<String>,
+    ) -> Result<Checked, CheckError> {
         let schema = self.language.schema;
         let variables = vec![(schema.variable.to_owned(), Type::Object(schema.fields))];
-        self.expression(expression, &Scope { variables, set, loops: 0, depth: 0 })
+        self.expression(expression, &Scope { variables, set: non_null_paths, loops: 0, depth: 0 })
     }
 }
 
@@ -125,7 +130,7 @@ impl Checker<'_> {
         }
     }
 
-    /// An expression that must not be null here.
+    /// Type-checks an expression, and rejects it if its value may be null.
     fn known(&mut self, node: &IdedExpr, scope: &Scope) -> Result<Checked, CheckError> {
         let checked = self.expression(node, scope)?;
         if !matches!(checked.ty, Type::Nullable(_) | Type::Null) {
@@ -149,13 +154,13 @@ impl Checker<'_> {
         }
         let operand = self.known(&select.operand, scope).map_err(|error| self.further(error, select, scope))?;
         let ty = self.field(node.id, &operand.ty, &select.field)?;
-        let set = path(node).is_some_and(|path| scope.set.contains(&path));
-        // A list is made anew whenever it is read.
-        let made = if let Type::List(_, most) = ty.clone().known() { most } else { 0 };
-        Ok(Checked { ty: if set { ty.known() } else { ty }, cost: operand.cost + made + 1 })
+        let is_non_null = path(node).is_some_and(|path| scope.set.contains(&path));
+        // A list is rebuilt from JSON each time it is read, so its length adds to the cost.
+        let list_cost = if let Type::List(_, max_length) = ty.clone().known() { max_length } else { 0 };
+        Ok(Checked { ty: if is_non_null { ty.known() } else { ty }, cost: operand.cost + list_cost + 1 })
     }
 
-    /// Of `a.b.c` where `a` may be null: what is asked for is the whole way.
+    /// Extends a null error by the selected field. If `a` may be null in `a.b.c`, the error then suggests `has(a.b.c)`.
     fn further(&mut self, mut error: CheckError, select: &SelectExpr, scope: &Scope) -> CheckError {
         let Some(unset) = error.unset.as_mut().filter(|unset| path(&select.operand).as_ref() == Some(&unset.way))
         else {
@@ -171,15 +176,16 @@ impl Checker<'_> {
         error
     }
 
-    /// `has(a.b.c)` is false where `a.b` is null already: the evaluated form asks for each on the way.
+    /// Type-checks `has(a.b.c)`. `a.b` may be null here, because the rewritten expression tests each prefix of the
+    /// path.
     fn has(&mut self, node: &IdedExpr, select: &SelectExpr, scope: &Scope) -> Result<Checked, CheckError> {
         let operand = self.operand_of_has(&select.operand, scope)?;
         let ty = self.field(node.id, &operand.ty, &select.field)?;
         if matches!(ty, Type::Object(_) | Type::Map(_)) {
             return refuse(node.id, format!("`{}` is always there; ask for one of its fields", select.field));
         }
-        let made = if let Type::List(_, most) = ty.known() { most } else { 0 };
-        Ok(Checked { ty: Type::Bool, cost: operand.cost.saturating_mul(2) + made + 4 })
+        let list_cost = if let Type::List(_, max_length) = ty.known() { max_length } else { 0 };
+        Ok(Checked { ty: Type::Bool, cost: operand.cost.saturating_mul(2) + list_cost + 4 })
     }
 
     fn operand_of_has(&mut self, node: &IdedExpr, scope: &Scope) -> Result<Checked, CheckError> {
@@ -189,94 +195,103 @@ impl Checker<'_> {
         Ok(Checked { ty, cost: operand.cost.saturating_mul(2) + 4 })
     }
 
-    fn field(&mut self, node: u64, of: &Type, name: &str) -> Result<Type, CheckError> {
-        if let Type::Map(most) = of {
+    fn field(&mut self, node_id: u64, object_type: &Type, name: &str) -> Result<Type, CheckError> {
+        if let Type::Map(max_bytes) = object_type {
             self.keys.insert(name.to_owned());
-            return Ok(Type::Text(*most).or_null());
+            return Ok(Type::Text(*max_bytes).or_null());
         }
-        let Type::Object(fields) = of else { return refuse(node, format!("{of} has no field `{name}`")) };
+        let Type::Object(fields) = object_type else {
+            return refuse(node_id, format!("{object_type} has no field `{name}`"));
+        };
         let Some(field) = fields.iter().find(|field| field.name == name) else {
             let names: Vec<&str> = fields.iter().map(|field| field.name).collect();
-            return refuse(node, format!("there is no field `{name}`{}", (self.language.schema.hint)(name, &names)));
+            return refuse(node_id, format!("there is no field `{name}`{}", (self.language.schema.hint)(name, &names)));
         };
         if field.secret && self.used_for == Use::Message {
-            return refuse(node, format!("`{name}` may hold a password: no message may quote it"));
+            return refuse(node_id, format!("`{name}` may hold a password: no message may quote it"));
         }
         self.facts.insert(field.fact());
         Ok(Type::of_field(field))
     }
 
-    fn variable(&self, node: u64, name: &str, scope: &Scope) -> Result<Checked, CheckError> {
+    fn variable(&self, node_id: u64, name: &str, scope: &Scope) -> Result<Checked, CheckError> {
         match scope.variables.iter().rev().find(|(known, _)| known == name) {
             Some((_, ty)) => {
                 let ty = if scope.set.contains(name) { ty.clone().known() } else { ty.clone() };
                 Ok(Checked { ty, cost: 1 })
             }
-            None => {
-                refuse(node, format!("there is no `{name}`; the one variable is `{}`", self.language.schema.variable))
-            }
+            None => refuse(
+                node_id,
+                format!("there is no `{name}`; the one variable is `{}`", self.language.schema.variable),
+            ),
         }
     }
 
     fn list(&mut self, elements: &[IdedExpr], scope: &Scope) -> Result<Checked, CheckError> {
-        let (mut of, mut cost) = (Type::Nothing, 1u64);
+        let (mut element_type, mut cost) = (Type::Nothing, 1u64);
         for element in elements {
             let checked = self.expression(element, scope)?;
             cost = cost.saturating_add(checked.cost).saturating_add(checked.ty.weight());
-            let Some(joined) = of.clone().join(checked.ty.clone()) else {
-                return refuse(element.id, format!("a list of {of} takes no {}", checked.ty));
+            let Some(joined) = element_type.clone().join(checked.ty.clone()) else {
+                return refuse(element.id, format!("a list of {element_type} takes no {}", checked.ty));
             };
-            of = joined;
+            element_type = joined;
         }
-        let most = u64::try_from(elements.len()).unwrap_or(u64::MAX);
-        Ok(Checked { ty: Type::List(Box::new(of), most), cost })
+        let max_length = u64::try_from(elements.len()).unwrap_or(u64::MAX);
+        Ok(Checked { ty: Type::List(Box::new(element_type), max_length), cost })
     }
 
-    fn comprehension(&mut self, node: u64, loops: &ComprehensionExpr, scope: &Scope) -> Result<Checked, CheckError> {
+    fn comprehension(
+        &mut self,
+        node_id: u64,
+        comprehension: &ComprehensionExpr,
+        scope: &Scope,
+    ) -> Result<Checked, CheckError> {
         if scope.loops >= LOOPS {
-            return refuse(node, format!("loops are nested more than {LOOPS} deep"));
+            return refuse(node_id, format!("loops are nested more than {LOOPS} deep"));
         }
         let variable = self.language.schema.variable;
-        if loops.iter_var == variable || loops.iter_var2.is_some() {
-            return refuse(node, format!("a loop takes one variable of its own name, not `{variable}`"));
+        if comprehension.iter_var == variable || comprehension.iter_var2.is_some() {
+            return refuse(node_id, format!("a loop takes one variable of its own name, not `{variable}`"));
         }
-        let range = self.known(&loops.iter_range, scope)?;
-        let Type::List(of, most) = range.ty else {
-            return refuse(loops.iter_range.id, format!("a loop takes a list, found {}", range.ty));
+        let range = self.known(&comprehension.iter_range, scope)?;
+        let Type::List(element_type, max_length) = range.ty else {
+            return refuse(comprehension.iter_range.id, format!("a loop takes a list, found {}", range.ty));
         };
-        let start = self.expression(&loops.accu_init, scope)?;
+        let start = self.expression(&comprehension.accu_init, scope)?;
         let mut inner = scope.clone();
         inner.loops += 1;
-        inner.set.retain(|path| path.split('.').next() != Some(&loops.iter_var));
-        inner.variables.push((loops.iter_var.clone(), (*of).clone()));
+        inner.set.retain(|path| path.split('.').next() != Some(&comprehension.iter_var));
+        inner.variables.push((comprehension.iter_var.clone(), (*element_type).clone()));
         inner.variables.push((RESULT.to_owned(), start.ty.clone()));
-        let condition = self.expression(&loops.loop_cond, &inner)?;
-        let step = self.expression(&loops.loop_step, &inner)?;
+        let condition = self.expression(&comprehension.loop_cond, &inner)?;
+        let step = self.expression(&comprehension.loop_step, &inner)?;
         let ty = match (start.ty, step.ty) {
-            (Type::List(_, _), Type::List(of, _)) => Type::List(of, most),
+            (Type::List(_, _), Type::List(element_type, _)) => Type::List(element_type, max_length),
             (start, _) => start,
         };
         inner.variables.push((RESULT.to_owned(), ty));
-        let result = self.expression(&loops.result, &inner)?;
-        let round = condition.cost.saturating_add(step.cost).saturating_add(of.weight()).saturating_add(1);
-        let cost = most.saturating_mul(round).saturating_add(range.cost + start.cost + result.cost);
+        let result = self.expression(&comprehension.result, &inner)?;
+        let iteration_cost =
+            condition.cost.saturating_add(step.cost).saturating_add(element_type.weight()).saturating_add(1);
+        let cost = max_length.saturating_mul(iteration_cost).saturating_add(range.cost + start.cost + result.cost);
         Ok(Checked { ty: result.ty, cost })
     }
 }
 
-fn literal_type(node: u64, literal: &LiteralValue) -> Result<Type, CheckError> {
+fn literal_type(node_id: u64, literal: &LiteralValue) -> Result<Type, CheckError> {
     Ok(match literal {
         LiteralValue::Boolean(_) => Type::Bool,
         LiteralValue::Int(_) => Type::Int,
         LiteralValue::Double(_) => Type::Double,
         LiteralValue::String(text) => Type::Text(u64::try_from(text.inner().len()).unwrap_or(u64::MAX)),
         LiteralValue::Null => Type::Null,
-        LiteralValue::UInt(_) => return refuse(node, "numbers are written without `u`"),
-        LiteralValue::Bytes(_) => return refuse(node, "bytes are not taken; the model has none"),
+        LiteralValue::UInt(_) => return refuse(node_id, "numbers are written without `u`"),
+        LiteralValue::Bytes(_) => return refuse(node_id, "bytes are not taken; the model has none"),
     })
 }
 
-/// The name of a type without its bounds.
+/// Returns the name of a type for error messages. For a list, it omits the element type.
 fn name(ty: &Type) -> String {
     match ty {
         Type::List(_, _) => "list".to_owned(),

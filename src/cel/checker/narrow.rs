@@ -1,11 +1,12 @@
-//! What a condition says of nulls: behind `x != null &&` and `has(x) &&`, `x` is set.
+//! Finds the fields that a condition proves to be non-null. For example, `x` is non-null after `x != null &&` or
+//! `has(x) &&`.
 
 use std::collections::BTreeSet;
 
 use cel::IdedExpr;
 use cel::common::ast::{CallExpr, Expr, LiteralValue, operators};
 
-/// The way to a value from a variable: `workload.memory.limit_bytes`.
+/// Returns the dotted path that a node selects, such as `workload.memory.limit_bytes`; `None` for any other expression.
 pub(crate) fn path(node: &IdedExpr) -> Option<String> {
     match &node.expr {
         Expr::Ident(name) => Some(name.clone()),
@@ -14,63 +15,64 @@ pub(crate) fn path(node: &IdedExpr) -> Option<String> {
     }
 }
 
-/// The paths that are certainly set where `condition` is `truth`.
-pub(crate) fn set_where(condition: &IdedExpr, truth: bool) -> BTreeSet<String> {
+/// Returns the field paths that are certainly non-null if `condition` evaluates to `condition_result`.
+pub(crate) fn set_where(condition: &IdedExpr, condition_result: bool) -> BTreeSet<String> {
     match &condition.expr {
-        Expr::Select(select) if select.test && truth => {
+        Expr::Select(select) if select.test && condition_result => {
             let last = path(&select.operand).map(|path| format!("{path}.{}", select.field));
             last.map(|last| prefixes(&last)).unwrap_or_default()
         }
-        Expr::Call(call) => of_call(call, truth),
+        Expr::Call(call) => of_call(call, condition_result),
         _ => BTreeSet::new(),
     }
 }
 
-/// `a.b.c`: `a.b` and `a.b.c`.
+/// Lists the prefixes of a field path, except the bare variable. For `a.b.c`, these are `a.b` and `a.b.c`.
 fn prefixes(path: &str) -> BTreeSet<String> {
     let ends = path.match_indices('.').map(|(end, _)| end).skip(1).chain([path.len()]);
     ends.filter_map(|end| path.get(..end)).map(str::to_owned).collect()
 }
 
-fn of_call(call: &CallExpr, truth: bool) -> BTreeSet<String> {
+fn of_call(call: &CallExpr, condition_result: bool) -> BTreeSet<String> {
     match (call.func_name.as_str(), call.args.as_slice()) {
-        (operators::LOGICAL_NOT, [of]) => set_where(of, !truth),
-        (operators::LOGICAL_AND, [one, other]) => both(one, other, truth, truth),
-        (operators::LOGICAL_OR, [one, other]) => both(one, other, truth, !truth),
-        (operators::NOT_EQUALS, [one, other]) if is_null(one) || is_null(other) => {
-            if truth {
-                compared(one, other)
+        (operators::LOGICAL_NOT, [operand]) => set_where(operand, !condition_result),
+        (operators::LOGICAL_AND, [left, right]) => both(left, right, condition_result, condition_result),
+        (operators::LOGICAL_OR, [left, right]) => both(left, right, condition_result, !condition_result),
+        (operators::NOT_EQUALS, [left, right]) if is_null(left) || is_null(right) => {
+            if condition_result {
+                compared(left, right)
             } else {
                 BTreeSet::new()
             }
         }
-        (operators::EQUALS, [one, other]) if is_null(one) || is_null(other) => {
-            if truth {
+        (operators::EQUALS, [left, right]) if is_null(left) || is_null(right) => {
+            if condition_result {
                 BTreeSet::new()
             } else {
-                compared(one, other)
+                compared(left, right)
             }
         }
-        // What equals a number or a text is not null.
-        (operators::EQUALS, [one, other]) if truth && (is_set_literal(one) || is_set_literal(other)) => {
-            compared(one, other)
+        // A value that equals a non-null literal is not null.
+        (operators::EQUALS, [left, right]) if condition_result && (is_set_literal(left) || is_set_literal(right)) => {
+            compared(left, right)
         }
-        (operators::IN, [one, list]) if truth => match &list.expr {
-            Expr::List(list) if list.elements.iter().all(is_set_literal) => path(one).into_iter().collect(),
+        (operators::IN, [left, list]) if condition_result => match &list.expr {
+            Expr::List(list) if list.elements.iter().all(is_set_literal) => path(left).into_iter().collect(),
             _ => BTreeSet::new(),
         },
         _ => BTreeSet::new(),
     }
 }
 
-/// What two conditions say together: of both where `all` of them hold, else only what each says.
-fn both(one: &IdedExpr, other: &IdedExpr, truth: bool, all: bool) -> BTreeSet<String> {
-    let (one, other) = (set_where(one, truth), set_where(other, truth));
-    if all { one.union(&other).cloned().collect() } else { one.intersection(&other).cloned().collect() }
+/// Combines the non-null paths of two conditions. The result is their union if both conditions are known to have
+/// `condition_result`, and their intersection if only one of them is.
+fn both(left: &IdedExpr, right: &IdedExpr, condition_result: bool, applies_to_both: bool) -> BTreeSet<String> {
+    let (left, right) = (set_where(left, condition_result), set_where(right, condition_result));
+    if applies_to_both { left.union(&right).cloned().collect() } else { left.intersection(&right).cloned().collect() }
 }
 
-fn compared(one: &IdedExpr, other: &IdedExpr) -> BTreeSet<String> {
-    [one, other].into_iter().filter_map(path).collect()
+fn compared(left: &IdedExpr, right: &IdedExpr) -> BTreeSet<String> {
+    [left, right].into_iter().filter_map(path).collect()
 }
 
 fn is_null(node: &IdedExpr) -> bool {
