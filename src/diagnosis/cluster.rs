@@ -1,4 +1,4 @@
-//! A Redis Cluster: every slot has a master that the other nodes reach.
+//! Diagnoses a Redis Cluster. It serves if every hash slot has a master that the other nodes can reach.
 
 use std::cmp::Reverse;
 
@@ -11,18 +11,18 @@ use super::verdict::Diagnosis;
 use crate::rules::Fault;
 use crate::workload::SLOTS;
 
-/// The time that new nodes get to be joined and given slots.
+/// The grace period in which new Cluster nodes are expected to be joined and given slots.
 const FORMING_SECONDS: u64 = 5 * 60;
 const DEFAULT_NODE_TIMEOUT_MILLISECONDS: u64 = 15_000;
-/// The time for an election, once the nodes agree that a master has failed.
+/// The time that a failover election may take, once the nodes agree that a master has failed.
 const ELECTION_SECONDS: u64 = 10;
-/// The fewest masters of which `redis-cli --cluster create` makes a Cluster.
+/// The fewest masters that `redis-cli --cluster create` accepts.
 const MIN_MASTERS: usize = 3;
-/// The distance of the bus port from the client port, unless it is configured.
+/// The offset of the Cluster bus port from the client port, unless `cluster-port` is configured.
 const BUS_OFFSET: u16 = 10_000;
 
-fn number(node: &Member, name: &str) -> u64 {
-    node.answers.cluster.number(name).unwrap_or(0)
+fn number(node: &Member, field: &str) -> u64 {
+    node.answers.cluster.number(field).unwrap_or(0)
 }
 
 fn count_unreached(node: &Member) -> u64 {
@@ -45,27 +45,30 @@ fn is_outside(node: &Member) -> bool {
     is_alone(node) && number(node, "cluster_slots_assigned") == 0
 }
 
-/// Returns true unless a master may be among the servers that did not answer. Other workloads may hold further shards.
+/// Returns false if one of the Cluster's masters may be among the servers that did not answer. Nodes in other workloads
+/// are assumed to be the masters of further shards.
 pub(super) fn has_all_masters(set: &ServerSet) -> bool {
-    let most = |name| set.servers.iter().map(|node| number(node, name)).max().unwrap_or(0);
+    let highest = |name| set.servers.iter().map(|node| number(node, name)).max().unwrap_or(0);
     let count = |nodes: usize| u64::try_from(nodes).unwrap_or(u64::MAX);
     let masters = set.masters();
-    // A node that has gone stays in the table, and would pass for a master elsewhere.
-    let fed = masters.iter().map(|master| master.number("connected_slaves")).fold(0, u64::saturating_add);
-    let has_unseen_replica = fed > count(set.select(Member::is_linked).len());
+    // A removed node stays in the Cluster's node table, and would be mistaken for a master in another workload.
+    let connected_replicas =
+        masters.iter().map(|master| master.number("connected_slaves")).fold(0, u64::saturating_add);
+    let has_unseen_replica = connected_replicas > count(set.select(Member::is_linked).len());
     for blocked in set.select(|node| matches!(node.response, Response::Blocked(_))) {
         let is_followed = set.replicas().iter().any(|replica| replica.follows(blocked));
-        if count(masters.len()) < most("cluster_size") && (is_followed || (masters.len() > 1 && !has_unseen_replica)) {
+        if count(masters.len()) < highest("cluster_size") && (is_followed || (masters.len() > 1 && !has_unseen_replica))
+        {
             return false;
         }
     }
-    let elsewhere = most("cluster_known_nodes").saturating_sub(count(set.servers.len()));
-    count(masters.len()).saturating_add(elsewhere) >= most("cluster_size")
+    let elsewhere = highest("cluster_known_nodes").saturating_sub(count(set.servers.len()));
+    count(masters.len()).saturating_add(elsewhere) >= highest("cluster_size")
 }
 
 pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
     let all = set.select(|node| node.response == Response::Answered);
-    // A node without its nodes.conf claims the slots of the keys that it has loaded.
+    // A node that has lost its nodes.conf claims the slots of the keys that it has loaded.
     let is_formed = all.iter().any(|node| !is_alone(node) && count_unassigned(node) == 0);
     let (outside, nodes): (Vec<&Member>, Vec<&Member>) =
         all.iter().partition(|node| is_outside(node) || (is_formed && is_alone(node)));
@@ -75,7 +78,7 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
     if nodes.iter().any(|node| count_unreached(node) > 0) {
         return check_unreached(set, &nodes);
     }
-    // A node that joins has no keys, and learns of the slots a moment later.
+    // A joining node has no keys, and receives the slot assignments a moment later.
     let lacking: Vec<&&Member> = nodes.iter().filter(|node| count_unassigned(node) > 0).collect();
     if lacking.len() == nodes.len() || lacking.iter().any(|node| node.count("keys") > 0) {
         return check_unassigned(set, &all);
@@ -83,25 +86,27 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
     if !set.down().is_empty() && !has_all_masters(set) {
         return Some(Diagnosis::unknown("a master has stopped, and the Cluster has not noticed yet"));
     }
-    let is_joining = |it: &&Member| count_unassigned(it) > 0 || it.answers.cluster.text("cluster_state") != Some("ok");
+    let is_joining =
+        |node: &&Member| count_unassigned(node) > 0 || node.answers.cluster.text("cluster_state") != Some("ok");
     check_outside(set, &nodes, &outside)
         .or_else(|| nodes.iter().any(is_joining).then(|| Diagnosis::unknown("a node is joining the Cluster")))
 }
 
-/// Diagnoses the nodes that know no other. A new one gets time to join, unless a Service sends it clients.
-fn check_outside(set: &ServerSet, nodes: &[&Member], outside: &[&Member]) -> Option<Diagnosis> {
-    let has_keys = outside.iter().any(|node| node.count("keys") > 0);
-    let stray = *outside.iter().max_by_key(|node| (gets_clients(node), !is_young(node)))?;
+/// Diagnoses the nodes that have not joined the Cluster. A new node gets a grace period, unless a Service already sends
+/// clients to it.
+fn check_outside(set: &ServerSet, joined: &[&Member], unjoined: &[&Member]) -> Option<Diagnosis> {
+    let has_keys = unjoined.iter().any(|node| node.count("keys") > 0);
+    let stray = *unjoined.iter().max_by_key(|node| (gets_clients(node), !is_young(node)))?;
     if is_young(stray) && !has_keys && !gets_clients(stray) {
         return Some(Diagnosis::unknown(format!("{} is not part of the Cluster yet", stray.name)));
     }
-    let cure = if has_keys || lacks_master(nodes) {
-        let data = describe_data(outside, set);
+    let cure = if has_keys || lacks_master(joined) {
+        let data = describe_data(unjoined, set);
         Cure::without_command(format!(
             "{data}. Restore its nodes.conf, or back it up and add it again: a node that joins drops its keys in the slots of others"
         ))
     } else {
-        introduce(nodes.first()?, outside)
+        introduce(joined.first()?, unjoined)
     };
     let message = format!("{} is not part of the Cluster, and its clients get CLUSTERDOWN", stray.name);
     Some(Diagnosis::outage(Fault::NodesCutOff, message).degraded_if(!gets_clients(stray)).cured_by(cure))
@@ -111,33 +116,35 @@ fn count_masters(nodes: &[&Member]) -> u64 {
     nodes.iter().map(|node| u64::from(node.is_master())).sum()
 }
 
-/// Returns true if these nodes all give slots to more masters than are among them.
+/// Returns true if every node reports more slot-owning masters (`cluster_size`) than there are masters in `nodes`.
 fn lacks_master(nodes: &[&Member]) -> bool {
     let masters = count_masters(nodes);
     nodes.iter().all(|node| number(node, "cluster_size") > masters)
 }
 
-/// Finds a master that came back as a new node. At its old address, Redis never marks the old one as failed, and Valkey does at once.
-fn check_replaced_master(set: &ServerSet, nodes: &[&Member], outside: &[&Member]) -> Option<Diagnosis> {
-    let (node, servers) = (nodes.first()?, u64::try_from(set.servers.len()).ok()?);
-    // A workload with one master may be one shard of several, with new replicas.
-    let is_whole = count_masters(nodes) > 1 && nodes.iter().all(|it| number(it, "cluster_known_nodes") <= servers);
-    let is_late = |it: &&Member| !it.answers.is_fresh() || count_unreached(node) > 0;
-    let is_settled = set.have_all_answered() && outside.iter().any(is_late);
-    if !is_whole || !is_settled || !lacks_master(nodes) {
+/// Diagnoses a master that lost its nodes.conf and came back as a new node. If the address is unchanged, Redis never
+/// marks the old node as failed, whereas Valkey does so at once.
+fn check_replaced_master(set: &ServerSet, joined: &[&Member], unjoined: &[&Member]) -> Option<Diagnosis> {
+    let (node, servers) = (joined.first()?, u64::try_from(set.servers.len()).ok()?);
+    // A workload with only one master may be one shard of a larger Cluster, and its unjoined nodes may be new replicas.
+    let is_whole =
+        count_masters(joined) > 1 && joined.iter().all(|server| number(server, "cluster_known_nodes") <= servers);
+    let is_late = |server: &&Member| !server.answers.is_fresh() || count_unreached(node) > 0;
+    let is_settled = set.have_all_answered() && unjoined.iter().any(is_late);
+    if !is_whole || !is_settled || !lacks_master(joined) {
         return None;
     }
-    let orphans = set.select(|it| it.is_replica() && !nodes.iter().any(|other| it.follows(other)));
+    let orphans = set.select(|server| server.is_replica() && !joined.iter().any(|other| server.follows(other)));
     if orphans.iter().any(|replica| may_be_elected(replica)) {
         return Some(Diagnosis::unknown("a failover is in progress"));
     }
-    let (names, data) = (name_all(outside), describe_data(&[outside, orphans.as_slice()].concat(), set));
+    let (names, data) = (name_all(unjoined), describe_data(&[unjoined, orphans.as_slice()].concat(), set));
     let cure = if let Some(cure) = promote(orphans.clone()) {
         cure
-    } else if outside.len() == 1 && orphans.is_empty() {
-        let (lone, peers) = (outside.first()?, nodes.iter().map(|peer| peer.target.clone()).collect());
+    } else if unjoined.len() == 1 && orphans.is_empty() {
+        let (lone, peers) = (unjoined.first()?, joined.iter().map(|peer| peer.target.clone()).collect());
         let mut actions = vec![Action::ReturnSlots { node: lone.target.clone(), peers }];
-        actions.extend(introduce(node, outside).actions);
+        actions.extend(introduce(node, unjoined).actions);
         let cure = Cure::new(format!("{data}. Give it its slots, and add it again"), actions);
         if lone.count("keys") > 0 { cure } else { cure.losing("the slots of the lost master start empty") }
     } else {
@@ -152,7 +159,7 @@ fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
         return Some(Diagnosis::unknown("the Cluster is forming"));
     }
     let node = nodes.iter().max_by_key(|node| (!is_alone(node), count_unassigned(node)))?;
-    // A lone node may have lost its nodes.conf. With all slots it would become a second Cluster.
+    // A node without peers may have lost its nodes.conf. Giving it all slots would create a second Cluster.
     let cure = if let Some(cure) = create(set) {
         cure
     } else if is_alone(node) || !set.have_all_answered() {
@@ -166,7 +173,8 @@ fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     Some(Diagnosis::outage(Fault::SlotsUnassigned, message).cured_by(cure))
 }
 
-/// Forms a Cluster of nodes that are all empty and know no other, so that nothing can be lost.
+/// Returns the step that creates a Cluster; `None` unless all nodes are empty and unjoined, so that no data can be
+/// lost.
 fn create(set: &ServerSet) -> Option<Cure> {
     let nodes = &set.servers;
     if !nodes.iter().all(|node| node.is_master() && is_outside(node) && node.count("keys") == 0) {
@@ -185,14 +193,14 @@ fn create(set: &ServerSet) -> Option<Cure> {
         addresses.push(node.address()?.to_string());
     }
     let (replicas, masters) = if nodes.len() >= 2 * MIN_MASTERS { ("1", nodes.len() / 2) } else { ("0", nodes.len()) };
-    let mut words = vec!["--cluster", "create"];
-    words.extend(addresses.iter().map(String::as_str));
-    words.extend(["--cluster-replicas", replicas, "--cluster-yes"]);
+    let mut arguments = vec!["--cluster", "create"];
+    arguments.extend(addresses.iter().map(String::as_str));
+    arguments.extend(["--cluster-replicas", replicas, "--cluster-yes"]);
     let advice = format!(
         "{state}, so form a Cluster of {masters} masters and {} replicas, unless they are to join another",
         nodes.len() - masters
     );
-    Some(Cure::new(advice, vec![nodes.first()?.send(&words)]))
+    Some(Cure::new(advice, vec![nodes.first()?.send(&arguments)]))
 }
 
 fn check_unreached(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
@@ -204,11 +212,13 @@ fn check_unreached(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     if u64::try_from(nodes.len()).is_ok_and(|running| running >= number(worst, "cluster_known_nodes")) {
         return Some(describe_split(worst, nodes).degraded_if(has_whole_view && !gets_clients(worst)));
     }
-    let orphans = set.select(|node| node.seconds_unlinked().is_some() && !nodes.iter().any(|it| node.follows(it)));
+    let orphans =
+        set.select(|node| node.seconds_unlinked().is_some() && !nodes.iter().any(|other| node.follows(other)));
     if has_whole_view || orphans.iter().any(|replica| may_be_elected(replica)) {
         return Some(Diagnosis::unknown("a failover is in progress"));
     }
-    // Without the agreement of the Cluster or the state of the Pods, these nodes may be the ones that are cut off.
+    // Unless the Cluster has agreed on the failure or a Pod is known to be down, the queried nodes may be the ones that
+    // are cut off.
     let is_agreed = nodes.iter().any(|node| number(node, "cluster_slots_fail") > 0);
     let is_proved = is_agreed || (set.unasked().is_empty() && !set.down().is_empty());
     let message = format!(
@@ -225,18 +235,20 @@ fn check_unreached(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     Some(if set.down().is_empty() { diagnosis.cured_by(cure) } else { diagnosis })
 }
 
-/// Promotes the best replica of each lost master.
-fn promote(mut orphans: Vec<&Member>) -> Option<Cure> {
-    orphans.retain(|replica| !replica.answers.has_never_synced());
-    orphans
-        .sort_by_key(|it| (it.upstream().map(|address| address.to_string()), Reverse(it.number("slave_repl_offset"))));
-    let is_comparable = orphans.chunk_by(|one, other| one.upstream() == other.upstream()).all(have_one_history);
-    orphans.dedup_by_key(|replica| replica.upstream());
-    if orphans.is_empty() || !is_comparable {
+/// Returns the step that promotes the most up-to-date replica of each lost master; `None` if no replica qualifies.
+fn promote(mut orphaned_replicas: Vec<&Member>) -> Option<Cure> {
+    orphaned_replicas.retain(|replica| !replica.answers.has_never_synced());
+    orphaned_replicas.sort_by_key(|replica| {
+        (replica.upstream().map(|address| address.to_string()), Reverse(replica.number("slave_repl_offset")))
+    });
+    let is_comparable =
+        orphaned_replicas.chunk_by(|left, right| left.upstream() == right.upstream()).all(have_one_history);
+    orphaned_replicas.dedup_by_key(|replica| replica.upstream());
+    if orphaned_replicas.is_empty() || !is_comparable {
         return None;
     }
-    let actions = orphans.iter().map(|replica| replica.send(&["CLUSTER", "FAILOVER", "TAKEOVER"])).collect();
-    let cure = Cure::new(format!("promote {}", name_all(&orphans)), actions);
+    let actions = orphaned_replicas.iter().map(|replica| replica.send(&["CLUSTER", "FAILOVER", "TAKEOVER"])).collect();
+    let cure = Cure::new(format!("promote {}", name_all(&orphaned_replicas)), actions);
     Some(cure.losing("writes that have not reached the replica are dropped"))
 }
 
@@ -245,28 +257,36 @@ fn may_be_elected(replica: &Member) -> bool {
     replica.seconds_unlinked().is_some_and(|seconds| seconds < timeout / 1000 * 2 + ELECTION_SECONDS)
 }
 
-/// Describes nodes that all run, and do not reach each other.
-fn describe_split(worst: &Member, nodes: &[&Member]) -> Diagnosis {
+/// Diagnoses a Cluster whose nodes all run, but can't reach each other.
+fn describe_split(most_isolated: &Member, nodes: &[&Member]) -> Diagnosis {
     let are_located = nodes.iter().all(|node| node.address().is_some());
-    let is_old = match worst.peers.as_slice() {
-        // Redis 6 has no `CLUSTER SHARDS`. A node with old addresses has heard of no other since its start.
-        [] => number(worst, "cluster_stats_messages_received") == 0,
+    let has_stale_addresses = match most_isolated.peers.as_slice() {
+        // Redis 6 has no `CLUSTER SHARDS` to list peers. There, a node with stale addresses is recognised by having
+        // received no bus message since it started.
+        [] => number(most_isolated, "cluster_stats_messages_received") == 0,
         peers => are_located && peers.iter().any(|peer| !nodes.iter().any(|node| node.is_at(peer))),
     };
-    if is_old {
-        let message =
-            format!("all nodes run, but {} holds old addresses of the others, so clients get CLUSTERDOWN", worst.name);
-        return Diagnosis::outage(Fault::OldAddresses, message).cured_by(introduce(worst, nodes));
+    if has_stale_addresses {
+        let message = format!(
+            "all nodes run, but {} holds old addresses of the others, so clients get CLUSTERDOWN",
+            most_isolated.name
+        );
+        return Diagnosis::outage(Fault::OldAddresses, message).cured_by(introduce(most_isolated, nodes));
     }
-    let message = format!("all nodes run, but {} reaches no master for {} slots", worst.name, count_unreached(worst));
+    let message = format!(
+        "all nodes run, but {} reaches no master for {} slots",
+        most_isolated.name,
+        count_unreached(most_isolated)
+    );
     let cure = Cure::new(
         "open the bus port between the nodes: cluster-port, or else the client port plus 10000",
-        vec![show_nodes(worst)],
+        vec![show_nodes(most_isolated)],
     );
     Diagnosis::outage(Fault::NodesCutOff, message).cured_by(cure)
 }
 
-/// One node passes the addresses on to all others.
+/// Returns the step that sends `CLUSTER MEET` to `node` for each of `others`. The node then gossips the addresses to
+/// the rest.
 fn introduce(node: &Member, others: &[&Member]) -> Cure {
     let mut actions = Vec::new();
     for other in others.iter().filter(|other| other.name != node.name) {

@@ -1,4 +1,4 @@
-//! The steps for a server that can't start, and the join of its crash with the previous revision.
+//! Chooses the recovery step for a server that can't start, and relates the crash to the workload's previous revision.
 
 use serde_json::{Value, json};
 
@@ -10,38 +10,38 @@ use crate::rules::maxmemory::size;
 use crate::rules::{Fault, refuses_format};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
-/// The time for loading that a server gets at least.
+/// The least time that the advised probe settings give a server to load its data.
 const LOADING_SECONDS: i64 = 30 * 60;
-/// The fields of a container that a refused configuration may come from.
+/// The container fields that can cause a server to reject its configuration at startup.
 const START_FIELDS: [&str; 4] = ["image", "command", "args", "env"];
 
-/// A failing container in one Pod.
+/// A crashing container in one Pod, with the context that is needed to choose a recovery step.
 pub(crate) struct Crash<'a> {
     pub(crate) workload: &'a Workload,
     /// The object that the workload was read from.
     pub(crate) object: &'a Value,
-    /// The workload, or its operator's resource.
+    /// The object that the user edits: the workload itself, or its operator's custom resource.
     pub(crate) resource: &'a ObjectRef,
     pub(crate) container: &'a Container,
     pub(crate) pod: &'a ObjectRef,
     pub(crate) previous: Option<Revision>,
     pub(crate) inventory: &'a dyn Inventory,
-    /// The server of another Pod, if all others are ready.
+    /// The address of the server in another Pod of the workload; `None` unless all other Pods are ready.
     pub(crate) peer: Option<Target>,
-    /// True if it may start as a master, whose replicas then take over its data.
+    /// True if the server may start as a master, whose replicas would then replace their data with its data.
     pub(crate) may_lead: bool,
 }
 
-/// The revision before the current one.
+/// The workload's revision before the current rollout.
 pub(crate) struct Revision {
     pub(crate) number: u64,
     pub(crate) template: Value,
-    /// True if the Pod has failed since about the time when this revision was replaced.
+    /// True if the Pod began to fail at about the time when this revision was replaced.
     pub(crate) ended_at_failure: bool,
 }
 
 impl Crash<'_> {
-    /// Says so if the image can't read the data that the previous revision's image wrote.
+    /// Returns an explanation if the current image can't read the data that the previous revision's image wrote.
     pub(crate) fn describe_older_image(&self) -> Option<String> {
         let (old, new) = (release_of(self.previous_image()?)?, release_of(self.container.image.split('@').next()?)?);
         if !refuses_format(old, new) || !keeps_data(self.container) {
@@ -54,7 +54,7 @@ impl Crash<'_> {
     fn previous_container(&self) -> Option<&Value> {
         list(&self.previous.as_ref()?.template, "/spec/containers")
             .iter()
-            .find(|it| text(it, "/name") == self.container.name)
+            .find(|container| text(container, "/name") == self.container.name)
     }
 
     fn previous_image(&self) -> Option<&str> {
@@ -62,10 +62,13 @@ impl Crash<'_> {
     }
 
     pub(crate) fn has_fs_group(&self) -> bool {
-        self.workload.template.find(self.object).is_some_and(|it| it.pointer("/spec/securityContext/fsGroup").is_some())
+        self.workload
+            .template
+            .find(self.object)
+            .is_some_and(|template| template.pointer("/spec/securityContext/fsGroup").is_some())
     }
 
-    /// Returns the first step for a fault; `None` if the user has to decide.
+    /// Returns the first recovery step for a fault; `None` if the user has to decide.
     pub(crate) fn find_cure(&self, fault: Fault) -> Option<Cure> {
         let follows_change = self.previous.as_ref().is_some_and(|previous| previous.ended_at_failure);
         let has_other_image = follows_change && self.previous_image() != self.container.image.split('@').next();
@@ -74,7 +77,8 @@ impl Crash<'_> {
             Fault::Loading => self.delay_probes(),
             Fault::NodesFileDamaged => self.rebuild_nodes_file(),
             Fault::NewerFormat if self.describe_older_image().is_some() => self.roll_back(),
-            // A server takes the sound files of another product for damaged ones.
+            // A server reports the intact files of another product as damaged, so after an image change a rollback
+            // comes first.
             Fault::NewerFormat | Fault::AofIncomplete | Fault::SnapshotDamaged if has_other_image => self.roll_back(),
             Fault::AofDamaged | Fault::SnapshotDamaged if self.may_lead => Some(Cure::without_command(
                 "if it starts as a master with a repaired file, its replicas drop their data too; back them up or promote one, and then audit with --live",
@@ -101,27 +105,29 @@ impl Crash<'_> {
         }
     }
 
-    /// Returns true if this part of the Pod template differs from that of the previous revision.
+    /// Returns true if the value at this JSON pointer differs between the current and the previous Pod template.
     fn has_changed(&self, pointer: &str) -> bool {
         let old = self.previous.as_ref().and_then(|previous| previous.template.pointer(pointer));
         old != self.workload.template.find(self.object).and_then(|template| template.pointer(pointer))
     }
 
-    /// Going back restores no `ConfigMap` or Secret, so it helps only if the template alone has changed.
+    /// Returns the step that reverts a configuration change. `kubectl rollout undo` restores no ConfigMap or Secret, so
+    /// it is advised only if the Pod template alone has changed.
     fn undo_configuration(&self) -> Option<Cure> {
         let (old, new) = (self.previous_container()?, self.container.at.find(self.object)?);
-        let starts_otherwise = START_FIELDS.iter().any(|field| old.get(field) != new.get(field));
+        let has_start_changed = START_FIELDS.iter().any(|field| old.get(field) != new.get(field));
         let volumes = list(&self.previous.as_ref()?.template, "/spec/volumes");
         let mounts = |file: &ObjectRef| {
-            volumes
-                .iter()
-                .any(|it| [text(it, "/configMap/name"), text(it, "/secret/secretName")].contains(&file.name.as_str()))
+            volumes.iter().any(|volume| {
+                [text(volume, "/configMap/name"), text(volume, "/secret/secretName")].contains(&file.name.as_str())
+            })
         };
         let files = self.container.config.iter().flat_map(|config| &config.files);
         let shared = files.map(|file| &file.object).rfind(|file| mounts(file));
         match shared {
-            // A chart changes a checksum among the annotations together with the file.
-            Some(file) if !starts_otherwise || self.has_changed("/metadata/annotations") => {
+            // Helm charts change a checksum annotation together with the file, so changed annotations suggest a changed
+            // file.
+            Some(file) if !has_start_changed || self.has_changed("/metadata/annotations") => {
                 let advice = format!(
                     "correct {} {}, or use `helm rollback`; `kubectl rollout undo` does not restore it",
                     file.kind, file.name
@@ -129,14 +135,14 @@ impl Crash<'_> {
                 let actions = vec![Action::kubectl("edit", file, &[]), Action::kubectl("delete", self.pod, &[])];
                 Some(Cure::new(advice, actions))
             }
-            _ if starts_otherwise || self.has_changed("/spec/volumes") => self.roll_back(),
+            _ if has_start_changed || self.has_changed("/spec/volumes") => self.roll_back(),
             _ => None,
         }
     }
 
     fn delay_probes(&self) -> Option<Cure> {
         let (object, probes) = (&self.workload.object, &self.container.probes);
-        // Only numbers are patched: the command of a probe may hold a password.
+        // The patch contains only the probes' timing fields, because a probe's command may contain a password.
         let mut container = json!({"name": self.container.name});
         if let Some(probe) = &probes.liveness {
             let delay = LOADING_SECONDS.max(probe.initial_delay_seconds.saturating_mul(2));
@@ -164,7 +170,7 @@ impl Crash<'_> {
             return Some(Cure::new(advice, vec![Action::kubectl("edit", self.resource, &[])]));
         }
         let mut actions = vec![Action::kubectl("rollout undo", object, &["--to-revision", &number])];
-        // A StatefulSet does not replace a Pod that is not ready.
+        // A StatefulSet does not replace a Pod that is not ready, so the Pod has to be deleted.
         if object.kind == "StatefulSet" {
             actions.push(Action::kubectl("delete", self.pod, &["--ignore-not-found"]));
         }
@@ -179,19 +185,19 @@ impl Crash<'_> {
             _ => return None,
         };
         let object = ObjectRef::new("v1", "PersistentVolumeClaim", &self.pod.namespace, &name);
-        // The model has the smallest claim of the set, and this one may have grown.
+        // The model has the size of the workload's smallest claim, but this Pod's claim may have been enlarged.
         let mut bytes = claim.storage.as_ref()?.bytes;
         for pointer in ["/spec/resources/requests/storage", "/status/capacity/storage"] {
-            let own = self.inventory.object(&object).found().and_then(|stored| stored.pointer(pointer));
-            bytes = bytes.max(own.and_then(|size| Quantity::parse(&plain(size)).ok()?.bytes()).unwrap_or(0));
+            let stored_size = self.inventory.object(&object).found().and_then(|stored| stored.pointer(pointer));
+            bytes = bytes.max(stored_size.and_then(|size| Quantity::parse(&plain(size)).ok()?.bytes()).unwrap_or(0));
         }
         let doubled = size::rounded_up(bytes.saturating_mul(2));
         let patch = json!({"spec": {"resources": {"requests": {"storage": doubled}}}}).to_string();
-        let then = match volume.source {
+        let follow_up = match volume.source {
             VolumeSource::ClaimTemplate(_) => "leave the claim template, which can't change",
             _ => "a claim never shrinks, so make the same change in Git",
         };
-        let advice = format!("enlarge its claim to {doubled}, if its StorageClass allows that; {then}");
+        let advice = format!("enlarge its claim to {doubled}, if its StorageClass allows that; {follow_up}");
         Some(Cure::new(advice, vec![Action::kubectl("patch", &object, &["-p", &patch])]))
     }
 
@@ -202,7 +208,8 @@ impl Crash<'_> {
             return Some(Cure::without_command(advice).losing(loss));
         }
         let check = Console::name_tool(&self.container.image, "check-aof");
-        // Given the manifest, the tool of Valkey 9 refuses its own base file. Only the last file can be cut anyway.
+        // Given the AOF manifest, `valkey-check-aof` 9 rejects its own base file. So the script passes the last
+        // incremental file, which is the only file that can be truncated anyway.
         let last = r#"case $f in *.manifest) f=${f%/*}/$(grep ' type i' "$f" | tail -n 1 | cut -d ' ' -f 2);; esac"#;
         let repair =
             format!(r#"{last}; cp -r "${{f%/*}}" "$(mktemp -d damaged.XXXXXX)" && echo y | {check} --fix "$f""#);
@@ -211,7 +218,8 @@ impl Crash<'_> {
         Some(Cure::new(advice, self.run_in_data(script, None)?).losing(loss))
     }
 
-    /// `CLUSTER NODES` has the format of nodes.conf, so the node gets its ID, its role and its slots back.
+    /// Returns the step that rebuilds a damaged nodes.conf from a peer's `CLUSTER NODES`. That output has the format of
+    /// nodes.conf, so the node gets its ID, role and slots back.
     fn rebuild_nodes_file(&self) -> Option<Cure> {
         let peer = self.peer.clone().filter(|_| *self.resource == self.workload.object)?;
         let configured = self.container.config.as_ref()?.directive("cluster-config-file");
@@ -228,23 +236,24 @@ impl Crash<'_> {
     }
 
     fn set_snapshot_aside(&self) -> Option<Cure> {
-        // With an append-only file, the damaged snapshot is a part of that.
+        // With AOF enabled, the damaged snapshot is the AOF's base file, so this step applies only without AOF.
         self.container
             .config
             .as_ref()?
             .persistence
             .value()
-            .filter(|it| matches!(it, Persistence::Rdb | Persistence::None))?;
+            .filter(|persistence| matches!(persistence, Persistence::Rdb | Persistence::None))?;
         let actions = self.run_in_data(r#"mv ./*.rdb "$(mktemp -d damaged.XXXXXX)""#.to_owned(), None)?;
         let cure = Cure::new("restore a backup if you have one; otherwise move the file aside", actions);
         Some(cure.losing("the server starts without any of its keys"))
     }
 
-    /// Runs a script in the data directory, as the server's user.
+    /// Returns the commands that run a script in the server's data directory, as the server's user, in an ephemeral
+    /// container.
     fn run_in_data(&self, script: String, peer: Option<Target>) -> Option<Vec<Action>> {
         let storage = self.container.storage.as_ref()?;
         let mount = storage.volume.value()?.mount.find(self.object)?;
-        // An ephemeral container may not have these.
+        // Kubernetes forbids subpath mounts in ephemeral containers.
         if !text(mount, "/subPath").is_empty() || !text(mount, "/subPathExpr").is_empty() {
             return None;
         }
@@ -254,7 +263,7 @@ impl Crash<'_> {
         }
         let (pod, image) = (self.pod.clone(), self.container.image.clone());
         let mut actions = vec![Action::Debug { pod, image, fields, script, peer: peer.map(Box::new) }];
-        // A new Pod spares the kubelet's back-off of up to five minutes.
+        // Deleting the Pod avoids waiting for the kubelet's restart back-off of up to five minutes.
         if keeps_data(self.container) && self.workload.object.kind != "Pod" {
             actions.push(Action::kubectl("delete", self.pod, &[]));
         }

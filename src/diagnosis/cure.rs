@@ -1,22 +1,22 @@
-//! The first step in an outage. Plimsoll prints it, and never runs it.
+//! The first recovery step for an outage. Plimsoll prints the step, and never runs it.
 
 use serde_json::Value;
 
 use crate::kubernetes::ObjectRef;
 
-/// A step with its cost.
+/// A recovery step for an outage: the advice, the commands to run, and the data that may be lost.
 #[derive(Debug, Clone)]
 pub(crate) struct Cure {
-    /// The data that it loses or puts at risk.
+    /// A description of the data that the step loses or puts at risk.
     pub(crate) loss: Option<String>,
     pub(crate) advice: String,
-    /// Empty if the user has to decide.
+    /// The commands to run, in order; empty if the user has to decide.
     pub(crate) actions: Vec<Action>,
-    /// The way back from a change that must not stay.
+    /// The commands that later revert the step, if its change is only meant to be temporary.
     pub(crate) undo: Vec<Action>,
 }
 
-/// One command of a step.
+/// One command of a recovery step.
 #[derive(Debug, Clone)]
 pub(crate) enum Action {
     Send {
@@ -29,16 +29,16 @@ pub(crate) enum Action {
         words: Vec<String>,
         of: Box<Target>,
     },
-    /// Saves the data of a master in a new file: on its volume, or else on the user's machine.
+    /// Saves a master's data to a new file on its volume, or else on the user's machine.
     KeepCopy {
         of: Target,
     },
-    /// Waits while `INFO` has this line.
+    /// Waits as long as the server's `INFO` contains `line`.
     WaitWhile {
         on: Target,
         line: &'static str,
     },
-    /// Forces a failover. A Sentinel refuses that for up to ten seconds, until it has fresh `INFO` of a replica.
+    /// Forces a failover. A Sentinel refuses that for up to ten seconds, until it has a replica's fresh `INFO`.
     FailOver {
         sentinel: Target,
         name: String,
@@ -47,7 +47,7 @@ pub(crate) enum Action {
     AssignSlots {
         node: Target,
     },
-    /// Gives a lone node the slots of the master that it was, and makes the other nodes forget that one.
+    /// Reassigns a lost master's slots to the new node that replaced it, and makes `peers` forget the old node ID.
     ReturnSlots {
         node: Target,
         peers: Vec<Target>,
@@ -57,21 +57,22 @@ pub(crate) enum Action {
         object: ObjectRef,
         arguments: Vec<String>,
     },
-    /// Runs a script in an ephemeral container with these fields, since a crashed container can't run any.
+    /// Runs a script in an ephemeral container that has these `fields`, because `kubectl exec` needs a running
+    /// container.
     Debug {
         pod: ObjectRef,
         image: String,
         fields: Value,
         script: String,
-        /// The node whose `CLUSTER NODES` is the script's argument.
+        /// The Cluster node whose `CLUSTER NODES` output is passed to the script as its argument.
         peer: Option<Box<Target>>,
     },
 }
 
-/// The way for a user to reach a server.
+/// The connection details with which a user can send commands to a server.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Target {
-    /// The host that the user named; empty for a server that is reached in its Pod.
+    /// The host that the user named; empty if the server is reached with `kubectl exec` in its Pod.
     pub(crate) host: String,
     pub(crate) port: u16,
     pub(crate) console: Option<Console>,
@@ -79,20 +80,20 @@ pub(crate) struct Target {
     pub(crate) has_expired_certificate: bool,
 }
 
-/// The command-line client in a server's own container.
+/// The command-line client, such as `redis-cli`, in a server's own container.
 #[derive(Debug, Clone)]
 pub(crate) struct Console {
     pub(crate) pod: ObjectRef,
     pub(crate) container: String,
     pub(crate) program: String,
-    /// The options for TLS and the user.
+    /// The client's command-line options for TLS and for the ACL user.
     pub(crate) options: Vec<String>,
     pub(crate) password: Option<PasswordSource>,
     /// The server's data directory, if that is known.
     pub(crate) directory: Option<String>,
 }
 
-/// The place of a password inside a container.
+/// The environment variable or file that holds a password inside a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum PasswordSource {
     Variable(String),
@@ -108,7 +109,7 @@ impl Cure {
         Self::new(advice, Vec::new())
     }
 
-    /// Returns true if it changes a field that the next deployment sets too.
+    /// Returns true if the step changes a field that the user's next deployment would overwrite.
     pub(crate) fn changes_manifest(&self) -> bool {
         self.actions.iter().any(|action| {
             let Action::Kubectl { verb, object, .. } = action else { return false };
@@ -122,8 +123,8 @@ impl Cure {
 }
 
 impl Action {
-    pub(crate) fn send(to: &Target, words: &[&str]) -> Self {
-        Self::Send { to: to.clone(), words: to_strings(words) }
+    pub(crate) fn send(to: &Target, command: &[&str]) -> Self {
+        Self::Send { to: to.clone(), words: to_strings(command) }
     }
 
     pub(crate) fn kubectl(verb: &'static str, object: &ObjectRef, arguments: &[&str]) -> Self {
@@ -132,14 +133,14 @@ impl Action {
 }
 
 impl Console {
-    /// Names a tool as an image has it, such as `valkey-cli` for `cli`.
-    pub(crate) fn name_tool(image: &str, tool: &str) -> String {
+    /// Returns the name of a tool's binary in an image, such as `valkey-cli` for `cli` in a Valkey image.
+    pub(crate) fn name_tool(image: &str, tool_suffix: &str) -> String {
         let name = image.rsplit('/').next().unwrap_or_default();
         let product = ["valkey", "keydb"].into_iter().find(|product| name.contains(product));
-        format!("{}-{tool}", product.unwrap_or("redis"))
+        format!("{}-{tool_suffix}", product.unwrap_or("redis"))
     }
 }
 
-pub(super) fn to_strings(words: &[&str]) -> Vec<String> {
-    words.iter().map(|word| (*word).to_owned()).collect()
+pub(super) fn to_strings(texts: &[&str]) -> Vec<String> {
+    texts.iter().map(|text| (*text).to_owned()).collect()
 }

@@ -1,6 +1,6 @@
-//! Compares the data of servers by their replication histories, and chooses the one whose data a set keeps.
+//! Compares the data of servers by their replication IDs and offsets, and chooses the server whose data should be kept.
 //!
-//! An offset counts bytes within one history, so offsets of two histories say nothing about each other.
+//! An offset counts bytes within the history of one replication ID, so offsets under different IDs can't be compared.
 
 use std::cmp::Reverse;
 
@@ -8,19 +8,19 @@ use super::member::Member;
 use super::services::gets_writes;
 use super::sets::ServerSet;
 
-/// The servers whose data a step lists.
+/// The most servers whose data is described in the advice of a recovery step.
 const MAX_LISTED: usize = 8;
-/// The digits that are shown of a replication ID.
+/// The number of leading digits of a replication ID that messages show.
 const ID_DIGITS: usize = 6;
 
-/// A server's data, as seen from a master that would replace it.
+/// The relation of a server's data to the data of a master that would overwrite it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// It is empty, or an earlier state of the master's.
+    /// The server is empty, or has an earlier state of the master's data.
     Contained,
-    /// Both have gone on from a common state.
+    /// The server and the master share a history, but the server may have writes that the master lacks.
     Forked,
-    /// Nothing shows that the master has it.
+    /// There is no evidence that the master has the server's data.
     Unrelated,
 }
 
@@ -29,9 +29,9 @@ pub(super) fn relate(server: &Member, master: &Member) -> Relation {
     if keys == 0 {
         return Relation::Contained;
     }
-    let (own, theirs) = (list_histories(server), list_histories(master));
-    // After a FLUSHALL, a server that is behind holds the last copy.
-    if master.count("keys") < keys.div_ceil(2) || !own.iter().any(|id| theirs.contains(id)) {
+    let (server_ids, master_ids) = (list_histories(server), list_histories(master));
+    // A master with less than half the keys may have had a `FLUSHALL`, so a lagging server may have the last copy.
+    if master.count("keys") < keys.div_ceil(2) || !server_ids.iter().any(|id| master_ids.contains(id)) {
         return Relation::Unrelated;
     }
     let (id, offset) = (server.text("master_replid"), server.number("master_repl_offset"));
@@ -40,7 +40,7 @@ pub(super) fn relate(server: &Member, master: &Member) -> Relation {
     if is_behind && server.text("slave_read_only") != "0" { Relation::Contained } else { Relation::Forked }
 }
 
-/// Lists its current replication ID and the one before. An ID of zeros is none.
+/// Lists a server's current and previous replication IDs. An ID of all zeros means unset, and is left out.
 fn list_histories(server: &Member) -> Vec<&str> {
     let mut ids = vec![server.text("master_replid"), server.text("master_replid2")];
     ids.retain(|id| id.bytes().any(|digit| digit != b'0'));
@@ -52,13 +52,14 @@ pub(super) fn have_one_history(servers: &[&Member]) -> bool {
     servers.iter().all(|server| Some(server.text("master_replid")) == first)
 }
 
-/// Chooses the server whose data is kept; `None` if each choice may lose data that matters.
+/// Chooses the server that should become the only master; `None` if every choice may lose data that matters.
 pub(super) fn choose_master<'a>(set: &ServerSet<'a>) -> Option<&'a Member> {
     let mut candidates = set.masters();
     if candidates.is_empty() {
-        // Replicas may be linked in a circle, or pass on another set's data.
+        // Without a master, the replicas may follow each other in a cycle, or copy the data of a master outside the
+        // set.
         let has_stray = set.servers.iter().any(|server| is_stray(set, server));
-        candidates = set.select(|it| it.is_replica() && !(has_stray && it.is_linked()));
+        candidates = set.select(|server| server.is_replica() && !(has_stray && server.is_linked()));
     }
     candidates.retain(|master| set.servers.iter().all(|server| may_replace(set, master, server)));
     candidates.into_iter().min_by_key(|server| {
@@ -70,11 +71,11 @@ pub(super) fn choose_master<'a>(set: &ServerSet<'a>) -> Option<&'a Member> {
 
 fn may_replace(set: &ServerSet, master: &Member, server: &Member) -> bool {
     if !server.is_master() && !server.is_replica() {
-        // It did not answer, so it may hold the data that an empty master lacks.
+        // The server did not answer, so it may have data that an empty master lacks.
         return master.count("keys") > 0;
     }
-    // The copy of a master is judged by that master.
-    if std::ptr::eq(master, server) || (server.is_linked() && set.masters().iter().any(|it| server.follows(it))) {
+    // A connected replica only copies its master, and that master is compared separately.
+    if std::ptr::eq(master, server) || (server.is_linked() && set.masters().iter().any(|other| server.follows(other))) {
         return true;
     }
     match relate(server, master) {
@@ -84,7 +85,8 @@ fn may_replace(set: &ServerSet, master: &Member, server: &Member) -> bool {
     }
 }
 
-/// Returns true if most Sentinels name this master, or, without Sentinels, if a Service sends it the writes.
+/// Returns true if most Sentinels report this server as master. Without Sentinels, true if a Service sends it the
+/// writes.
 fn is_in_use(set: &ServerSet, server: &Member) -> bool {
     if set.watches.is_empty() {
         return gets_writes(set, server);
@@ -92,15 +94,15 @@ fn is_in_use(set: &ServerSet, server: &Member) -> bool {
     server.is_master() && set.watches.iter().filter(|watch| watch.names(server)).count() * 2 > set.watches.len()
 }
 
-/// Returns true if a replica is linked to a master outside the set.
+/// Returns true if a replica is connected to a master outside its replication set.
 pub(super) fn is_stray(set: &ServerSet, replica: &Member) -> bool {
     replica.is_linked() && !set.servers.iter().any(|other| replica.follows(other))
 }
 
-/// Says what each server that answered holds.
+/// Describes the key count and the replication history of each server that answered.
 pub(super) fn describe_data(servers: &[&Member], set: &ServerSet) -> String {
     let mut parts = Vec::new();
-    for server in servers.iter().filter(|it| it.is_master() || it.is_replica()).take(MAX_LISTED) {
+    for server in servers.iter().filter(|server| server.is_master() || server.is_replica()).take(MAX_LISTED) {
         let (name, keys) = (&server.name, server.count("keys"));
         let id: String = server.text("master_replid").chars().filter(char::is_ascii_hexdigit).take(ID_DIGITS).collect();
         let unit = if keys == 1 { "key" } else { "keys" };

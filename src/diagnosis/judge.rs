@@ -1,4 +1,4 @@
-//! Gives each set of servers its verdict: the worst of all that is proved.
+//! Runs all checks on each set of servers, and takes the worst diagnosis as the set's verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,8 @@ use super::{cluster, replication, sentinels, server, services};
 use crate::kubernetes::ObjectRef;
 use crate::rules::Fault;
 
-/// Returns the verdicts by their workloads. One whose Sentinels watch several unseen masters gets the worst.
+/// Returns the verdict of each set of servers, by the set's main workload. A workload with several sets, such as
+/// Sentinels that monitor several unknown masters, gets the worst verdict.
 pub(crate) fn judge_sets(members: &[Member]) -> BTreeMap<ObjectRef, Verdict> {
     let mut by_namespace: BTreeMap<&str, Vec<&Member>> = BTreeMap::new();
     for member in members {
@@ -17,7 +18,9 @@ pub(crate) fn judge_sets(members: &[Member]) -> BTreeMap<ObjectRef, Verdict> {
     }
     let mut verdicts: BTreeMap<ObjectRef, Verdict> = BTreeMap::new();
     for set in by_namespace.values().flat_map(|members| group(members)) {
-        let lead = set.members().min_by_key(|it| (it.is_sentinel, !it.shape.holds_master(), it.shape.upstreams.len()));
+        let lead = set
+            .members()
+            .min_by_key(|member| (member.is_sentinel, !member.shape.holds_master(), member.shape.upstreams.len()));
         let Some(workload) = lead.map(|lead| lead.shape.object.clone()) else { continue };
         let diagnosis = diagnose(&set);
         if let Some(verdict) = verdicts.get_mut(&workload) {
@@ -31,30 +34,31 @@ pub(crate) fn judge_sets(members: &[Member]) -> BTreeMap<ObjectRef, Verdict> {
     verdicts
 }
 
-/// Of equally bad diagnoses the first wins, so causes come before their effects.
+/// Returns the worst diagnosis of a set. Among equally bad diagnoses the first wins, so causes are checked before
+/// effects.
 fn diagnose(set: &ServerSet) -> Diagnosis {
     let is_cluster = set.servers.iter().any(|server| server.number("cluster_enabled") == 1);
     let masters = set.masters();
     let has_masters = if is_cluster { cluster::has_all_masters(set) } else { !masters.is_empty() };
-    let mut found = server::check_blocked(set, has_masters);
-    found.extend(services::check_policies(set));
+    let mut diagnoses = server::check_blocked(set, has_masters);
+    diagnoses.extend(services::check_policies(set));
     if is_cluster {
-        found.extend(cluster::check(set));
-        found.extend(masters.iter().filter_map(|master| server::check_writes(set, master)));
+        diagnoses.extend(cluster::check(set));
+        diagnoses.extend(masters.iter().filter_map(|master| server::check_writes(set, master)));
     } else {
-        found.extend(check_replicated(set));
+        diagnoses.extend(check_replicated(set));
     }
     if let Some(down) = set.members().find(|member| member.response == Response::Down && has_masters) {
-        found.push(Diagnosis::degraded(Fault::ServerDown, format!("{} is not running", down.name)));
+        diagnoses.push(Diagnosis::degraded(Fault::ServerDown, format!("{} is not running", down.name)));
     }
-    found.extend(sentinels::check_down(set));
-    found.extend(server::check_silent(set, has_masters));
+    diagnoses.extend(sentinels::check_down(set));
+    diagnoses.extend(server::check_silent(set, has_masters));
     for member in set.members() {
         if let Response::Unasked(needs) = &member.response {
-            found.push(Diagnosis::unknown(format!("a verdict requires {needs}")));
+            diagnoses.push(Diagnosis::unknown(format!("a verdict requires {needs}")));
         }
     }
-    found.into_iter().min_by_key(|diagnosis| diagnosis.state).unwrap_or_else(|| match masters.as_slice() {
+    diagnoses.into_iter().min_by_key(|diagnosis| diagnosis.state).unwrap_or_else(|| match masters.as_slice() {
         [] => Diagnosis::unknown("its master was not asked"),
         _ if is_cluster => Diagnosis::serving("every slot has a master".to_owned()),
         [only] => Diagnosis::serving(format!("{} takes writes", only.name)),
@@ -71,27 +75,28 @@ fn check_replicated(set: &ServerSet) -> Vec<Diagnosis> {
     let links = replication::check_replicas(set);
     let is_in_order = roles.is_empty() && links.is_none() && !masters.is_empty();
 
-    let mut found = Vec::from_iter(sentinels::check_merged(set));
-    found.extend(sentinels::check_tilt(set));
+    let mut diagnoses = Vec::from_iter(sentinels::check_merged(set));
+    diagnoses.extend(sentinels::check_tilt(set));
     let writes = masters.iter().filter_map(|master| server::check_writes(set, master));
     if !is_in_order && sentinels::is_failing_over(set) {
-        found.push(Diagnosis::unknown("a failover is in progress"));
-        found.extend(writes.filter(|diagnosis| diagnosis.fault != Some(Fault::TooFewReplicas)));
-        return found;
+        diagnoses.push(Diagnosis::unknown("a failover is in progress"));
+        diagnoses.extend(writes.filter(|diagnosis| diagnosis.fault != Some(Fault::TooFewReplicas)));
+        return diagnoses;
     }
-    // A Pod is often not ready because its server refuses writes, and Sentinels then call it down.
+    // A master that refuses writes often makes its Pod unready and Sentinels report it down, so the refusal comes
+    // first.
     if masters.len() == 1 {
-        found.extend(writes.chain(roles));
+        diagnoses.extend(writes.chain(roles));
     } else {
-        found.extend(roles.into_iter().chain(writes));
+        diagnoses.extend(roles.into_iter().chain(writes));
     }
     if let Some(link) = links {
-        for effect in found.iter_mut().filter(|it| it.fault == Some(Fault::TooFewReplicas)) {
+        for effect in diagnoses.iter_mut().filter(|diagnosis| diagnosis.fault == Some(Fault::TooFewReplicas)) {
             effect.message = format!("{}; {}", effect.message, link.message);
             effect.witness.clone_from(&link.witness);
         }
-        found.push(link);
+        diagnoses.push(link);
     }
-    found.extend(sentinels::check_quorum(set));
-    found
+    diagnoses.extend(sentinels::check_quorum(set));
+    diagnoses
 }

@@ -1,4 +1,5 @@
-//! Recognises the messages of `last_words.toml` in a server's output. Only the row is returned, since output may hold a password.
+//! Recognises the failure messages of `last_words.toml` in a server's log. Only the matching row of that table is
+//! returned, because the log may contain a password.
 
 use std::sync::LazyLock;
 
@@ -15,7 +16,7 @@ struct Table {
     rows: Vec<LastWords>,
 }
 
-/// One row of the table, which describes the fields.
+/// A known failure message of a server, as one row of `last_words.toml`. That file documents the fields.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LastWords {
@@ -30,17 +31,18 @@ pub(crate) struct LastWords {
 }
 
 impl LastWords {
-    pub(crate) fn find(output: &str) -> Option<&'static Self> {
+    pub(crate) fn find(server_log: &str) -> Option<&'static Self> {
         let is_current = |line: &&str| !TABLE.recoveries.iter().any(|recovery| line.contains(recovery));
-        let mut lines: Vec<&str> = output.lines().rev().take_while(is_current).collect();
+        let mut lines: Vec<&str> = server_log.lines().rev().take_while(is_current).collect();
         lines.retain(|line| !line.contains(&TABLE.relayed));
         TABLE.rows.iter().find(|row| {
-            lines.iter().any(|line| row.matches(line)) && !row.unless.as_ref().is_some_and(|text| output.contains(text))
+            lines.iter().any(|line| row.matches(line))
+                && !row.unless.as_ref().is_some_and(|text| server_log.contains(text))
         })
     }
 
-    fn matches(&self, line: &str) -> bool {
-        self.signs.iter().any(|sign| sign.iter().all(|text| line.contains(text)))
+    fn matches(&self, log_line: &str) -> bool {
+        self.signs.iter().any(|pattern| pattern.iter().all(|text| log_line.contains(text)))
     }
 }
 
@@ -53,21 +55,21 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_that_is_over_explains_nothing() {
+    fn ignores_a_failure_before_a_recovery_message() {
         let full = "# Write error saving DB on disk: No space left on device\n";
         assert_eq!(fault(full), Some(Fault::VolumeFull));
         assert_eq!(fault(&format!("{full}* Background saving terminated with success\n")), None);
     }
 
     #[test]
-    fn a_master_that_cannot_save_is_no_fault_of_its_replica() {
+    fn ignores_a_masters_error_in_a_replicas_log() {
         let reply = "-MISCONF Errors writing to the AOF file: No space left on device";
         assert_eq!(fault(reply), Some(Fault::VolumeFull));
         assert_eq!(fault(&format!("# Error reply to PING from master: '{reply}'")), None);
     }
 
     #[test]
-    fn a_signal_is_no_shutdown_command() {
+    fn does_not_take_sigterm_for_a_shutdown_command() {
         assert_eq!(fault("# User requested shutdown..."), Some(Fault::Shutdown));
         assert_eq!(fault("Received SIGTERM scheduling shutdown...\n# User requested shutdown..."), None);
     }

@@ -1,4 +1,4 @@
-//! One server or Sentinel of a set, with its answers and its Pod.
+//! One Redis server or Sentinel under diagnosis, with its replies and its Pod.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,50 +10,50 @@ use super::shape::Shape;
 use crate::kubernetes::ObjectRef;
 use crate::workload::{Answers, Fields};
 
-/// The longest name in DNS.
+/// The length of the longest DNS name.
 const MAX_HOST: usize = 253;
 
-/// A server or Sentinel that runs, or should.
+/// A Redis server or Sentinel that is running, or should be.
 #[derive(Debug, Clone)]
 pub(crate) struct Member {
-    /// Its Pod, or the address at which it was asked.
+    /// The name of the member's Pod, or the address at which the member was queried.
     pub(crate) name: String,
     pub(crate) shape: Arc<Shape>,
     pub(crate) is_sentinel: bool,
     pub(crate) response: Response,
     pub(crate) answers: Answers,
-    /// The addresses that a Cluster node holds; empty unless it misses slots and knows `CLUSTER SHARDS`.
+    /// The peer addresses in a Cluster node's table; empty unless the node misses slots and supports `CLUSTER SHARDS`.
     pub(crate) peers: Vec<Address>,
-    /// The directives by which it announces another address than its own; empty if it refused `CONFIG GET`.
+    /// The member's announce directives, such as `replica-announce-ip`; empty if it refused `CONFIG GET`.
     pub(crate) announced: Fields,
     pub(crate) target: Target,
     pub(crate) pod: Option<MemberPod>,
-    /// The lower of its current memory limit and its template's.
+    /// The lower of the running container's memory limit and the limit in the Pod template, in bytes.
     pub(crate) limit: Option<u64>,
     pub(crate) certificate_file: Option<String>,
     /// True if `CONFIG` is renamed or disabled.
     pub(crate) lacks_config: bool,
-    /// True if nothing listens on its port, or if it did not answer in time.
+    /// True if nothing listens on the member's port, or if the member did not answer in time.
     pub(crate) is_silent: bool,
 }
 
-/// The outcome of a query.
+/// The outcome of querying a server or Sentinel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Response {
     Answered,
-    /// It turns every client away.
+    /// The server is running, but rejects every client.
     Blocked(Block),
-    /// Its Pod or container does not run.
+    /// The server's Pod or container is not running.
     Down,
-    /// It was not asked, or only our own access failed. The text is the object of "requires".
+    /// The server was not queried, or only Plimsoll's own access failed. The text completes "a verdict requires …".
     Unasked(String),
 }
 
-/// The reason why a server turns every client away.
+/// The reason why a running server rejects every client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Block {
     Loading,
-    /// With the command whose `KILL` ends it.
+    /// The server is stuck in a script. The text is the command, such as `SCRIPT`, whose `KILL` subcommand stops it.
     Busy(&'static str),
     NoFreeConnection,
     CertificateExpired,
@@ -76,7 +76,8 @@ pub(crate) struct Address {
 }
 
 impl Address {
-    /// Reads two fields of an answer. A server may say anything, so a host that is none becomes `?`.
+    /// Reads an address from two fields of a server's reply. The reply is untrusted, so an invalid host name becomes
+    /// `?`.
     pub(crate) fn read(fields: &Fields, host: &str, port: &str) -> Option<Self> {
         let host = fields.text(host)?;
         let host = if is_host(host) { host } else { "?" };
@@ -96,7 +97,7 @@ impl fmt::Display for Address {
 }
 
 impl Member {
-    /// Returns a member of which nothing else is known.
+    /// Creates a member without any replies, Pod or connection details.
     pub(crate) fn new(name: String, shape: &Arc<Shape>, response: Response) -> Self {
         Self {
             name,
@@ -115,14 +116,14 @@ impl Member {
         }
     }
 
-    /// Returns a field of `INFO`; empty if it is missing.
-    pub(crate) fn text(&self, name: &str) -> &str {
-        self.answers.info.text(name).unwrap_or_default()
+    /// Returns the value of an `INFO` field; empty if the field is missing.
+    pub(crate) fn text(&self, field: &str) -> &str {
+        self.answers.info.text(field).unwrap_or_default()
     }
 
-    /// Returns a number of `INFO`; 0 if it is missing.
-    pub(super) fn number(&self, name: &str) -> u64 {
-        self.answers.info.number(name).unwrap_or(0)
+    /// Returns the value of a numeric `INFO` field; 0 if the field is missing.
+    pub(super) fn number(&self, field: &str) -> u64 {
+        self.answers.info.number(field).unwrap_or(0)
     }
 
     pub(super) fn is_master(&self) -> bool {
@@ -137,14 +138,15 @@ impl Member {
         self.text("master_link_status") == "up"
     }
 
-    /// Returns the time for which a replica has lacked its master; `None` while it is linked or syncs.
+    /// Returns the seconds for which a replica has been disconnected from its master; `None` while it is connected or
+    /// syncing.
     pub(super) fn seconds_unlinked(&self) -> Option<u64> {
         let uptime = self.number("uptime_in_seconds");
         let since = self.answers.info.number("master_link_down_since_seconds").unwrap_or(uptime);
         self.answers.is_link_down().then_some(since.min(uptime))
     }
 
-    /// Returns true if a replica of this master waits for its first copy, or receives it.
+    /// Returns true if a replica of this master is waiting for its full sync, or receiving it.
     pub(super) fn feeds_new_replica(&self) -> bool {
         usize::try_from(self.number("connected_slaves")).is_ok_and(|all| all > self.answers.replicas_in("online").len())
     }
@@ -153,7 +155,7 @@ impl Member {
         Address::read(&self.answers.info, "master_host", "master_port")
     }
 
-    /// Returns true if it is a replica of another member, or tries to be.
+    /// Returns true if this server replicates from `other`, or is configured to.
     pub(super) fn follows(&self, other: &Self) -> bool {
         let Some(upstream) = self.upstream() else { return false };
         let history = self.text("master_replid");
@@ -161,23 +163,25 @@ impl Member {
             || (self.is_linked() && other.is_master() && !history.is_empty() && history == other.text("master_replid"))
     }
 
-    /// Sums `keys` or `expires` over its databases.
-    pub(super) fn count(&self, what: &str) -> u64 {
+    /// Sums a keyspace counter of `INFO`, `keys` or `expires`, over all of the server's databases.
+    pub(super) fn count(&self, counter_name: &str) -> u64 {
         let mut sum: u64 = 0;
         for (_, database) in self.answers.info.iter().filter(|(name, _)| name.starts_with("db")) {
-            let count = database.split(',').find_map(|part| part.strip_prefix(what)?.strip_prefix('=')?.parse().ok());
+            let count =
+                database.split(',').find_map(|part| part.strip_prefix(counter_name)?.strip_prefix('=')?.parse().ok());
             sum = sum.saturating_add(count.unwrap_or(0));
         }
         sum
     }
 
-    /// Returns the address under which its peers know it; `None` behind the user's own tunnel.
+    /// Returns the address at which other servers reach this member; `None` if it was queried through the user's own
+    /// tunnel.
     pub(super) fn address(&self) -> Option<Address> {
-        let own = self.own_address()?;
+        let direct = self.own_address()?;
         let role = if self.number("cluster_enabled") == 1 { "cluster" } else { "replica" };
         let host = self.announced.text(&format!("{role}-announce-ip")).filter(|host| is_host(host));
-        let port = self.announced_port(&format!("{role}-announce-port")).unwrap_or(own.port);
-        Some(Address { host: host.map_or(own.host, str::to_owned), port })
+        let port = self.announced_port(&format!("{role}-announce-port")).unwrap_or(direct.port);
+        Some(Address { host: host.map_or(direct.host, str::to_owned), port })
     }
 
     pub(super) fn announced_port(&self, directive: &str) -> Option<u16> {
@@ -188,7 +192,9 @@ impl Member {
         let Target { host, port, .. } = &self.target;
         let host = match &self.pod {
             Some(pod) => pod.ip.as_str(),
-            None if self.answers.info.number("tcp_port").is_some_and(|own| own != u64::from(*port)) => return None,
+            None if self.answers.info.number("tcp_port").is_some_and(|direct| direct != u64::from(*port)) => {
+                return None;
+            }
             None if host == "localhost" => "127.0.0.1",
             None => host.as_str(),
         };
@@ -207,15 +213,15 @@ impl Member {
         is_named || self.own_address().as_ref() == Some(address)
     }
 
-    pub(super) fn send(&self, words: &[&str]) -> Action {
-        Action::send(&self.target, words)
+    pub(super) fn send(&self, command: &[&str]) -> Action {
+        Action::send(&self.target, command)
     }
 
-    pub(super) fn configure(&self, name: &str, value: &str) -> Action {
-        self.send(&["CONFIG", "SET", name, value])
+    pub(super) fn configure(&self, directive: &str, value: &str) -> Action {
+        self.send(&["CONFIG", "SET", directive, value])
     }
 
-    /// Shows its log, or else its `INFO`.
+    /// Returns the command that shows the member's log, or its `INFO` if the member's container is unknown.
     pub(super) fn inspect(&self) -> Action {
         match &self.target.console {
             Some(console) => Action::kubectl("logs", &console.pod, &["-c", &console.container, "--tail", "50"]),
@@ -224,7 +230,7 @@ impl Member {
     }
 }
 
-/// Names the first members, and counts the others.
+/// Formats the members' names for a message: `a`, `a and b`, or `a and 2 more`.
 pub(super) fn name_all(members: &[&Member]) -> String {
     match members {
         [] => String::new(),

@@ -1,7 +1,8 @@
-//! Decides whether running servers serve, why not, and which step ends the outage.
+//! Diagnoses whether running Redis servers can serve clients. For an outage, it finds the cause and a recovery step.
 //!
-//! The answers of servers (`member`) are grouped into sets (`sets`), and each set gets one verdict (`judge`). A server that has
-//! ended is diagnosed by its last messages (`last_words`). A step is data here (`cure`); `report` writes it as a command line.
+//! `member` holds the replies of one server, `sets` groups the servers that share data, and `judge` gives each set a
+//! verdict. `last_words` diagnoses a crashed server from its log. `cure` describes a recovery step as data, which
+//! `report` formats as command lines.
 
 mod cluster;
 mod crash;

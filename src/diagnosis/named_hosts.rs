@@ -1,11 +1,12 @@
-//! The hosts that a workload's scripts and settings name. A Sentinel keeps only the address that such a name once had.
+//! Finds the host names in a workload's scripts and settings. They show which servers a Sentinel was meant to monitor,
+//! since the Sentinel itself keeps only the IP address that a name once resolved to.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Inventory, find_hosts, list, text, words};
 use crate::workload::Workload;
 
-/// Lists the words of its commands, variables and ConfigMaps that may be hosts.
+/// Lists the possible host names in a workload's commands, environment variables and ConfigMaps.
 pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
     let Some(template) = workload.template.find(object) else { return Vec::new() };
     let namespace = &workload.object.namespace;
@@ -21,7 +22,7 @@ pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &
         config_maps.extend(list(container, "/envFrom").iter().map(|source| text(source, "/configMapRef/name")));
     }
     for name in config_maps.into_iter().filter(|name| !name.is_empty()) {
-        let data = inventory.config_map(namespace, name).found().and_then(|found| found["data"].as_object());
+        let data = inventory.config_map(namespace, name).found().and_then(|config_map| config_map["data"].as_object());
         for (key, value) in data.into_iter().flatten() {
             texts.push(format!("{key}={}", value.as_str().unwrap_or_default()));
         }
@@ -35,7 +36,8 @@ pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &
     hosts
 }
 
-/// A bare word such as `redis` is also a user and a folder, so it counts only in a line that speaks of hosts.
+/// Lists the possible host names in one line. A bare name such as `redis` may also be a user or a directory, so it
+/// counts only if `find_hosts` recognises it as a host.
 fn read_line(line: &str, namespace: &str) -> Vec<String> {
     let mut hosts = Vec::new();
     for word in line.split(|letter: char| !letter.is_ascii_alphanumeric() && !".-_/".contains(letter)) {
@@ -56,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_is_found_in_any_syntax_and_a_user_or_a_folder_is_none() {
+    fn finds_hosts_in_any_syntax_but_not_users_or_folders() {
         let names = |line: &str, host: &str| read_line(line, "shop").iter().any(|found| found == host);
         assert!(names("IP=$(nslookup cart-0.cart|tail -1)", "cart-0.cart"));
         assert!(names("nodes=cart-0.cart,cart-1.cart", "cart-1.cart"));

@@ -1,4 +1,4 @@
-//! The roles in a set: exactly one master, which all replicas follow.
+//! Checks the replication roles in a set of servers. There must be exactly one master, which all replicas follow.
 
 use super::cure::{Action, Cure, to_strings};
 use super::history::{Relation, choose_master, describe_data, is_stray, relate};
@@ -8,9 +8,9 @@ use super::verdict::Diagnosis;
 use crate::rules::Fault;
 use crate::workload::Topology;
 
-/// A replica reconnects within this time.
+/// The time within which a healthy replica reconnects to its master.
 const RECONNECT_SECONDS: u64 = 10;
-/// The settings that `SENTINEL MASTERS` shows and `SENTINEL REMOVE` forgets, with their defaults.
+/// The per-master Sentinel settings that `SENTINEL REMOVE` discards and `SENTINEL MASTERS` shows, with their defaults.
 const SENTINEL_SETTINGS: [(&str, &str); 3] =
     [("down-after-milliseconds", "30000"), ("failover-timeout", "180000"), ("parallel-syncs", "1")];
 
@@ -19,14 +19,14 @@ pub(super) fn check_masters(set: &ServerSet) -> Option<Diagnosis> {
     if masters.is_empty() {
         return describe_no_master(set);
     }
-    // A promoted replica remembers its master's history, whatever the manifests say.
-    let was_promoted = |it: &Member| {
-        masters.iter().any(|old| old.answers.info.text("master_replid") == Some(it.text("master_replid2")))
+    // A promoted replica keeps its old master's replication ID. That proves replication even if the manifests show
+    // none.
+    let was_promoted = |server: &Member| {
+        masters.iter().any(|old| old.answers.info.text("master_replid") == Some(server.text("master_replid2")))
     };
-    let is_replicated = set
-        .servers
-        .iter()
-        .any(|it| was_promoted(it) || matches!(it.shape.topology, Topology::Replication | Topology::Sentinel));
+    let is_replicated = set.servers.iter().any(|server| {
+        was_promoted(server) || matches!(server.shape.topology, Topology::Replication | Topology::Sentinel)
+    });
     if masters.len() == 1 || set.is_sharded() || (!is_replicated && set.watches.is_empty()) {
         return None;
     }
@@ -50,14 +50,17 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
         return None;
     }
     if let Some(down) = down.first() {
-        // A master that is terminating is not asked, and serves until it ends.
+        // A terminating master is not queried, but serves until it exits. So this is an outage only if a replica has
+        // lost its link.
         let message = format!("{} is not running, and the other servers are replicas", down.name);
-        return (!replicas.iter().all(|it| it.is_linked())).then(|| Diagnosis::outage(Fault::ServerDown, message));
+        return (!replicas.iter().all(|replica| replica.is_linked()))
+            .then(|| Diagnosis::outage(Fault::ServerDown, message));
     }
     if replicas.iter().all(|replica| replica.answers.is_fresh()) {
         return Some(Diagnosis::unknown("the servers have just started, and have no master yet"));
     }
-    let stray = replicas.iter().find(|it| it.is_linked() && !replicas.iter().any(|other| it.follows(other)));
+    let stray =
+        replicas.iter().find(|replica| replica.is_linked() && !replicas.iter().any(|other| replica.follows(other)));
     let upstream = stray.unwrap_or(first).upstream()?;
     let (fault, which) = match stray {
         Some(_) => (Fault::ForeignMaster, "is outside the set"),
@@ -69,7 +72,7 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
     Some(Diagnosis { cure: unite(set), ..Diagnosis::outage(fault, message) })
 }
 
-/// Finds a replica that does not get the master's writes.
+/// Diagnoses the first replica that does not receive the master's writes.
 pub(super) fn check_replicas(set: &ServerSet) -> Option<Diagnosis> {
     let masters = set.masters();
     let [master] = masters.as_slice() else { return None };
@@ -97,19 +100,22 @@ pub(super) fn check_replicas(set: &ServerSet) -> Option<Diagnosis> {
     None
 }
 
-/// Returns true if a replica reports a sync that no server sends. Valkey 9 does so for as long as its master refuses it.
+/// Returns true if a replica reports a sync in progress that no server is sending. Valkey 9 reports this for as long as
+/// the master refuses the replica.
 fn has_false_sync(set: &ServerSet, replica: &Member) -> bool {
     let is_waiting = replica.number("master_sync_in_progress") == 1 && replica.number("master_sync_read_bytes") == 0;
     let since = replica.answers.info.number("master_link_down_since_seconds");
-    let fed = set.servers.iter().map(|server| server.number("connected_slaves")).fold(0, u64::saturating_add);
+    let connected_replicas =
+        set.servers.iter().map(|server| server.number("connected_slaves")).fold(0, u64::saturating_add);
     let linked: u64 = set.servers.iter().map(|server| u64::from(server.is_linked())).sum();
-    is_waiting && since.is_none_or(|seconds| seconds >= RECONNECT_SECONDS) && fed <= linked
+    is_waiting && since.is_none_or(|seconds| seconds >= RECONNECT_SECONDS) && connected_replicas <= linked
 }
 
-/// Makes one server the master of all servers and Sentinels that answered, or says why the user has to.
+/// Returns the step that makes one server the master for all servers and Sentinels that answered. If no commands are
+/// safe, the step explains what the user has to do instead.
 pub(super) fn unite(set: &ServerSet) -> Option<Cure> {
     if set.masters().is_empty() && set.replicas().is_empty() {
-        return None; // No server has answered, so there is none to choose.
+        return None; // No server has answered, so there is no candidate for master.
     }
     let data = describe_data(&set.servers, set);
     let Some(master) = choose_master(set) else {
@@ -117,22 +123,24 @@ pub(super) fn unite(set: &ServerSet) -> Option<Cure> {
             "{data}. Only you can tell which data is right: back up each server, then make the others replicas of the one whose data you keep"
         )));
     };
-    let others =
-        set.select(|it| !std::ptr::eq(it, master) && (it.is_master() || (it.is_replica() && !it.follows(master))));
+    let others = set.select(|server| {
+        !std::ptr::eq(server, master) && (server.is_master() || (server.is_replica() && !server.follows(master)))
+    });
     let watches: Vec<Watch> = set.watches.iter().copied().filter(|watch| !watch.names(master)).collect();
     if master.is_master() && others.is_empty() && watches.is_empty() {
         return None;
     }
     let mut advice = format!("{data}. Make {} the only master", master.name);
-    if let Some(obstacle) = find_obstacle(set, master, &others) {
-        return Some(Cure::without_command(format!("{advice}, after a backup of the others; {obstacle}")));
+    if let Some(blocker) = find_obstacle(set, master, &others) {
+        return Some(Cure::without_command(format!("{advice}, after a backup of the others; {blocker}")));
     }
 
-    // A master may take writes until the step runs, so even an empty one is copied.
+    // A master may still accept writes until the user runs the step, so even an empty master is backed up.
     let demoted: Vec<&Member> = others.iter().copied().filter(|other| other.is_master()).collect();
-    let mut actions: Vec<Action> = demoted.iter().map(|it| Action::KeepCopy { of: it.target.clone() }).collect();
-    // Sentinels would undo the change, and tell each other their old master, so all forget it first.
-    actions.extend(watches.iter().map(|it| it.sentinel.send(&["SENTINEL", "REMOVE", it.name()])));
+    let mut actions: Vec<Action> =
+        demoted.iter().map(|server| Action::KeepCopy { of: server.target.clone() }).collect();
+    // Sentinels would revert the role change and gossip the old master to each other, so all of them remove it first.
+    actions.extend(watches.iter().map(|watch| watch.sentinel.send(&["SENTINEL", "REMOVE", watch.name()])));
     if master.is_replica() {
         actions.push(master.send(&["REPLICAOF", "NO", "ONE"]));
     }
@@ -158,10 +166,11 @@ pub(super) fn unite(set: &ServerSet) -> Option<Cure> {
     })
 }
 
-/// Says why no command can safely make this server the master.
+/// Returns the reason why no command can safely make this server the master; `None` if there is no such reason.
 fn find_obstacle(set: &ServerSet, master: &Member, others: &[&Member]) -> Option<&'static str> {
-    let lacks_directory =
-        |it: &&Member| it.is_master() && it.target.console.as_ref().is_some_and(|it| it.directory.is_none());
+    let lacks_directory = |server: &&Member| {
+        server.is_master() && server.target.console.as_ref().is_some_and(|console| console.directory.is_none())
+    };
     if set.members().any(|member| member.shape.has_operator()) {
         Some("its operator sets the roles too, so read its log first, and stop it while you do that")
     } else if set.find_foreign_sentinels().is_some() {
@@ -202,7 +211,7 @@ pub(super) fn give_password(watch: Watch, master: &Member) -> Vec<Action> {
         words: to_strings(&["SENTINEL", "SET", watch.name(), "auth-pass"]),
         of: Box::new(master.target.clone()),
     }];
-    // Redis 6 keeps its connection, and so would never send the password.
+    // A Redis 6 Sentinel keeps its existing connection, and would never send the new password without a reset.
     if watch.sentinel.text("redis_version").starts_with("6.") {
         actions.push(watch.sentinel.send(&["SENTINEL", "RESET", watch.name()]));
     }

@@ -1,4 +1,4 @@
-//! The Sentinels of a set: they name its master, and can replace it.
+//! Checks that the Sentinels of a set of servers report the right master, and are able to fail over.
 
 use super::cure::{Action, Cure};
 use super::history::have_one_history;
@@ -11,21 +11,23 @@ use crate::kubernetes::shell_word;
 use crate::rules::Fault;
 use crate::workload::Topology;
 
-/// The time for an election and a promotion, once the master counts as down.
+/// The time that Sentinels need to elect a leader and promote a replica, once they consider the master down.
 const ELECTION_MILLISECONDS: u64 = 15_000;
-/// The time in which Sentinels give a server its new role. They ask for `INFO` every ten seconds, and then wait eight.
+/// The time within which Sentinels give a server its new role. They poll `INFO` every ten seconds, and then wait eight
+/// more.
 const CONVERSION_SECONDS: u64 = 30;
-/// The time for a failover by Sentinels that were not asked: twice the default `down-after-milliseconds`.
+/// The time allowed for a failover by Sentinels that were not queried: twice the default `down-after-milliseconds`.
 const UNSEEN_FAILOVER_SECONDS: u64 = 60;
 
-/// Returns true while wrong roles are expected to mend themselves.
+/// Returns true while a failover is in progress, during which wrong roles are expected to be corrected automatically.
 pub(super) fn is_failing_over(set: &ServerSet) -> bool {
     let mut states = set.servers.iter().map(|server| server.text("master_failover_state"));
     if states.any(|state| matches!(state, "waiting-for-sync" | "failover-in-progress")) {
         return true;
     }
     if set.watches.is_empty() {
-        let is_recent = |it: &&Member| it.seconds_unlinked().is_some_and(|seconds| seconds < UNSEEN_FAILOVER_SECONDS);
+        let is_recent =
+            |server: &&Member| server.seconds_unlinked().is_some_and(|seconds| seconds < UNSEEN_FAILOVER_SECONDS);
         return set.masters().is_empty()
             && set.servers.iter().any(|server| server.shape.topology == Topology::Sentinel)
             && set.servers.iter().any(is_recent);
@@ -46,9 +48,11 @@ fn is_acting(set: &ServerSet, watch: Watch) -> bool {
     let has_switched =
         watch.number("config-epoch") > 0 && watch.number("role-reported-time") < CONVERSION_SECONDS * 1000;
     let is_missing = watch.has_flag("disconnected") || (masters.is_empty() && !set.down().is_empty());
-    let awaits_replica =
-        masters.iter().any(|it| watch.names(it) && it.number("connected_slaves") < watch.number("num-slaves"));
-    let has_returned = masters.iter().any(|it| !watch.names(it) && it.number("uptime_in_seconds") < CONVERSION_SECONDS);
+    let awaits_replica = masters
+        .iter()
+        .any(|server| watch.names(server) && server.number("connected_slaves") < watch.number("num-slaves"));
+    let has_returned =
+        masters.iter().any(|server| !watch.names(server) && server.number("uptime_in_seconds") < CONVERSION_SECONDS);
     watch.has_flag("failover_in_progress")
         || has_switched
         || (is_missing && has_candidate(set, watch))
@@ -57,8 +61,9 @@ fn is_acting(set: &ServerSet, watch: Watch) -> bool {
 
 /// Returns true unless the Sentinel is known to have no replica that it could promote.
 fn has_candidate(set: &ServerSet, watch: Watch) -> bool {
-    let is_candidate =
-        |it: &&Member| it.response != Response::Down && it.text("slave_priority") != "0" && !watch.names(it);
+    let is_candidate = |server: &&Member| {
+        server.response != Response::Down && server.text("slave_priority") != "0" && !watch.names(server)
+    };
     watch.number("num-slaves") > 0 && (set.servers.is_empty() || set.servers.iter().any(is_candidate))
 }
 
@@ -83,15 +88,20 @@ pub(super) fn check_tilt(set: &ServerSet) -> Option<Diagnosis> {
     Some(Diagnosis::outage(Fault::Tilt, message).degraded_if(!is_stuck).cured_by(Cure::new(advice, vec![wait])))
 }
 
-/// Finds Sentinels that hold their master to be down.
+/// Diagnoses the Sentinels that consider their master down (`s_down`).
 pub(super) fn check_master(set: &ServerSet) -> Option<Diagnosis> {
     let down: Vec<Watch> = set.watches.iter().copied().filter(|watch| watch.has_flag("s_down")).collect();
     let watch = *down.first()?;
-    let others_reach_it = set.watches.iter().any(|other| other.name() == watch.name() && !other.has_flag("s_down"));
+    let other_sentinels_reach_master =
+        set.watches.iter().any(|other| other.name() == watch.name() && !other.has_flag("s_down"));
     let sentinels = name_all(&down.iter().map(|watch| watch.sentinel).collect::<Vec<_>>());
     if let Some(master) = set.masters().into_iter().find(|master| watch.names(master)) {
         let cure = if master.target.needs_password {
-            let actions = down.iter().filter(|it| it.names(master)).flat_map(|it| give_password(*it, master)).collect();
+            let actions = down
+                .iter()
+                .filter(|watch| watch.names(master))
+                .flat_map(|watch| give_password(*watch, master))
+                .collect();
             Cure::new(
                 "give the Sentinels the master's password, here and in their configuration; if they have it, check the network",
                 actions,
@@ -100,7 +110,9 @@ pub(super) fn check_master(set: &ServerSet) -> Option<Diagnosis> {
             Cure::new("check the network and the password between them", vec![watch.sentinel.inspect()])
         };
         let message = format!("{} runs, but Sentinel on {sentinels} tells clients that it is down", master.name);
-        return Some(Diagnosis::outage(Fault::SentinelsCutOff, message).degraded_if(others_reach_it).cured_by(cure));
+        return Some(
+            Diagnosis::outage(Fault::SentinelsCutOff, message).degraded_if(other_sentinels_reach_master).cured_by(cure),
+        );
     }
     let mut message = format!("Sentinel on {sentinels} names the master {}, which is down", watch.describe_address());
     if let [master] = set.masters().as_slice()
@@ -108,26 +120,28 @@ pub(super) fn check_master(set: &ServerSet) -> Option<Diagnosis> {
     {
         message = format!("{message}; no Sentinel watches the master {}", master.name);
     }
-    let diagnosis = Diagnosis::outage(Fault::DeadMaster, message).degraded_if(others_reach_it);
-    Some(Diagnosis { cure: replace_master(set, watch, others_reach_it), ..diagnosis })
+    let diagnosis = Diagnosis::outage(Fault::DeadMaster, message).degraded_if(other_sentinels_reach_master);
+    Some(Diagnosis { cure: replace_master(set, watch, other_sentinels_reach_master), ..diagnosis })
 }
 
-fn replace_master(set: &ServerSet, watch: Watch, others_reach_it: bool) -> Option<Cure> {
+fn replace_master(set: &ServerSet, watch: Watch, other_sentinels_reach_master: bool) -> Option<Cure> {
     let replicas = set.replicas();
-    // Only the replicas prove that the master is gone, and not merely hidden from the Sentinels and from us.
-    let is_gone = !others_reach_it
+    // Only disconnected replicas prove that the master is gone, and not merely unreachable for the Sentinels and the
+    // audit.
+    let is_gone = !other_sentinels_reach_master
         && set.masters().is_empty()
         && !replicas.is_empty()
-        && !replicas.iter().any(|it| it.is_linked());
-    // The Sentinel compares offsets, whatever their history, and would promote a replica that has never synced.
-    let is_comparable = have_one_history(&replicas) && !replicas.iter().any(|it| it.answers.has_never_synced());
+        && !replicas.iter().any(|replica| replica.is_linked());
+    // Sentinel compares offsets even across replication histories, and would promote a replica that has never synced.
+    let is_comparable =
+        have_one_history(&replicas) && !replicas.iter().any(|replica| replica.answers.has_never_synced());
     if is_gone && is_comparable && lacks_quorum(watch) && has_candidate(set, watch) && !set.have_all_answered() {
         let failover = Action::FailOver { sentinel: watch.sentinel.target.clone(), name: watch.name().to_owned() };
         let cure = Cure::new("fail over without the missing Sentinels", vec![failover]);
         return Some(cure.losing("writes that have not reached the replica are dropped"));
     }
     if set.masters().is_empty() && !set.down().is_empty() {
-        return None; // The Pod would come back as a second master.
+        return None; // The stopped Pod would come back as a second master.
     }
     let is_safe =
         !set.masters().is_empty() || set.have_all_answered() || (is_gone && replicas.len() + 1 == set.servers.len());
@@ -141,13 +155,14 @@ fn replace_master(set: &ServerSet, watch: Watch, others_reach_it: bool) -> Optio
     Some(cure.unwrap_or_else(|| Cure::new(advice, vec![watch.sentinel.inspect()])))
 }
 
-/// Names the masters that the Sentinels may have lost. Nothing proves that one is theirs, so the user decides.
+/// Returns advice that lists the masters that no Sentinel monitors. There is no proof that these Sentinels belong to
+/// any of them, so the user has to decide.
 fn offer_unwatched(set: &ServerSet, watch: Watch) -> Option<Cure> {
     let mut masters = set.unwatched.clone();
     if masters.iter().any(|master| master.number("connected_slaves") > 0) {
         masters.retain(|master| master.number("connected_slaves") > 0);
     }
-    let (found, address) = match masters.as_slice() {
+    let (candidates, address) = match masters.as_slice() {
         [] => return None,
         [only] => (format!("the master {} of {}; if it is theirs", only.name, only.shape.object), only.address()),
         all => (format!("the masters {}; if one is theirs", name_all(all)), None),
@@ -155,15 +170,17 @@ fn offer_unwatched(set: &ServerSet, watch: Watch) -> Option<Cure> {
     let address = address.map_or_else(|| "IP PORT".to_owned(), |address| format!("{} {}", address.host, address.port));
     let (name, quorum) = (shell_word(watch.name()), watch.number("quorum"));
     Some(Cure::without_command(format!(
-        "no Sentinel watches {found}, run `SENTINEL REMOVE {name}` and `SENTINEL MONITOR {name} {address} {quorum}` on each \
+        "no Sentinel watches {candidates}, run `SENTINEL REMOVE {name}` and `SENTINEL MONITOR {name} {address} {quorum}` on each \
          Sentinel, and set their auth-pass and timeouts again; otherwise start the server that they name"
     )))
 }
 
-/// Finds a Sentinel that sends clients to another server than the master.
+/// Diagnoses a Sentinel that sends clients to a server that is not the master.
 pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
     let mut watches = set.watches.clone();
-    watches.retain(|it| !it.has_flag("s_down") && !it.text("runid").is_empty() && !it.sentinel.answers.is_fresh());
+    watches.retain(|watch| {
+        !watch.has_flag("s_down") && !watch.text("runid").is_empty() && !watch.sentinel.answers.is_fresh()
+    });
     let first = *watches.first().filter(|_| !set.is_sharded())?;
     let (wrong, truth, cure) = match set.masters().as_slice() {
         [master] if !master.answers.is_fresh() => {
@@ -171,8 +188,9 @@ pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
             (wrong, format!("the master is {}", master.name), unite(set).filter(|_| set.unasked().is_empty()))
         }
         [] => {
-            let wrong =
-                watches.iter().find(|it| it.text("runid") != first.text("runid") && it.address() != first.address())?;
+            let wrong = watches
+                .iter()
+                .find(|watch| watch.text("runid") != first.text("runid") && watch.address() != first.address())?;
             (wrong, format!("that on {} names {}", first.sentinel.name, first.describe_address()), None)
         }
         _ => return None,
@@ -184,7 +202,8 @@ pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
     Some(Diagnosis::outage(Fault::SentinelsDisagree, message).cured_by(cure))
 }
 
-/// Finds Sentinels that have merged with those of another set. Each side then moves the other's servers.
+/// Diagnoses Sentinels that have merged with the Sentinels of another set. Each group then reconfigures the other's
+/// servers.
 pub(super) fn check_merged(set: &ServerSet) -> Option<Diagnosis> {
     let (watch, usable, own) = set.find_foreign_sentinels()?;
     let message = format!(
@@ -196,10 +215,10 @@ pub(super) fn check_merged(set: &ServerSet) -> Option<Diagnosis> {
     Some(Diagnosis::degraded(Fault::ForeignSentinels, message).cured_by(cure))
 }
 
-/// Finds a set whose clients ask Sentinels, none of which runs.
+/// Diagnoses a set whose clients depend on Sentinel while no Sentinel is running.
 pub(super) fn check_down(set: &ServerSet) -> Option<Diagnosis> {
     let first = set.sentinels.first()?;
-    if set.sentinels.iter().any(|it| it.response != Response::Down) || !needs_sentinels(set) {
+    if set.sentinels.iter().any(|sentinel| sentinel.response != Response::Down) || !needs_sentinels(set) {
         return None;
     }
     let diagnosis = Diagnosis::outage(Fault::ServerDown, "no Sentinel is running, so clients can't find the master");
@@ -210,7 +229,9 @@ pub(super) fn check_down(set: &ServerSet) -> Option<Diagnosis> {
 }
 
 pub(super) fn check_quorum(set: &ServerSet) -> Option<Diagnosis> {
-    for sentinel in set.sentinels.iter().filter(|it| it.response == Response::Answered && !it.answers.is_fresh()) {
+    for sentinel in
+        set.sentinels.iter().filter(|sentinel| sentinel.response == Response::Answered && !sentinel.answers.is_fresh())
+    {
         let problem = if sentinel.answers.masters.is_empty() {
             "monitors no master"
         } else if set.watches.iter().any(|watch| std::ptr::eq(watch.sentinel, *sentinel) && lacks_quorum(*watch)) {

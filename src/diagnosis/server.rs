@@ -1,4 +1,4 @@
-//! The faults of a single server: it turns clients away, or refuses writes as a master.
+//! Diagnoses the faults of a single server: rejecting all clients, or refusing writes as a master.
 
 use super::cure::{Action, Cure};
 use super::member::{Block, Member, Response, name_all};
@@ -9,29 +9,32 @@ use crate::rules::maxmemory::headroom::{floor_of_use, most_data_under};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 const MIB: u64 = 1 << 20;
-/// A handover pauses writes for less than this.
+/// A `CLIENT PAUSE` longer than this counts as an outage. A planned failover pauses writes for less.
 const LONG_PAUSE_MILLISECONDS: u64 = 30_000;
 
-/// Diagnoses the members that turn clients away. They tell no role, so they are an outage if no master is left.
+/// Diagnoses the members that reject all clients. Their roles are unknown, so they count as an outage only if no master
+/// remains.
 pub(super) fn check_blocked(set: &ServerSet, has_masters: bool) -> Vec<Diagnosis> {
-    let mut found = Vec::new();
+    let mut diagnoses = Vec::new();
     for member in set.members() {
         let Response::Blocked(block) = member.response else { continue };
         let may_serve = if member.is_sentinel {
-            set.sentinels.iter().any(|it| matches!(it.response, Response::Answered | Response::Unasked(_)))
+            set.sentinels.iter().any(|other| matches!(other.response, Response::Answered | Response::Unasked(_)))
         } else {
-            has_masters || (!set.unasked().is_empty() && !set.servers.iter().any(|it| it.follows(member)))
+            has_masters || (!set.unasked().is_empty() && !set.servers.iter().any(|other| other.follows(member)))
         };
-        // A replica loads at each full sync.
+        // A replica reports `LOADING` during each full sync, so loading is ignored while the set can still serve.
         if block != Block::Loading || !may_serve {
-            let alike: Vec<&Member> = set.members().filter(|other| other.response == member.response).collect();
-            found.push(describe_block(block, member, &alike).degraded_if(may_serve));
+            let equally_blocked: Vec<&Member> =
+                set.members().filter(|other| other.response == member.response).collect();
+            diagnoses.push(describe_block(block, member, &equally_blocked).degraded_if(may_serve));
         }
     }
-    found
+    diagnoses
 }
 
-/// Finds a server that does not answer. That proves no outage: a port-forward misses one that binds only its Pod's IP.
+/// Diagnoses a server that does not answer. That does not prove an outage, because a port-forward can't reach a server
+/// that binds only its Pod's IP.
 pub(super) fn check_silent(set: &ServerSet, has_masters: bool) -> Option<Diagnosis> {
     let server = set.unasked().into_iter().find(|server| server.is_silent)?;
     let Response::Unasked(needs) = &server.response else { return None };
@@ -44,7 +47,7 @@ pub(super) fn check_silent(set: &ServerSet, has_masters: bool) -> Option<Diagnos
     })
 }
 
-fn describe_block(block: Block, member: &Member, alike: &[&Member]) -> Diagnosis {
+fn describe_block(block: Block, member: &Member, equally_blocked: &[&Member]) -> Diagnosis {
     let name = &member.name;
     match block {
         Block::Loading => describe_loading(member),
@@ -64,14 +67,14 @@ fn describe_block(block: Block, member: &Member, alike: &[&Member]) -> Diagnosis
             .cured_by(restart(&[member], advice))
         }
         Block::CertificateExpired => {
-            let message = format!("the certificate of {} has expired", name_all(alike));
-            Diagnosis::outage(Fault::CertificateExpired, message).cured_by(reload_certificates(alike))
+            let message = format!("the certificate of {} has expired", name_all(equally_blocked));
+            Diagnosis::outage(Fault::CertificateExpired, message).cured_by(reload_certificates(equally_blocked))
         }
         Block::PasswordRefused => {
             let message =
                 format!("{name} refuses the password in its Secret, so each client that restarts is locked out");
             let advice = "put the old password back, or restart the servers and then the clients that still use it";
-            Diagnosis::outage(Fault::PasswordRefused, message).cured_by(restart(alike, advice))
+            Diagnosis::outage(Fault::PasswordRefused, message).cured_by(restart(equally_blocked, advice))
         }
     }
 }
@@ -87,7 +90,7 @@ fn restart(members: &[&Member], advice: &str) -> Cure {
     guard_restart(members, advice, pods.map(|pod| Action::kubectl("delete", &pod.object, &[])).collect())
 }
 
-/// Gives the commands that replace Pods only if the Pods come back with their data.
+/// Builds a step that restarts Pods. It includes `actions` only if the Pods would be recreated with their data.
 fn guard_restart(members: &[&Member], advice: &str, actions: Vec<Action>) -> Cure {
     if members.iter().any(|member| member.shape.object.kind == "Pod") {
         return Cure::without_command(format!("{advice}; nothing creates this Pod again if you delete it"));
@@ -98,23 +101,24 @@ fn guard_restart(members: &[&Member], advice: &str, actions: Vec<Action>) -> Cur
     Cure::without_command(advice).losing("a restart drops all data that is not saved on a claim")
 }
 
-/// Returns the step that changes a directive at run time, if the server allows that and nothing sets it back.
-fn reconfigure(server: &Member, advice: &str, name: &str, value: &str) -> Cure {
-    if server.shape.has_operator() && server.answers.config.text(name).is_some() {
+/// Returns the step that changes a directive with `CONFIG SET`. The step has no command if `CONFIG` is disabled, or if
+/// an operator may revert the change.
+fn reconfigure(server: &Member, advice: &str, directive: &str, value: &str) -> Cure {
+    if server.shape.has_operator() && server.answers.config.text(directive).is_some() {
         return Cure::without_command(format!("{advice}; do so in its resource, or the operator may set it back"));
     }
     if server.lacks_config {
         let advice = format!("{advice}; CONFIG is disabled, so edit the workload, which restarts its Pods");
         return guard_restart(&[server], &advice, Vec::new());
     }
-    Cure::new(advice, vec![server.configure(name, value)])
+    Cure::new(advice, vec![server.configure(directive, value)])
 }
 
 fn reload_certificates(members: &[&Member]) -> Cure {
     let mut actions = Vec::new();
     for member in members {
         match &member.certificate_file {
-            // A Sentinel has no `CONFIG`.
+            // A Sentinel has no `CONFIG` command, so it needs a restart to load the certificate.
             Some(file) if !member.is_sentinel && !member.lacks_config => {
                 actions.push(member.configure("tls-cert-file", file));
             }
@@ -125,28 +129,29 @@ fn reload_certificates(members: &[&Member]) -> Cure {
     Cure::new(advice, actions)
 }
 
-/// Finds the reason why a master refuses writes.
+/// Diagnoses why a master refuses writes; `None` if no such fault is found.
 pub(super) fn check_writes(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
     if master.number("loading") == 1 {
         return Some(describe_loading(master));
     }
-    let found = [
+    let diagnoses = [
         check_protection(master),
         check_memory(set, master),
         check_saves(master),
         check_good_replicas(master),
         check_pause(master),
     ];
-    found.into_iter().flatten().min_by_key(|diagnosis| diagnosis.state)
+    diagnoses.into_iter().flatten().min_by_key(|diagnosis| diagnosis.state)
 }
 
-/// A port-forward comes from loopback, so only the count of rejections shows that others try.
+/// Diagnoses a master whose protected mode rejects clients. The audit's port-forward arrives from loopback and is
+/// accepted, so only `rejected_connections` shows the fault.
 fn check_protection(master: &Member) -> Option<Diagnosis> {
     let config = &master.answers.config;
-    // Up to Redis 6, any `bind` switches the mode off.
+    // Up to Redis 6, any `bind` directive switches protected mode off.
     let is_bound = master.text("redis_version").starts_with("6.") && config.text("bind") != Some("");
     let is_protected = config.text("protected-mode") == Some("yes") && !is_bound && !master.target.needs_password;
-    // A server that serves only its own Pod rejects the kubelet's probes.
+    // Without a Service, the server may be meant only for its own Pod, and the rejections may be the kubelet's probes.
     let has_service = master.shape.services.iter().any(|service| service.ports.contains(&master.target.port));
     if !is_protected || !has_service || master.target.console.is_none() || master.number("rejected_connections") == 0 {
         return None;
@@ -158,38 +163,39 @@ fn check_protection(master: &Member) -> Option<Diagnosis> {
 
 fn check_memory(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
     let (used, maxmemory) = (master.answers.counted_memory()?, master.number(MAXMEMORY));
-    let why = match master.text("maxmemory_policy") {
+    let reason = match master.text("maxmemory_policy") {
         "noeviction" => "its policy is noeviction",
         policy if policy.starts_with("volatile-") && master.count("expires") == 0 => "no key has a TTL",
         _ if master.count("keys") == 0 => "it has no key left to evict",
         _ => return None,
     };
-    // The buffers of a refused client are freed, which leaves a full server just below its maxmemory.
+    // Redis frees the buffers of a refused client, which leaves a full server just below its maxmemory.
     let margin = (maxmemory / 100).max(MIB / 4);
-    let is_at_brim = used.saturating_add(margin) > maxmemory && !master.text("errorstat_OOM").is_empty();
-    if maxmemory == 0 || (used <= maxmemory && !is_at_brim) {
+    let is_nearly_full = used.saturating_add(margin) > maxmemory && !master.text("errorstat_OOM").is_empty();
+    if maxmemory == 0 || (used <= maxmemory && !is_nearly_full) {
         return None;
     }
     let effect = if used > maxmemory { "writes get OOM" } else { "some writes got OOM" };
-    let message = format!("{} is full at maxmemory {} and {why}, so {effect}", master.name, size::directive(maxmemory));
+    let message =
+        format!("{} is full at maxmemory {} and {reason}, so {effect}", master.name, size::directive(maxmemory));
     let cure = make_room(set, master, used.max(maxmemory));
     Some(Diagnosis::outage(Fault::Full, message).degraded_if(used <= maxmemory).cured_by(cure))
 }
 
-/// Raises maxmemory by a tenth, as far as every server of the set can still load the data.
-fn make_room(set: &ServerSet, master: &Member, used: u64) -> Cure {
-    let wanted = used.saturating_add((used / 10).max(2 * MIB));
+/// Returns the step that raises maxmemory by a tenth, or as far as the smallest memory limit in the set allows.
+fn make_room(set: &ServerSet, master: &Member, used_bytes: u64) -> Cure {
+    let wanted = used_bytes.saturating_add((used_bytes / 10).max(2 * MIB));
     let limit = set.servers.iter().filter_map(|server| server.limit).min();
     let fitting = limit.map_or(wanted, |limit| wanted.min(most_data_under(limit)));
-    if fitting >= used.saturating_add(MIB) {
-        let room =
+    if fitting >= used_bytes.saturating_add(MIB) {
+        let caveat =
             if limit.is_some() { "which leaves less room for snapshots" } else { "if its machine has the memory" };
         let amount = size::about(fitting);
         let until = if master.lacks_config { "" } else { " until its next restart" };
-        let advice = format!("raise maxmemory to {amount}{until}, {room}; then remove data or resize it");
+        let advice = format!("raise maxmemory to {amount}{until}, {caveat}; then remove data or resize it");
         return reconfigure(master, &advice, MAXMEMORY, &amount);
     }
-    // A command would have to restart it, and the restart would bring back the old maxmemory.
+    // The step has no command: changing the limit restarts the server, which would bring back the old maxmemory.
     let (limit, amount) = (size::rounded_up(floor_of_use(wanted).saturating_mul(2)), size::about(wanted));
     let advice = format!("deploy a memory limit of {limit} together with maxmemory {amount}, which restarts its Pods");
     guard_restart(&[master], &advice, Vec::new())
@@ -203,8 +209,8 @@ fn check_saves(master: &Member) -> Option<Diagnosis> {
         files.push("append-only file");
         switches.push("appendonly");
     }
-    let goes_on = config.text(STOP_WRITES) == Some("no") || config.text("save") == Some("");
-    if master.text("rdb_last_bgsave_status") == "err" && !goes_on {
+    let ignores_save_errors = config.text(STOP_WRITES) == Some("no") || config.text("save") == Some("");
+    if master.text("rdb_last_bgsave_status") == "err" && !ignores_save_errors {
         if files.is_empty() && config.text(STOP_WRITES).is_none() && master.text("errorstat_MISCONF").is_empty() {
             return Some(Diagnosis::unknown(format!(
                 "{name} can't save, and only CONFIG GET tells if that stops writes"
@@ -230,7 +236,7 @@ fn check_saves(master: &Member) -> Option<Diagnosis> {
 
 fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
     const MIN_REPLICAS: &str = "min-replicas-to-write";
-    // The server counts them only if it needs at least one.
+    // `INFO` has `min_slaves_good_slaves` only if `min-replicas-to-write` is at least 1.
     let (name, good) = (&master.name, master.answers.info.number("min_slaves_good_slaves")?);
     match master.answers.config.number(MIN_REPLICAS) {
         Some(needed) if good >= needed => return None,
@@ -247,7 +253,7 @@ fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
     Some(Diagnosis::outage(Fault::TooFewReplicas, message).cured_by(cure))
 }
 
-/// Only Valkey reports a pause.
+/// Diagnoses a long `CLIENT PAUSE` on a master. Only Valkey reports a pause in `INFO`.
 fn check_pause(master: &Member) -> Option<Diagnosis> {
     let is_long = master.number("paused_timeout_milliseconds") > LONG_PAUSE_MILLISECONDS;
     if master.text("paused_reason") != "client_pause" || !is_long {

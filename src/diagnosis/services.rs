@@ -1,4 +1,4 @@
-//! The Services of a set: those that take writes lead to the master alone.
+//! Checks the Services of a set of servers. A Service that receives writes must route only to the master.
 
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ use crate::rules::Fault;
 use crate::workload::Topology;
 
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
-/// The last words of names, and the values of labels, that tell what a Service is for.
+/// The Service name suffixes and selector values that mark a Service as meant for writes.
 const FOR_WRITES: [&str; 6] = ["master", "primary", "leader", "write", "writer", "rw"];
 const FOR_READS: [&str; 10] =
     ["replica", "replicas", "slave", "slaves", "follower", "secondary", "read", "reader", "readonly", "ro"];
@@ -22,21 +22,23 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
     let pod = master.pod.as_ref()?;
     let services = list_writable(set, master);
 
-    let own: Vec<&FrontService> = services.iter().copied().filter(|service| service.selects(&pod.labels)).collect();
-    if !pod.is_ready && !own.is_empty() && own.iter().all(|service| service.needs_ready_pods) {
+    let master_services: Vec<&FrontService> =
+        services.iter().copied().filter(|service| service.selects(&pod.labels)).collect();
+    if !pod.is_ready && !master_services.is_empty() && master_services.iter().all(|service| service.needs_ready_pods) {
         let message = format!("{} runs, but its Pod is not ready, so no Service leads to it", master.name);
         if master.answers.is_fresh() {
             return Some(Diagnosis::unknown(message));
         }
         return Some(Diagnosis::outage(Fault::MasterNotReady, message));
     }
-    let has_other_way = has_way_to_master(set, master, &own);
+    let has_other_route = has_way_to_master(set, master, &master_services);
     for service in &services {
         let writers = list_writers(set, service);
         let writer = writers.iter().copied().find(|writer| writer.pod.is_none());
-        // A headless Service also gives the Pods their names, so it takes writes only from an application that names it.
+        // A headless Service may exist only for the Pods' DNS names, so it counts as receiving writes only if an
+        // application uses it.
         let takes_writes =
-            writer.is_some() || (!service.is_headless && (!has_other_way || is_for(service, &FOR_WRITES)));
+            writer.is_some() || (!service.is_headless && (!has_other_route || is_for(service, &FOR_WRITES)));
         if takes_writes && let Some(diagnosis) = check_endpoints(set, service, writer, master) {
             return Some(diagnosis);
         }
@@ -47,7 +49,7 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
     None
 }
 
-/// Lists the applications that write through a Service, and don't ask the Sentinels behind it.
+/// Lists the applications that write through a Service, except those that use it to reach Sentinels.
 fn list_writers<'a>(set: &ServerSet, service: &'a FrontService) -> Vec<&'a Writer> {
     let is_of_sentinel = |port: &u16| set.sentinels.iter().any(|sentinel| sentinel.target.port == *port);
     let mut writers: Vec<&Writer> = service.writers.iter().collect();
@@ -65,7 +67,7 @@ fn leads_to_sentinels(set: &ServerSet, service: &FrontService) -> bool {
     })
 }
 
-/// Finds an application that names the Pod of a replica, and has no address of the master.
+/// Diagnoses an application that connects to a replica's Pod by name, and has no address that reaches the master.
 fn check_named_pod(set: &ServerSet, services: &[&FrontService], writer: &Writer, master: &Member) -> Option<Diagnosis> {
     let name = writer.pod.as_ref()?;
     let is_pod = |server: &Member, name: &str| server.pod.as_ref().is_some_and(|pod| pod.object.name == name);
@@ -87,7 +89,7 @@ fn check_named_pod(set: &ServerSet, services: &[&FrontService], writer: &Writer,
     Some(Diagnosis::outage(Fault::ServiceMissesMaster, message).cured_by(readdress(set, writer, master)))
 }
 
-/// Judges a Service for writes by the Pods that it selects.
+/// Diagnoses a Service that receives writes, if it routes to a replica or fails to route to the master.
 fn check_endpoints(
     set: &ServerSet,
     service: &FrontService,
@@ -95,16 +97,21 @@ fn check_endpoints(
     master: &Member,
 ) -> Option<Diagnosis> {
     let pod = master.pod.as_ref()?;
-    let others =
-        set.select(|it| !std::ptr::eq(it, master) && it.pod.as_ref().is_some_and(|pod| service.selects(&pod.labels)));
+    let others = set.select(|server| {
+        !std::ptr::eq(server, master) && server.pod.as_ref().is_some_and(|pod| service.selects(&pod.labels))
+    });
     let reached: Vec<&Member> = others.iter().copied().filter(|other| leads_to(service, other)).collect();
     let replicas: Vec<&Member> = reached.iter().copied().filter(|other| other.is_replica()).collect();
-    // Without the word of the Sentinels, a server that was not asked may be the real master.
+    // Unless a Sentinel confirms the master, a server that was not queried may be the real master.
     let is_named = set.watches.iter().any(|watch| watch.names(master));
     let may_work = !is_named && reached.iter().any(|other| matches!(other.response, Response::Unasked(_)));
-    let has_dead_end = is_named && reached.iter().any(|it| it.is_silent || matches!(it.response, Response::Blocked(_)));
-    let is_pinned =
-        service.selector.get(POD_NAME).and_then(Value::as_str).is_some_and(|it| master.shape.answers_to(it));
+    let has_dead_end =
+        is_named && reached.iter().any(|server| server.is_silent || matches!(server.response, Response::Blocked(_)));
+    let is_pinned = service
+        .selector
+        .get(POD_NAME)
+        .and_then(Value::as_str)
+        .is_some_and(|pod_name| master.shape.answers_to(pod_name));
     let is_meant_for_set = !others.is_empty() || is_pinned || find_role(service, master).is_some();
     let misses_master = !service.selects(&pod.labels) && set.servers.len() > 1 && is_meant_for_set;
 
@@ -127,8 +134,8 @@ fn check_endpoints(
     if master.answers.is_fresh() && reached.is_empty() {
         return Some(Diagnosis::unknown(message));
     }
-    let is_followed = set.servers.iter().any(|it| it.is_linked() && it.follows(master));
-    // With another selector, the Pods would lose their names, and other clients their Sentinels.
+    let is_followed = set.servers.iter().any(|server| server.is_linked() && server.follows(master));
+    // Changing this Service's selector would remove the Pods' DNS names, or cut other clients off from the Sentinels.
     let is_shared = service.is_headless || (leads_to_sentinels(set, service) && !is_for(service, &FOR_WRITES));
     let cure = match writer {
         _ if !is_named && !is_followed && !set.have_all_answered() => {
@@ -140,14 +147,15 @@ fn check_endpoints(
     Some(Diagnosis::outage(Fault::ServiceMissesMaster, message).cured_by(cure))
 }
 
-/// Finds a `NetworkPolicy` that admits nobody. The network may not enforce it, so only a master without clients proves an outage.
+/// Diagnoses a `NetworkPolicy` that admits no client. The network plugin may not enforce it, so it counts as an outage
+/// only if the master has no clients.
 pub(super) fn check_policies(set: &ServerSet) -> Option<Diagnosis> {
     for member in set.masters().into_iter().chain(set.members()) {
         let Some(policy) = &member.shape.closed_by else { continue };
         let message =
             format!("NetworkPolicy {} admits nobody to the port of {}", policy.name, member.shape.object.name);
         let has_service = member.shape.services.iter().any(|service| service.ports.contains(&member.target.port));
-        // The audit's own connection counts too.
+        // `connected_clients` includes the audit's own connection.
         if !member.is_master() || !has_service || member.number("connected_clients") > 1 {
             return Some(Diagnosis::unknown(message));
         }
@@ -159,12 +167,12 @@ pub(super) fn check_policies(set: &ServerSet) -> Option<Diagnosis> {
     Some(Diagnosis::unknown(format!("NetworkPolicy {policy} admits nobody to its proxy {}", proxy.object)))
 }
 
-/// Returns true if an application asks the Sentinels, or if clients have no other way to the master.
+/// Returns true if an application uses the Sentinels, or if clients have no other route to the master.
 pub(super) fn needs_sentinels(set: &ServerSet) -> bool {
     let services: Vec<&FrontService> = set.members().flat_map(|member| &member.shape.services).collect();
-    let has_other_way = set.members().any(|member| !member.shape.proxies.is_empty())
+    let has_other_route = set.members().any(|member| !member.shape.proxies.is_empty())
         || services.iter().any(|service| service.has_plain_client || is_for(service, &FOR_WRITES));
-    !has_other_way || services.iter().any(|service| service.has_sentinel_client)
+    !has_other_route || services.iter().any(|service| service.has_sentinel_client)
 }
 
 /// Returns true if a Service sends new clients to this server.
@@ -173,7 +181,8 @@ pub(super) fn gets_clients(server: &Member) -> bool {
     server.shape.services.iter().any(|service| leads_to(service, server) && (is_ready || !service.is_headless))
 }
 
-/// Lists the Services on a master's port that may take writes, first those that say so.
+/// Lists the Services that expose the master's port and may receive writes. Those named or labelled for writes come
+/// first.
 fn list_writable<'a>(set: &ServerSet<'a>, master: &Member) -> Vec<&'a FrontService> {
     let mut services: Vec<&FrontService> = set.servers.iter().flat_map(|server| &server.shape.services).collect();
     services.retain(|service| service.ports.contains(&master.target.port) && !is_for(service, &FOR_READS));
@@ -181,17 +190,19 @@ fn list_writable<'a>(set: &ServerSet<'a>, master: &Member) -> Vec<&'a FrontServi
     services
 }
 
-/// Returns true if clients can tell the master from its replicas. `own` are the Services that select it.
-fn has_way_to_master(set: &ServerSet, master: &Member, own: &[&FrontService]) -> bool {
+/// Returns true if clients have a route that reaches the master and not its replicas, such as Sentinel or a dedicated
+/// Service.
+fn has_way_to_master(set: &ServerSet, master: &Member, master_services: &[&FrontService]) -> bool {
     let (shape, replicas) = (&master.shape, set.replicas());
     let may_bypass = shape.topology == Topology::Sentinel
         || !shape.proxies.is_empty()
-        || own.iter().any(|service| service.is_headless && service.has_plain_client);
+        || master_services.iter().any(|service| service.is_headless && service.has_plain_client);
     let is_mixed = |service: &FrontService| replicas.iter().any(|replica| leads_to(service, replica));
-    !set.sentinels.is_empty() || own.iter().any(|service| !service.is_headless && (may_bypass || !is_mixed(service)))
+    !set.sentinels.is_empty()
+        || master_services.iter().any(|service| !service.is_headless && (may_bypass || !is_mixed(service)))
 }
 
-/// Returns true if a Service sends writes to this master, and to no other.
+/// Returns true if a Service sends writes to this master, and to no other master.
 pub(super) fn gets_writes(set: &ServerSet, master: &Member) -> bool {
     let mut services = list_writable(set, master);
     if services.iter().any(|service| is_for(service, &FOR_WRITES)) {
@@ -203,9 +214,9 @@ pub(super) fn gets_writes(set: &ServerSet, master: &Member) -> bool {
     })
 }
 
-fn is_for(service: &FrontService, words: &[&str]) -> bool {
+fn is_for(service: &FrontService, role_names: &[&str]) -> bool {
     let last = service.object.name.rsplit('-').next();
-    service.selector.values().filter_map(Value::as_str).chain(last).any(|word| words.contains(&word))
+    service.selector.values().filter_map(Value::as_str).chain(last).any(|name| role_names.contains(&name))
 }
 
 fn leads_to(service: &FrontService, server: &Member) -> bool {
@@ -214,13 +225,14 @@ fn leads_to(service: &FrontService, server: &Member) -> bool {
     is_selected && service.ports.contains(&server.target.port)
 }
 
-/// Finds the label that is moved from Pod to Pod, if the Service asks nothing else that the master lacks.
+/// Finds the role label, such as `role: master`, that the Service selects and that moves between Pods at a failover.
+/// Returns `None` if the master also lacks another label of the selector.
 fn find_role<'a>(service: &'a FrontService, master: &Member) -> Option<(&'a str, &'a str)> {
     let (labels, mut role) = (&master.pod.as_ref()?.labels, None);
     for (key, value) in &service.selector {
-        let word = value.as_str()?;
-        if FOR_WRITES.contains(&word) && !master.shape.pod_labels.contains_key(key) {
-            role = Some((key.as_str(), word));
+        let role_name = value.as_str()?;
+        if FOR_WRITES.contains(&role_name) && !master.shape.pod_labels.contains_key(key) {
+            role = Some((key.as_str(), role_name));
         } else if labels.get(key) != Some(value) {
             return None;
         }
@@ -228,7 +240,8 @@ fn find_role<'a>(service: &'a FrontService, master: &Member) -> Option<(&'a str,
     role
 }
 
-/// Gives an application another address. Its setting may hold a password, so no command writes it.
+/// Returns advice to point an application at the master. It has no command, because the application's setting may
+/// contain a password.
 fn readdress(set: &ServerSet, writer: &Writer, master: &Member) -> Cure {
     let (application, host) = (&writer.application, name_host(set, master));
     Cure::without_command(match set.watches.first() {
@@ -240,7 +253,7 @@ fn readdress(set: &ServerSet, writer: &Writer, master: &Member) -> Cure {
     })
 }
 
-/// Names a way to the master alone.
+/// Returns a host name that reaches only the master, or else a description of the Service to create.
 fn name_host(set: &ServerSet, master: &Member) -> String {
     let namespace = &master.shape.object.namespace;
     for service in list_writable(set, master) {
@@ -261,8 +274,8 @@ fn name_host(set: &ServerSet, master: &Member) -> String {
 }
 
 fn redirect(service: &FrontService, master: &Member, pod: &MemberPod, others: &[&Member]) -> Cure {
-    // A Pod that loses a label of its template may lose its controller.
-    let is_movable = |(key, _): &(&str, &str)| !others.iter().any(|it| it.shape.pod_labels.contains_key(*key));
+    // Removing a label that comes from the Pod template could detach the Pod from its controller.
+    let is_movable = |(key, _): &(&str, &str)| !others.iter().any(|other| other.shape.pod_labels.contains_key(*key));
     if let Some((key, value)) = find_role(service, master).filter(is_movable) {
         let mut actions = vec![Action::kubectl("label", &pod.object, &[&format!("{key}={value}"), "--overwrite"])];
         for other in others.iter().filter_map(|other| other.pod.as_ref()) {
@@ -273,7 +286,7 @@ fn redirect(service: &FrontService, master: &Member, pod: &MemberPod, others: &[
             actions,
         );
     }
-    // An operator puts its own selector back.
+    // An operator would restore its own selector, so its Services are not patched.
     if master.shape.has_operator() || service.is_headless || !pod.labels.contains_key(POD_NAME) {
         return Cure::without_command("send writes to a Service that selects only the master");
     }

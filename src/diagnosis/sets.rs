@@ -1,4 +1,5 @@
-//! Groups the members of one namespace into the sets that should each have one master, or be one Cluster.
+//! Groups the servers and Sentinels of one namespace into sets. Each set should have one master, or be one Redis
+//! Cluster.
 
 use std::collections::BTreeMap;
 
@@ -6,24 +7,25 @@ use super::member::{Address, Member, Response};
 use crate::kubernetes::ObjectRef;
 use crate::workload::{Fields, LONE_SERVER};
 
-/// The time in which a Sentinel pings the others, with some to spare.
+/// The time within which a Sentinel pings the other Sentinels, plus a margin.
 const PING_SECONDS: u64 = 5;
 
-/// Servers that hold the same data, with their Sentinels.
+/// A group of servers that replicate the same data or form one Redis Cluster, together with their Sentinels.
 #[derive(Default)]
 pub(super) struct ServerSet<'a> {
     pub(super) servers: Vec<&'a Member>,
     pub(super) sentinels: Vec<&'a Member>,
     pub(super) watches: Vec<Watch<'a>>,
-    /// For Sentinels without servers, the masters of the namespace that no Sentinel watches.
+    /// The masters in the namespace that no Sentinel monitors. It is filled only for a set of Sentinels without
+    /// servers.
     pub(super) unwatched: Vec<&'a Member>,
 }
 
-/// One Sentinel's view of one master.
+/// One Sentinel's view of one master that it monitors.
 #[derive(Clone, Copy)]
 pub(super) struct Watch<'a> {
     pub(super) sentinel: &'a Member,
-    /// An entry of `SENTINEL MASTERS`.
+    /// The master's entry in the reply to `SENTINEL MASTERS`.
     pub(super) fields: &'a Fields,
 }
 
@@ -35,13 +37,14 @@ pub(super) fn group<'a>(members: &[&'a Member]) -> Vec<ServerSet<'a>> {
             sentinels.entry(&member.shape.object).or_default().push(member);
             continue;
         }
-        let is_related = |set: &mut ServerSet| set.servers.iter().any(|it| joins(member, it) || joins(it, member));
+        let is_related =
+            |set: &mut ServerSet| set.servers.iter().any(|server| joins(member, server) || joins(server, member));
         let mut servers: Vec<&Member> = sets.extract_if(.., is_related).flat_map(|set| set.servers).collect();
         servers.push(member);
         sets.push(ServerSet { servers, ..ServerSet::default() });
     }
-    for of_workload in sentinels.values() {
-        add_sentinels(&mut sets, of_workload);
+    for workload_sentinels in sentinels.values() {
+        add_sentinels(&mut sets, workload_sentinels);
     }
     let lost: Vec<ServerSet> = sets.extract_if(.., |set| set.has_lost_its_servers()).collect();
     for set in lost {
@@ -50,10 +53,11 @@ pub(super) fn group<'a>(members: &[&'a Member]) -> Vec<ServerSet<'a>> {
     sets
 }
 
-/// Adds Sentinels that hold a stale address to the only unwatched set that their scripts name. Otherwise they stay apart.
+/// Merges Sentinels whose master address is stale into the unmonitored set that their scripts name. If there is not
+/// exactly one such set, the Sentinels remain a set of their own.
 fn add_lost_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, mut lost: ServerSet<'a>) {
     let hosts: Vec<&String> = lost.sentinels.iter().flat_map(|sentinel| &sentinel.shape.named_hosts).collect();
-    // Of several masters, nothing tells which one had this name.
+    // If a Sentinel monitors several masters, it is unknown which of them a host name in its scripts refers to.
     let watches_one = lost.sentinels.iter().all(|sentinel| sentinel.answers.masters.len() <= 1);
     let mut named = Vec::new();
     for set in sets.iter_mut().filter(|set| set.is_unwatched()) {
@@ -68,16 +72,18 @@ fn add_lost_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, mut lost: ServerSet<'a>
     }
 }
 
-/// A workload that should hold its own master joins no other by following it: that is a foreign master.
-fn joins(one: &Member, other: &Member) -> bool {
-    let is_lone_node = |it: &Member| it.shape.object.kind == LONE_SERVER && it.number("cluster_enabled") == 1;
-    one.shape.resource == other.shape.resource
-        || one.shape.upstreams.iter().any(|host| other.shape.answers_to(host))
-        || (!one.shape.holds_master() && one.follows(other))
-        || (is_lone_node(one) && one.peers.iter().any(|peer| other.is_at(peer)))
+/// Returns true if `server` belongs to the same set as `other`. Replicating from `other` does not count if the server's
+/// workload should have its own master, since `other` is then a foreign master.
+fn joins(server: &Member, other: &Member) -> bool {
+    let is_lone_node = |node: &Member| node.shape.object.kind == LONE_SERVER && node.number("cluster_enabled") == 1;
+    server.shape.resource == other.shape.resource
+        || server.shape.upstreams.iter().any(|host| other.shape.answers_to(host))
+        || (!server.shape.holds_master() && server.follows(other))
+        || (is_lone_node(server) && server.peers.iter().any(|peer| other.is_at(peer)))
 }
 
-/// Adds the Sentinels of one workload to each set that they watch. They may watch several, so they merge none.
+/// Adds the Sentinels of one workload to each set that they monitor. Sentinels may monitor several sets, so sharing
+/// them never merges two sets.
 fn add_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, sentinels: &[&'a Member]) {
     let Some(shape) = sentinels.first().map(|sentinel| &sentinel.shape) else { return };
     let mut by_name: BTreeMap<&str, Vec<Watch>> = BTreeMap::new();
@@ -90,8 +96,9 @@ fn add_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, sentinels: &[&'a Member]) {
     if by_name.is_empty() {
         by_name.insert("", Vec::new());
     }
-    let is_declared =
-        |it: &&Member| it.shape.resource == shape.resource || it.shape.watched_by.as_ref() == Some(&shape.object);
+    let is_declared = |server: &&Member| {
+        server.shape.resource == shape.resource || server.shape.watched_by.as_ref() == Some(&shape.object)
+    };
     let declared = sets.iter().position(|set| by_name.len() == 1 && set.servers.iter().any(is_declared));
     for watches in by_name.into_values() {
         let index = declared.or_else(|| sets.iter().position(|set| watches.iter().any(|watch| set.is_seen_by(*watch))));
@@ -107,7 +114,9 @@ fn add_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, sentinels: &[&'a Member]) {
 
 impl<'a> ServerSet<'a> {
     fn is_seen_by(&self, watch: Watch) -> bool {
-        self.servers.iter().any(|it| watch.names(it) || (it.is_replica() && it.upstream() == watch.address()))
+        self.servers
+            .iter()
+            .any(|server| watch.names(server) || (server.is_replica() && server.upstream() == watch.address()))
     }
 
     fn has_lost_its_servers(&self) -> bool {
@@ -122,8 +131,8 @@ impl<'a> ServerSet<'a> {
         self.servers.iter().chain(&self.sentinels).copied()
     }
 
-    pub(super) fn select(&self, belongs: impl Fn(&Member) -> bool) -> Vec<&'a Member> {
-        self.servers.iter().copied().filter(|server| belongs(server)).collect()
+    pub(super) fn select(&self, predicate: impl Fn(&Member) -> bool) -> Vec<&'a Member> {
+        self.servers.iter().copied().filter(|server| predicate(server)).collect()
     }
 
     pub(super) fn masters(&self) -> Vec<&'a Member> {
@@ -146,13 +155,14 @@ impl<'a> ServerSet<'a> {
         self.servers.iter().all(|server| server.response == Response::Answered)
     }
 
-    /// Finds a Sentinel that reaches more Sentinels than the set has, and returns it with both numbers.
+    /// Finds a Sentinel that reaches more Sentinels than belong to the set.
     pub(super) fn find_foreign_sentinels(&self) -> Option<(Watch<'a>, u64, u64)> {
         let youngest = self.sentinels.iter().map(|sentinel| sentinel.number("uptime_in_seconds")).min()?;
         let pods = u64::try_from(self.sentinels.len()).ok()?;
         for &watch in self.watches.iter().filter(|watch| watch.sentinel.shape.object.kind != LONE_SERVER) {
             let own = pods.max(watch.sentinel.shape.sentinels);
-            // The answer begins with `OK 3 usable Sentinels`. That of a replaced Pod counts until it is seen to be down.
+            // The `CKQUORUM` reply begins like `OK 3 usable Sentinels`. The Sentinel of a replaced Pod is counted until
+            // it is detected as down, so recently started sets are skipped.
             let usable = watch.text("ckquorum").split(' ').nth(1).and_then(|count| count.parse().ok()).unwrap_or(0);
             if usable > own && youngest > watch.number("down-after-milliseconds") / 1000 + PING_SECONDS {
                 return Some((watch, usable, own));
@@ -161,7 +171,7 @@ impl<'a> ServerSet<'a> {
         None
     }
 
-    /// Returns true if its Sentinels know several masters in it, by different names.
+    /// Returns true if the Sentinels monitor several masters in this set, under different master names.
     pub(super) fn is_sharded(&self) -> bool {
         self.watches.first().is_some_and(|first| self.watches.iter().any(|watch| watch.name() != first.name()))
     }
@@ -172,16 +182,16 @@ impl<'a> Watch<'a> {
         self.text("name")
     }
 
-    pub(super) fn text(self, name: &str) -> &'a str {
-        self.fields.text(name).unwrap_or_default()
+    pub(super) fn text(self, field: &str) -> &'a str {
+        self.fields.text(field).unwrap_or_default()
     }
 
-    pub(super) fn number(self, name: &str) -> u64 {
-        self.fields.number(name).unwrap_or(0)
+    pub(super) fn number(self, field: &str) -> u64 {
+        self.fields.number(field).unwrap_or(0)
     }
 
     pub(super) fn has_flag(self, flag: &str) -> bool {
-        self.text("flags").split(',').any(|own| own == flag)
+        self.text("flags").split(',').any(|listed| listed == flag)
     }
 
     pub(super) fn address(self) -> Option<Address> {
@@ -192,7 +202,7 @@ impl<'a> Watch<'a> {
         self.address().map_or_else(|| "?".to_owned(), |address| address.to_string())
     }
 
-    /// Returns true if this server is the Sentinel's master.
+    /// Returns true if the Sentinel reports this server as its master.
     pub(super) fn names(self, server: &Member) -> bool {
         let id = self.text("runid");
         (!id.is_empty() && id == server.text("run_id")) || self.address().is_some_and(|address| server.is_at(&address))

@@ -1,4 +1,4 @@
-//! The facts of a workload's manifests that its servers' answers are held against.
+//! The facts from a workload's manifests, against which the replies of its running servers are checked.
 
 use serde_json::{Map, Value};
 
@@ -7,63 +7,64 @@ use crate::kubernetes::{Inventory, Kind, Lookup, NamedClient, ObjectRef, list, s
 use crate::rules::Scene;
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
 
-/// A workload as it is meant to run.
+/// The intended setup of a workload, as its manifests declare it.
 #[derive(Debug, Clone)]
 pub(crate) struct Shape {
     pub(crate) object: ObjectRef,
-    /// The operator's resource that it is a component of; otherwise the same as `object`.
+    /// The operator's custom resource that the workload comes from; without an operator, the workload itself.
     pub(crate) resource: ObjectRef,
     pub(crate) replicas: Option<u64>,
     pub(crate) proxies: Vec<FrontProxy>,
     pub(super) topology: Topology,
     pub(super) watched_by: Option<ObjectRef>,
-    /// The masters that its configuration names.
+    /// The hosts of the masters that the workload's configuration names.
     pub(super) upstreams: Vec<String>,
-    /// The hosts that the scripts and settings of a workload without servers name. Its Sentinels may look one of them up.
+    /// The host names in the scripts and settings of a Sentinel-only workload. One of them may be the master's.
     pub(super) named_hosts: Vec<String>,
-    /// The Service under which its Pods have names in DNS.
+    /// The governing Service, under which the workload's Pods have DNS names.
     pub(super) governing_service: Option<String>,
-    /// True if its servers always start as replicas of another workload.
+    /// True if the workload's servers always start as replicas of another workload.
     pub(super) is_follower: bool,
-    /// The Sentinels that are known to watch its master, in any workload.
+    /// The number of Sentinels, in any workload, that are known to monitor this workload's master.
     pub(super) sentinels: u64,
-    /// A `NetworkPolicy` under which nobody may reach a server or Sentinel.
+    /// A `NetworkPolicy` that blocks all clients from one of the workload's servers or Sentinels.
     pub(super) closed_by: Option<ObjectRef>,
-    /// True if its data outlives a Pod.
+    /// True if every server saves its data on a volume that outlives its Pod.
     pub(super) keeps_data: bool,
     pub(super) pod_labels: Map<String, Value>,
     pub(super) services: Vec<FrontService>,
 }
 
-/// A Service that may select some of the Pods. Labels for roles are only on the Pods themselves.
+/// A Service that may select some of the workload's Pods. Role labels are not in the Pod template, so only the running
+/// Pods show which of them it selects.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct FrontService {
     pub(super) object: ObjectRef,
     pub(super) selector: Map<String, Value>,
-    /// The ports of the Pods.
+    /// The Service's target ports on the Pods.
     pub(super) ports: Vec<u16>,
     pub(super) is_headless: bool,
     pub(super) needs_ready_pods: bool,
-    /// True if an application names it, and knows nothing of Sentinel.
+    /// True if an application without Sentinel support connects to this Service.
     pub(super) has_plain_client: bool,
     pub(super) has_sentinel_client: bool,
     pub(super) writers: Vec<Writer>,
 }
 
-/// An application that knows nothing of Sentinel, with one address under a Service that it may write to.
+/// An application without Sentinel support that may write to Redis, with one address that it uses under a Service.
 #[derive(Debug, Clone)]
 pub(super) struct Writer {
     pub(super) application: ObjectRef,
-    /// The one Pod that the address names.
+    /// The name of the Pod, if the application's address is that of a single Pod.
     pub(super) pod: Option<String>,
-    /// The ports of the Pods that it connects to; empty if its settings don't tell.
+    /// The Pod ports that the application connects to; empty if its settings name no port.
     pub(super) ports: Vec<u16>,
-    /// True if it has the name of a master, and so may ask Sentinels.
+    /// True if the application's settings contain a Sentinel master name, so that it may use Sentinel after all.
     pub(super) names_master: bool,
 }
 
-/// A proxy that passes connections on to the workload.
+/// A proxy that forwards client connections to the workload.
 #[derive(Debug, Clone)]
 pub(crate) struct FrontProxy {
     pub(crate) object: ObjectRef,
@@ -72,7 +73,7 @@ pub(crate) struct FrontProxy {
 }
 
 impl Shape {
-    /// Reads a workload without its surroundings.
+    /// Reads the setup from the workload alone, without its Services, proxies or NetworkPolicies.
     pub(crate) fn alone(workload: &Workload) -> Self {
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
         let mut hosts = Vec::new();
@@ -107,8 +108,9 @@ impl Shape {
             shape.named_hosts = list_named_hosts(scene.workload(), scene.object(), inventory);
         }
         let mut containers = scene.workload().redis_containers();
-        shape.closed_by =
-            containers.find_map(|it| scene.find_closing_policy(scene.pod_labels(), Some(it))).map(ObjectRef::of);
+        shape.closed_by = containers
+            .find_map(|container| scene.find_closing_policy(scene.pod_labels(), Some(container)))
+            .map(ObjectRef::of);
         for service in scene.list(&Kind::SERVICE).unwrap_or_default() {
             let Some(selector) = service["spec"]["selector"].as_object() else { continue };
             if selector.iter().any(|(key, value)| shape.may_have_label(key, value)) {
@@ -127,18 +129,19 @@ impl Shape {
         self.resource != self.object
     }
 
-    /// Returns true if one of its own servers has to be the master.
+    /// Returns true if one of this workload's own servers has to be the master.
     pub(super) fn holds_master(&self) -> bool {
         if self.has_operator() && self.replicas > Some(1) {
             return true;
         }
-        // Some releases have one workload for each server.
+        // Some Helm releases have one workload for each server, and any of those workloads may have the master.
         let takes_turns =
             self.replicas <= Some(1) && (self.topology == Topology::Sentinel || !self.upstreams.is_empty());
         self.topology != Topology::Unknown && !self.is_follower && !takes_turns
     }
 
-    /// Returns true if one of its servers may be the master of another server, here or among these workloads.
+    /// Returns true if one of this workload's servers may have a replica, in the same workload or in one of
+    /// `workloads`.
     pub(crate) fn may_have_replicas<'a>(&self, mut workloads: impl Iterator<Item = &'a Workload>) -> bool {
         let follows = |other: &Workload| {
             other.object.namespace == self.object.namespace
@@ -147,7 +150,7 @@ impl Shape {
         !self.is_follower && (self.replicas > Some(1) || self.watched_by.is_some() || workloads.any(follows))
     }
 
-    /// Returns true if a host is one of its Services, or a Pod under one.
+    /// Returns true if `host` is the DNS name of one of this workload's Services or Pods.
     pub(super) fn answers_to(&self, host: &str) -> bool {
         let labels: Vec<&str> = host.split('.').take_while(|label| *label != "svc").collect();
         let (first, namespace) = (labels.first().copied().unwrap_or_default(), self.object.namespace.as_str());
@@ -169,8 +172,10 @@ impl FrontService {
             ports: list(service, "/spec/ports").iter().filter_map(|entry| scene.target_port(entry)).collect(),
             is_headless: text(service, "/spec/clusterIP") == "None",
             needs_ready_pods: service["spec"]["publishNotReadyAddresses"] != true,
-            has_plain_client: clients.iter().any(|it| !it.mentions.is_empty() && !it.from.client.knows_sentinel),
-            has_sentinel_client: clients.iter().any(|it| it.from.client.knows_sentinel),
+            has_plain_client: clients
+                .iter()
+                .any(|connection| !connection.mentions.is_empty() && !connection.from.client.knows_sentinel),
+            has_sentinel_client: clients.iter().any(|connection| connection.from.client.knows_sentinel),
             writers: Writer::list(scene, service),
         }
     }
@@ -195,7 +200,7 @@ impl Writer {
                 if !entries.is_empty() && entries.iter().all(|entry| is_side_port(entry)) {
                     continue;
                 }
-                // A headless Service maps no ports.
+                // A headless Service does not map ports, so the port in the application's address is the Pod's port.
                 let ports = if text(service, "/spec/clusterIP") == "None" && mention.host.port.is_some() {
                     named.to_vec()
                 } else {
@@ -209,13 +214,13 @@ impl Writer {
     }
 }
 
-/// Returns true if the name of a Service's port says that no server is behind it.
-fn is_side_port(entry: &Value) -> bool {
-    ["sentinel", "metrics", "exporter"].iter().any(|word| text(entry, "/name").contains(word))
+/// Returns true if a Service port's name shows that it is for Sentinel or metrics, and not for a Redis server.
+fn is_side_port(service_port: &Value) -> bool {
+    ["sentinel", "metrics", "exporter"].iter().any(|name| text(service_port, "/name").contains(name))
 }
 
 impl FrontProxy {
-    /// Lists the proxies that have a Service of their own, and name one of the workload's.
+    /// Lists the proxies that have a Service of their own, and forward to one of the workload's Services.
     pub(crate) fn list(scene: &Scene, inventory: &dyn Inventory) -> Vec<Self> {
         let namespace = &scene.workload().object.namespace;
         let mut proxies: Vec<Self> = Vec::new();
@@ -242,7 +247,7 @@ pub(super) fn keeps_data(server: &Container) -> bool {
     matches!(find_data_volume(server), Some(VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(..)))
 }
 
-/// Returns true if it saves its data on a volume that outlives its container, and ends with its Pod.
+/// Returns true if a server saves its data on a volume that survives a container restart, but is deleted with the Pod.
 pub(crate) fn has_data_in_pod(server: &Container) -> bool {
     use VolumeSource::{EmptyDir, EphemeralClaim, Memory};
     matches!(find_data_volume(server), Some(EmptyDir | Memory | EphemeralClaim(_)))

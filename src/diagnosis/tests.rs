@@ -1,4 +1,5 @@
-//! The grouping of servers into sets, and the limits of what is proved. The drills cover each fault on real servers.
+//! Tests of how servers are grouped into sets, and that a diagnosis claims only what is proved. `tests/it/drills`
+//! covers each fault on real servers.
 
 use std::sync::Arc;
 
@@ -56,7 +57,7 @@ fn states(members: &[Member]) -> Vec<ServingState> {
 }
 
 #[test]
-fn a_master_of_another_release_is_foreign_also_if_it_is_audited() {
+fn reports_a_foreign_master_even_if_it_is_audited_too() {
     let (cart, wiki) = (shape("cart", Topology::Replication, 2), shape("wiki", Topology::Standalone, 1));
     let verdicts = judge(&[replica(&cart, "a", "w", "up"), replica(&cart, "b", "w", "up"), server(&wiki, "w", "")]);
     assert_eq!(
@@ -66,7 +67,7 @@ fn a_master_of_another_release_is_foreign_also_if_it_is_audited() {
 }
 
 #[test]
-fn a_workload_of_replicas_joins_that_of_its_master() {
+fn groups_a_replica_workload_with_its_masters_workload() {
     let (master, mut replicas) = (shape("master", Topology::Standalone, 1), shape("copy", Topology::Replication, 1));
     Arc::make_mut(&mut replicas).upstreams = vec!["master-0.headless.shop.svc".to_owned()];
     let members = [replica(&replicas, "b", "a", "up"), server(&master, "a", "")];
@@ -97,7 +98,7 @@ fn no_replica_is_promoted_while_the_master_may_return() {
     }
 }
 
-/// Lists the commands of the first verdict's step, each after the host that gets it.
+/// Lists the commands of the first verdict's recovery step, each prefixed with the host that receives it.
 fn list_commands(members: &[Member]) -> Vec<String> {
     let mut commands = Vec::new();
     for action in judge(members).remove(0).diagnosis.cure.into_iter().flat_map(|cure| cure.actions) {
@@ -147,7 +148,7 @@ fn a_step_names_the_announced_address_and_leaves_roles_to_an_operator() {
     assert!(list_commands(&[server(&cart, "empty", ""), server(&cart, "full", "db0:keys=9")]).is_empty());
 }
 
-/// Returns the Pods `cart-0` and `cart-1` behind a Service that selects the label `role: master` of the first.
+/// Returns the Pods `cart-0` and `cart-1` behind a Service that selects `role: master`. Only `cart-0` has that label.
 fn behind_role_label(mut old: Member, mut new: Member) -> Vec<Member> {
     let labels = |role: &str| json!({"role": role}).as_object().unwrap().clone();
     let mut shape = Shape::clone(&old.shape);
@@ -190,21 +191,21 @@ fn a_set_without_running_sentinels_does_not_serve_their_clients() {
 }
 
 #[test]
-fn a_sentinel_alone_proves_a_dead_master_and_its_text_is_not_trusted() {
+fn reports_a_dead_master_from_a_sentinel_and_sanitises_its_address() {
     let verdicts = judge(&[sentinel(&["name:main ip:$(reboot) port:6379 flags:s_down,o_down,master"])]);
     assert_eq!(verdicts[0].diagnosis.message, "Sentinel on watch-0 names the master ?:6379, which is down");
     assert!(verdicts[0].diagnosis.cure.as_ref().unwrap().advice.starts_with("start that server again"));
     assert_eq!(states(&[sentinel(&["name:main ip:a port:6379 flags:master"])]), [ServingState::Unknown]);
 }
 
-/// The truth about a server's data, which the diagnosis sees only through `INFO`.
+/// The true state of a server's data, which the diagnosis sees only through `INFO`.
 #[derive(Debug, Clone, Copy)]
 struct Data {
-    /// Data of different origins has nothing in common.
+    /// The ID of the original data set. Servers with different origins have no data in common.
     origin: u8,
-    /// The writes that it has of the history that began at the origin.
+    /// The number of writes that the server has from the original replication history.
     shared: u64,
-    /// The writes that it took after a promotion; `None` if it was never promoted.
+    /// The number of writes that the server accepted after its promotion; `None` if it was never promoted.
     own: Option<u64>,
     keys: u64,
 }
@@ -220,21 +221,22 @@ impl Data {
     }
 }
 
-/// Returns servers that are masters, have lost their master, or follow one outside the set.
+/// Generates two or three servers. Each is a master, has lost its master, or follows a master outside the set.
 fn any_servers() -> impl Strategy<Value = Vec<(Data, &'static str)>> {
     let data = (0..2_u8, 0..3_u64, option::of(0..3_u64), sample::select(vec![0, 1, 90, 100]));
     let data = data.prop_map(|(origin, shared, own, keys)| Data { origin, shared, own, keys });
     collection::vec((data, sample::select(vec!["master", "down", "up"])), 2..=3)
 }
 
-/// Checks the step for one state, and returns the number of servers whose keys it replaces.
-fn check_step(servers: &[(Data, &str)], named: Option<usize>) -> usize {
+/// Asserts that the recovery step for these servers loses no data, and returns how many non-empty servers it
+/// overwrites.
+fn assert_step_loses_no_data(servers: &[(Data, &str)], sentinels_master: Option<usize>) -> usize {
     let cart = shape("cart", Topology::Sentinel, 3);
     let mut members = Vec::new();
     for (index, (data, link)) in servers.iter().enumerate() {
         let (host, mut info) = (index.to_string(), data.to_info(index));
         if *link != "master" {
-            // A foreign master has its own history.
+            // A replica that is connected to a foreign master has that master's replication ID.
             let id = if *link == "up" { "master_replid:f master_replid2:00" } else { "" };
             info = format!(
                 "{info} role:slave master_host:other master_port:6379 master_link_status:{link} master_sync_in_progress:0 {id}"
@@ -242,8 +244,11 @@ fn check_step(servers: &[(Data, &str)], named: Option<usize>) -> usize {
         }
         members.push(Member { announced: fields("replica-announce-port:0"), ..server(&cart, &host, &info) });
     }
-    if let Some(named) = named {
-        let watch = sentinel(&[format!("name:main ip:{named} port:6379 runid:{named} quorum:1").as_str()]);
+    if let Some(sentinels_master) = sentinels_master {
+        let watch =
+            sentinel(
+                &[format!("name:main ip:{sentinels_master} port:6379 runid:{sentinels_master} quorum:1").as_str()],
+            );
         members.push(Member { shape: Arc::clone(&cart), ..watch });
     }
     let commands = list_commands(&members);
@@ -273,8 +278,9 @@ fn no_step_replaces_data_of_another_history() {
     let mut runner = TestRunner::deterministic();
     let mut replaced = 0;
     for _ in 0..5000 {
-        let (servers, named) = (any_servers(), option::of(0..2_usize)).new_tree(&mut runner).unwrap().current();
-        replaced += check_step(&servers, named);
+        let (servers, sentinels_master) =
+            (any_servers(), option::of(0..2_usize)).new_tree(&mut runner).unwrap().current();
+        replaced += assert_step_loses_no_data(&servers, sentinels_master);
     }
     assert!(replaced > 50, "{replaced}");
 }
@@ -305,7 +311,7 @@ fn a_fresh_node_gets_its_slots_back_once_the_cluster_marks_its_old_self_as_faile
 }
 
 #[test]
-fn a_node_that_knows_no_other_is_not_given_all_slots() {
+fn does_not_assign_all_slots_to_a_node_without_peers() {
     let mut node = server(&shape("cart", Topology::Cluster, 1), "c", "cluster_enabled:1 db0:keys=37");
     node.answers.cluster = fields("cluster_known_nodes:1 cluster_slots_assigned:37");
     assert_eq!(list_commands(&[node]), ["c CLUSTER NODES"]);

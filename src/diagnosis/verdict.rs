@@ -1,4 +1,5 @@
-//! The answer to one question: can a client connect, and write to exactly one master?
+//! The result of diagnosing a set of servers, which states whether a client can connect and write to exactly one
+//! master.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,29 +8,29 @@ use super::member::Member;
 use crate::kubernetes::ObjectRef;
 use crate::rules::Fault;
 
-/// The state of a set of servers, the worst first.
+/// The health of a set of servers. The variants are ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum ServingState {
     NotServing,
     /// Writes succeed, but a part of the set does not work.
     Degraded,
-    /// A server was not asked, or the set is changing.
+    /// A server was not queried, or the set is in transition, such as during a failover.
     Unknown,
     Serving,
 }
 
-/// A state with its reason.
+/// The serving state of a set of servers, with its cause and the recovery step.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Diagnosis {
     pub(crate) state: ServingState,
     #[serde(rename = "reason")]
     pub(crate) fault: Option<Fault>,
     pub(crate) message: String,
-    /// `None` if nothing is wrong, or if the state of a Pod has to tell what to do.
+    /// The recovery step; `None` if nothing is wrong, or if the step has to be derived from a Pod's status.
     #[serde(skip)]
     pub(crate) cure: Option<Cure>,
-    /// The container whose log may say more.
+    /// The container whose log may explain the fault.
     #[serde(skip)]
     pub(crate) witness: Option<Console>,
     /// True if the state is unknown because the master may be dead.
@@ -40,7 +41,7 @@ pub(crate) struct Diagnosis {
 /// The diagnosis of one set of servers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Verdict {
-    /// The workload that should hold the master. For an operator's resource, it is one that the operator makes.
+    /// The workload that should contain the master. With an operator, this is a component and not the custom resource.
     pub(crate) workload: ObjectRef,
     /// The other workloads with servers or Sentinels of the set.
     pub(crate) others: Vec<ObjectRef>,
@@ -49,7 +50,7 @@ pub(crate) struct Verdict {
 }
 
 impl ServingState {
-    /// Returns its name in JSON and in metrics.
+    /// Returns the state's name in JSON output and in metrics.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::NotServing => "not-serving",
@@ -100,7 +101,8 @@ impl Diagnosis {
         Self { witness: member.target.console.clone(), ..self }
     }
 
-    /// Returns true if somebody should act. A set lacks a Pod during each rollout, so that alone is left to the Pod's incidents.
+    /// Returns true if an administrator should act. A set that is degraded only by a stopped Pod does not count: that
+    /// happens in every rollout, and Pod failures are reported separately.
     pub(crate) fn is_incident(&self) -> bool {
         match self.state {
             ServingState::NotServing => true,
@@ -111,7 +113,7 @@ impl Diagnosis {
 }
 
 impl Verdict {
-    /// Takes a diagnosis from outside the servers, if that is worse.
+    /// Replaces the verdict's diagnosis if the given diagnosis is worse.
     pub(crate) fn worsen(&mut self, diagnosis: &Diagnosis) {
         if diagnosis.state < self.diagnosis.state {
             self.diagnosis = diagnosis.clone();
