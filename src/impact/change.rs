@@ -1,17 +1,17 @@
-//! Something under the policy in force and under another one.
+//! A pair of values that compares the current policy with a proposed policy.
 
-/// The same thing under two policies.
+/// A value under the current policy, and the corresponding value under the proposed policy.
 #[derive(Debug)]
 pub(crate) struct Change<T> {
-    /// Under the policy in force.
+    /// The value under the current policy.
     pub(crate) old: T,
-    /// Under the policy that is judged.
+    /// The value under the proposed policy.
     pub(crate) new: T,
 }
 
 impl<T> Change<T> {
-    /// Makes something of either.
-    pub(crate) fn map<'a, U>(&'a self, make: impl Fn(&'a T) -> U) -> Change<U> {
-        Change { old: make(&self.old), new: make(&self.new) }
+    /// Applies `convert` to both the old and the new value.
+    pub(crate) fn map<'a, U>(&'a self, convert: impl Fn(&'a T) -> U) -> Change<U> {
+        Change { old: convert(&self.old), new: convert(&self.new) }
     }
 }

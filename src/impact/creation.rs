@@ -1,4 +1,4 @@
-//! The memory that admission adds to the requests of manifests when they are created.
+//! Computes the memory requests that the webhook would add to manifests when they are created.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,15 +11,15 @@ use crate::engine::{DetailedFinding, simulate_admission};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Action, Policies, Reach};
 
-/// Returns the namespaces whose requests change; `decisions` holds the findings of each workload. Quotas are left out: the
-/// manifests may be those of several clusters.
+/// Returns the added memory requests of each namespace in which they change. `findings` has one list for each of the
+/// `workloads`. Quotas are ignored, because the manifests may belong to several clusters.
 pub(crate) fn measure_creation(
     policies: &Policies,
     workloads: &[ManifestWorkload],
-    decisions: &[Vec<DetailedFinding>],
+    findings: &[Vec<DetailedFinding>],
 ) -> Vec<NamespaceMemory> {
-    let pairs: Vec<_> = workloads.iter().zip(decisions).collect();
-    let added = map_in_parallel(&pairs, |(workload, decisions)| added_memory(policies, workload, decisions));
+    let pairs: Vec<_> = workloads.iter().zip(findings).collect();
+    let added = map_in_parallel(&pairs, |(workload, findings)| added_memory(policies, workload, findings));
     let mut sums: BTreeMap<&str, Memory> = BTreeMap::new();
     for (workload, added) in workloads.iter().zip(added) {
         if added != Memory::default() {
@@ -34,30 +34,30 @@ pub(crate) fn measure_creation(
     namespaces
 }
 
-fn added_memory(policies: &Policies, workload: &ManifestWorkload, decisions: &[DetailedFinding]) -> Memory {
+fn added_memory(policies: &Policies, workload: &ManifestWorkload, findings: &[DetailedFinding]) -> Memory {
     let is_excluded = Reach::default().why_excluded(policies, &workload.name().namespace).is_some();
     if is_excluded || !workload.is_first() {
         return Memory::default();
     }
     let old = Arc::clone(workload.resource());
-    let new = raise_requests(workload, decisions)
+    let new = raise_requests(workload, findings)
         .unwrap_or_else(|| simulate_admission(policies, &old, None, workload.manifests()).stored);
     let stored = StoredWorkload { object: workload.name().clone(), stored: Change { old, new } };
     let mut sum = Memory::default();
-    for made in stored.into_workloads(workload.manifests()) {
-        sum = sum.plus(made.added_memory(workload.manifests()));
+    for component in stored.into_workloads(workload.manifests()) {
+        sum = sum.plus(component.added_memory(workload.manifests()));
     }
     sum
 }
 
-/// Applies the fixes that set a memory request, which saves simulating admission again. `None` if that is not enough: a new
-/// limit may raise a request in turn, and an operator's resource has several workloads.
-fn raise_requests(workload: &ManifestWorkload, decisions: &[DetailedFinding]) -> Option<Arc<Value>> {
+/// Applies only the fixes that set a memory request, which avoids simulating admission again. Returns `None` if the
+/// simulation is needed: a new limit may raise a request in turn, and an operator's resource has several workloads.
+fn raise_requests(workload: &ManifestWorkload, findings: &[DetailedFinding]) -> Option<Arc<Value>> {
     if workload.component().is_some() {
         return None;
     }
     let mut object = Arc::clone(workload.resource());
-    let fixed = decisions.iter().map(|decision| &decision.judged).filter(|judged| judged.action == Action::Mutate);
+    let fixed = findings.iter().map(|finding| &finding.judged).filter(|judged| judged.action == Action::Mutate);
     for operation in fixed.flat_map(|judged| &judged.patches).flat_map(|patch| &patch.patch) {
         let path = operation.path().as_str();
         if path.ends_with("/resources/requests/memory") {

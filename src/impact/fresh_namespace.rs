@@ -1,5 +1,5 @@
-//! The surroundings of a workload that is created anew, as in another namespace: all that its manifests bring, and nothing that
-//! ran there before.
+//! An inventory for simulating the first creation of a workload, as in a new namespace. It contains the objects from
+//! the manifests, but none that an earlier run of the workload left behind.
 
 use std::sync::Arc;
 
@@ -7,15 +7,15 @@ use serde_json::Value;
 
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, list, text};
 
-/// An inventory without the Pods, revisions and claims that a workload of the same name has made.
+/// An inventory that hides the Pods, revisions and claims that an existing workload of the same name has created.
 pub(super) struct FreshNamespace<'a> {
     below: &'a dyn Inventory,
     workload: &'a Value,
 }
 
 impl<'a> FreshNamespace<'a> {
-    pub(super) fn new(below: &'a dyn Inventory, workload: &'a Value) -> Self {
-        Self { below, workload }
+    pub(super) fn new(inventory: &'a dyn Inventory, workload: &'a Value) -> Self {
+        Self { below: inventory, workload }
     }
 
     fn is_made(&self, object: &ObjectRef) -> bool {
@@ -23,8 +23,9 @@ impl<'a> FreshNamespace<'a> {
         match object.kind.as_str() {
             "Pod" | "ReplicaSet" => true,
             "PersistentVolumeClaim" => list(self.workload, "/spec/volumeClaimTemplates").iter().any(|template| {
-                let made = format!("{}-{}-", text(template, "/metadata/name"), text(self.workload, "/metadata/name"));
-                object.name.starts_with(&made)
+                let claim_prefix =
+                    format!("{}-{}-", text(template, "/metadata/name"), text(self.workload, "/metadata/name"));
+                object.name.starts_with(&claim_prefix)
             }),
             _ => is_revision,
         }

@@ -1,4 +1,4 @@
-//! What a policy adds to the memory requests of a namespace, and what its quotas leave of that.
+//! Computes how much a policy adds to the memory requests of a namespace, and how much of its quotas then remains.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,35 +11,35 @@ use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef, text};
 use crate::manifests::ManifestSet;
 use crate::operators::expand_with_twins;
 
-/// Memory in bytes, over all Pods.
+/// An amount of requested memory, summed over Pods.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Memory {
-    /// A DaemonSet of which no cluster says on how many nodes it runs counts once.
+    /// The total in bytes. A DaemonSet whose number of nodes is unknown counts as one Pod.
     pub(crate) bytes: i64,
-    /// How much of that is counted once, but is there for each node.
+    /// The part of `bytes` that comes from such DaemonSets, and is needed again on every further node.
     pub(crate) each_node: i64,
 }
 
-/// The memory requests of one namespace.
+/// The effect of a proposed policy on the memory requests and quotas of one namespace.
 #[derive(Debug, Default)]
 pub(crate) struct NamespaceMemory {
     pub(crate) namespace: String,
-    /// More or less than under the old policy.
+    /// The change in memory requests compared with the current policy; negative if they shrink.
     pub(crate) added: Memory,
     pub(crate) quotas: Vec<Quota>,
 }
 
-/// A `ResourceQuota` that bounds memory requests.
+/// A `ResourceQuota` that limits memory requests.
 #[derive(Debug)]
 pub(crate) struct Quota {
     pub(crate) name: String,
-    /// In bytes.
+    /// The quota's hard limit on memory requests, in bytes.
     pub(crate) hard: u64,
-    /// What is left, or why that is unknown.
+    /// The memory that remains under the proposed policy, or the reason why that is unknown.
     pub(crate) left: Result<Remaining, QuotaError>,
 }
 
-/// Why it is not known what a quota leaves.
+/// The reason why the remaining memory of a quota can't be computed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum QuotaError {
     #[error("the cluster has not counted its use yet")]
@@ -48,26 +48,27 @@ pub(crate) enum QuotaError {
     Scope(ScopeError),
 }
 
-/// What a quota leaves under the new policy.
+/// The memory that remains of a quota under the proposed policy.
 #[derive(Debug)]
 pub(crate) struct Remaining {
-    /// In bytes; below 0: Pods will be refused.
+    /// The remaining bytes. A negative number means that the quota will reject Pods.
     pub(crate) bytes: i64,
-    /// How much less it is for each node but the first.
+    /// The bytes that DaemonSets take from the remainder for each node after the first.
     pub(crate) each_node: i64,
     pub(crate) scopes: Vec<String>,
-    /// Whether it holds only if no `PriorityClass` is the cluster's default.
+    /// True if the result is valid only if the cluster has no default `PriorityClass`.
     pub(crate) assumes_no_default_class: bool,
 }
 
-/// A workload as it is stored under either policy once it is rolled out.
+/// A workload as the API server would store it after a rollout, under the current and under the proposed policy.
 pub(crate) struct StoredWorkload {
     pub(crate) object: ObjectRef,
     pub(crate) stored: Change<Arc<Value>>,
 }
 
 impl StoredWorkload {
-    /// Replaces an operator's resource by the workloads that are made of it, each under the resource's name.
+    /// Expands an operator's resource into its component workloads, which keep the resource's name. Any other workload
+    /// is returned unchanged.
     pub(crate) fn into_workloads(self, manifests: &dyn Inventory) -> Vec<Self> {
         let Change { old: Some(old), new: Some(new) } = self.stored.map(|stored| expand_with_twins(stored, manifests))
         else {
@@ -80,24 +81,26 @@ impl StoredWorkload {
         workloads
     }
 
-    /// Returns how much more its Pods request under the new policy.
+    /// Returns how much more memory the workload's Pods request under the proposed policy.
     pub(super) fn added_memory(&self, inventory: &dyn Inventory) -> Memory {
         sum_added_memory(&self.stored.map(|stored| Pods::read(stored, inventory)), &Scopes::default())
     }
 
-    /// Returns true if its Pods request less under the new policy: a raised request that does not fit is given back.
+    /// Returns true if the Pods request less under the proposed policy. That happens when the webhook reverts a raised
+    /// request that does not fit.
     pub(crate) fn is_lowered(&self, inventory: &dyn Inventory) -> bool {
         self.added_memory(inventory).bytes < 0
     }
 
-    /// What each of its Pods asks for under the new policy, where that is more than these bytes and was not under the old one.
-    pub(crate) fn outgrown(&self, bytes: u64, manifests: &ManifestSet) -> Option<u64> {
+    /// Returns one Pod's memory request under the proposed policy, if it exceeds `threshold_bytes` and the current
+    /// request does not.
+    pub(crate) fn outgrown(&self, threshold_bytes: u64, manifests: &ManifestSet) -> Option<u64> {
         let requests = self.stored.map(|stored| Pods::read(stored, manifests).memory(Counted::Requests));
-        (requests.old <= bytes && requests.new > bytes).then_some(requests.new)
+        (requests.old <= threshold_bytes && requests.new > threshold_bytes).then_some(requests.new)
     }
 }
 
-/// The Pods of a namespace.
+/// The Pods of one namespace: those of Redis workloads under both policies, and those of all other workloads.
 #[derive(Default)]
 struct NamespacePods<'a> {
     redis: Vec<Change<Pods<'a>>>,
@@ -105,9 +108,9 @@ struct NamespacePods<'a> {
 }
 
 impl NamespaceMemory {
-    /// The namespaces whose requests change, or whose quota is known.
+    /// Computes the result for each namespace whose memory requests change, or that has a quota on memory requests.
     pub(crate) fn measure(workloads: &[StoredWorkload], manifests: &ManifestSet) -> Vec<Self> {
-        let mut found = Vec::new();
+        let mut namespaces = Vec::new();
         for (namespace, pods) in pods_by_namespace(workloads, manifests) {
             let added = pods.added(&Scopes::default());
             let mut quotas = Vec::new();
@@ -117,14 +120,14 @@ impl NamespaceMemory {
                 }
             }
             if added != Memory::default() || !quotas.is_empty() {
-                found.push(Self { namespace, added, quotas });
+                namespaces.push(Self { namespace, added, quotas });
             }
         }
-        found
+        namespaces
     }
 }
 
-/// The Pods of the namespaces that hold Redis workloads.
+/// Groups the Pods by namespace, for the namespaces that have Redis workloads.
 fn pods_by_namespace<'a>(
     workloads: &'a [StoredWorkload],
     manifests: &'a ManifestSet,
@@ -138,7 +141,8 @@ fn pods_by_namespace<'a>(
     if manifests.is_of_cluster() {
         return namespaces;
     }
-    // What manifests add up to counts where a quota does not say what it has given out.
+    // A quota in a manifest has no `status.used`, so its usage has to be summed from the other workloads in the
+    // manifests.
     let counted = Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.is_namesake());
     for object in counted.flat_map(|kind| manifests.of_kind(kind.name)) {
         let name = ObjectRef::of(object);
@@ -154,12 +158,12 @@ fn pods_by_namespace<'a>(
 }
 
 impl NamespacePods<'_> {
-    /// What its Redis workloads ask for more under the new policy, as far as these scopes count them.
+    /// Returns the memory that the proposed policy adds to the requests of the Redis Pods within these quota scopes.
     fn added(&self, scopes: &Scopes) -> Memory {
         self.redis.iter().fold(Memory::default(), |sum, pods| sum.plus(sum_added_memory(pods, scopes)))
     }
 
-    /// What all its Pods ask for under the old policy, as far as these scopes count them.
+    /// Returns the memory that all Pods within these quota scopes request under the current policy.
     fn requested(&self, scopes: &Scopes) -> Memory {
         let all = self.redis.iter().map(|pods| &pods.old).chain(&self.others);
         all.fold(Memory::default(), |sum, pods| sum.plus(Memory::requested_by(pods, scopes)))
@@ -167,35 +171,35 @@ impl NamespacePods<'_> {
 }
 
 impl Quota {
-    /// Nothing where it bounds no memory requests.
+    /// Reads a `ResourceQuota` and computes its remainder; `None` if it does not limit memory requests.
     fn read(quota: &Value, pods: &NamespacePods, manifests: &ManifestSet) -> Option<Self> {
         let ResourceQuota { name, scopes, bounds } = ResourceQuota::read(quota)?;
         let bound = bounds.into_iter().find(|bound| bound.counted == Counted::Requests)?;
         if bound.used.is_none() && manifests.is_of_cluster() {
-            // Not all Pods of a cluster are at hand, so nobody else can count them.
+            // Not all of a cluster's Pods have been read, so the usage can't be computed without the quota's status.
             return Some(Self { name, hard: bound.hard, left: Err(QuotaError::NotCounted) });
         }
-        let left = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
-        let left = left.map_err(QuotaError::Scope);
-        Some(Self { name, hard: bound.hard, left })
+        let remaining = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
+        let remaining = remaining.map_err(QuotaError::Scope);
+        Some(Self { name, hard: bound.hard, left: remaining })
     }
 }
 
 impl Remaining {
-    /// Why a Pod that names no `PriorityClass` is taken to have none.
+    /// The message that explains why a Pod without a `priorityClassName` is assumed to have no `PriorityClass`.
     pub(crate) const ASSUMPTION: &str = "no default one is among the manifests";
 
-    fn compute(hard: u64, used: Option<u64>, scopes: &Scopes, pods: &NamespacePods) -> Self {
-        let used_now = match used {
-            // What a cluster says that it has given out knows all nodes.
-            Some(used) => Memory { bytes: to_signed(used), each_node: 0 },
+    fn compute(hard_bytes: u64, used_bytes: Option<u64>, scopes: &Scopes, pods: &NamespacePods) -> Self {
+        let used_now = match used_bytes {
+            // The quota's `status.used` already includes the DaemonSet Pods of all nodes.
+            Some(used_bytes) => Memory { bytes: to_signed(used_bytes), each_node: 0 },
             None => pods.requested(scopes),
         };
         let after = used_now.plus(pods.added(scopes));
-        let others = pods.others.iter().filter(|_| used.is_none());
+        let others = pods.others.iter().filter(|_| used_bytes.is_none());
         let mut counted = pods.redis.iter().map(|pods| &pods.old).chain(others);
         Self {
-            bytes: to_signed(hard).saturating_sub(after.bytes),
+            bytes: to_signed(hard_bytes).saturating_sub(after.bytes),
             each_node: after.each_node,
             scopes: scopes.names(),
             assumes_no_default_class: counted.any(|pods| scopes.depend_on_default_class(pods)),
@@ -204,7 +208,7 @@ impl Remaining {
 }
 
 impl Memory {
-    /// What Pods ask for, as far as these scopes count them.
+    /// Returns the memory that these Pods request; zero if they are outside the quota scopes.
     fn requested_by(pods: &Pods, scopes: &Scopes) -> Self {
         if !scopes.count(pods) {
             return Self::default();
@@ -221,7 +225,8 @@ impl Memory {
     }
 }
 
-/// What Pods ask for more under the new policy; a policy may also make them count that did not.
+/// Returns the memory that the proposed policy adds to these Pods' requests. The policy may also move the Pods into a
+/// quota's scopes, and then their whole request is added.
 fn sum_added_memory(pods: &Change<Pods>, scopes: &Scopes) -> Memory {
     let old = Memory::requested_by(&pods.old, scopes);
     Memory::requested_by(&pods.new, scopes)
