@@ -1,8 +1,8 @@
-//! Checks and fixes Redis on Kubernetes: one engine behind an admission webhook, a cluster audit and commands for manifests.
+//! Checks and fixes Redis on Kubernetes. An admission webhook, a cluster audit and a CLI share one engine.
 //!
-//! Data flows one way: `kubernetes` and `redis` → `workload` → `rules` → `patch` and `policy` → `engine` → an entry point.
-//! The modules up to `engine` do no I/O. `docs/architecture.md` describes each, and `tests/it/architecture/` checks which
-//! module may import which.
+//! Data flows in one direction: `kubernetes` and `redis` → `workload` → `rules` → `patch` and `policy` → `engine` → an
+//! entry point. The modules up to `engine` do no I/O. `docs/architecture.md` describes each module, and
+//! `tests/it/architecture/` checks the imports between them.
 //!
 //! # Example
 //!
@@ -31,7 +31,7 @@
 //! assert_eq!(too_large.action, plimsoll::policy::Action::Deny);
 //! ```
 
-// Languages and basic terms.
+// These modules hold the parsers, interpreters and basic types.
 pub mod budget;
 mod cel;
 pub mod kubernetes;
@@ -41,28 +41,28 @@ pub mod redis;
 mod shell;
 pub mod yaml;
 
-// The model of a Redis workload.
+// These modules build the model of a Redis workload.
 mod operators;
 pub mod workload;
 
-// Findings, fixes and decisions. No module up to here does I/O.
+// These modules produce findings, fixes and decisions. Like the modules above, they do no I/O.
 mod diagnosis;
 pub mod engine;
 pub mod patch;
 pub mod policy;
 pub mod rules;
 
-// Input: files, the API server and running servers.
+// These modules read input from files, the API server and running Redis servers.
 pub mod cluster;
 mod live;
 mod manifests;
 mod trust;
 
-// Results and their formats.
+// These modules compute and format results.
 mod impact;
 pub mod report;
 
-// The webhook, and the work of each command.
+// These modules implement the webhook and the CLI's commands.
 pub mod admission;
 mod adopt;
 mod audit;
@@ -72,7 +72,7 @@ mod fix;
 mod sandbox;
 mod sizing;
 
-// The command line.
+// This module parses the command line and runs the command.
 pub mod cli;
 
 #[cfg(test)]

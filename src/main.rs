@@ -1,4 +1,4 @@
-//! The command. Everything is in the library; here are only the choices of a process.
+//! The `plimsoll` binary. It chooses the allocator and the TLS provider, and then calls the library.
 
 use std::process::ExitCode;
 
@@ -8,7 +8,7 @@ use mimalloc::MiMalloc;
 static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
-    // First thing: with a second provider linked by accident, rustls would otherwise panic at the first handshake.
+    // This must come first: if a second provider is linked by accident, rustls otherwise panics at the first handshake.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     plimsoll::cli::run()
 }

@@ -1,4 +1,4 @@
-//! Client-side TLS for API servers and Redis servers alike: the user's own authorities, and the client's certificate.
+//! Client-side TLS for API servers and Redis servers: the user's CA certificates, and the client certificate.
 
 use std::error::Error as StdError;
 use std::io;
@@ -13,7 +13,7 @@ use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, DigitallySignedStruct, Error, InconsistentKeys, RootCertStore, SignatureScheme};
 
-/// The part of a client's identity that can't be used.
+/// The reason why a TLS client certificate and its private key can't be used.
 #[derive(Debug)]
 pub(crate) enum IdentityError {
     Certificate,
@@ -21,9 +21,10 @@ pub(crate) enum IdentityError {
     Mismatch,
 }
 
-/// Pairs a client's certificate with its key, both in PEM. One that rustls can't parse, such as X.509 v1, is presented as it is.
-pub(crate) fn identity(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, IdentityError> {
-    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate).flatten().collect();
+/// Pairs a TLS client certificate with its private key. A certificate that rustls can't parse, such as X.509 v1, is
+/// still accepted, and is sent to the server unchanged.
+pub(crate) fn identity(certificate_pem: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, IdentityError> {
+    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate_pem).flatten().collect();
     if chain.is_empty() {
         return Err(IdentityError::Certificate);
     }
@@ -36,7 +37,7 @@ pub(crate) fn identity(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKe
     }
 }
 
-/// Says what to do about a server's certificate that other clients accept and rustls refuses.
+/// Returns advice for a server certificate that other TLS clients accept and rustls refuses; `None` for other errors.
 pub(crate) fn explain(error: &Error) -> Option<&'static str> {
     let Error::InvalidCertificate(CertificateError::Other(cause)) = error else { return None };
     // rustls does not export webpki's error type.
@@ -55,19 +56,20 @@ pub(crate) fn explain(error: &Error) -> Option<&'static str> {
 
 /// Finds the TLS error among the causes of an error.
 pub(crate) fn tls_cause<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
-    if let Some(found) = error.downcast_ref() {
-        return Some(found);
+    if let Some(tls_error) = error.downcast_ref() {
+        return Some(tls_error);
     }
-    // The `source` of an I/O error skips the error that it wraps.
+    // `io::Error::source` skips the wrapped error, so `get_ref` is needed to reach it.
     match error.downcast_ref::<io::Error>() {
         Some(wrapper) => tls_cause(wrapper.get_ref()?),
         None => tls_cause(error.source()?),
     }
 }
 
-/// Accepts certificates that one of the authorities issued, and the authorities themselves.
+/// A verifier that accepts server certificates issued by one of the trusted CAs, and the CA certificates themselves.
 ///
-/// `openssl req -x509` marks a self-signed certificate as an authority. Go and OpenSSL accept it from a server; webpki does not.
+/// `openssl req -x509` marks a self-signed certificate as a CA. Go and OpenSSL accept such a certificate from a server,
+/// but webpki does not.
 #[derive(Debug, Clone)]
 pub(crate) struct Verifier {
     issued: Arc<WebPkiServerVerifier>,
@@ -85,7 +87,7 @@ impl Verifier {
         Ok(Self { issued, authorities, checks_name: true })
     }
 
-    /// Returns one that takes these certificates whatever host they are for.
+    /// Returns a copy of this verifier that does not check the certificate's host name.
     pub(crate) fn for_any_name(&self) -> Self {
         Self { checks_name: false, ..self.clone() }
     }
@@ -107,7 +109,7 @@ impl ServerCertVerifier for Verifier {
         } else {
             self.issued.verify_server_cert(end_entity, intermediates, name, ocsp, now)
         };
-        // The chain is checked before the name.
+        // The chain is checked before the host name, so ignoring a name error can't hide a bad chain.
         match checked {
             Err(Error::InvalidCertificate(
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
@@ -157,7 +159,7 @@ mod tests {
 
     use super::*;
 
-    fn authority(last_year: i32) -> CertificateDer<'static> {
+    fn generate_ca_certificate(last_year: i32) -> CertificateDer<'static> {
         let mut params = CertificateParams::new(vec!["api.example".to_owned()]).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.not_after = date_time_ymd(last_year, 1, 1);
@@ -170,16 +172,16 @@ mod tests {
     }
 
     #[test]
-    fn an_authority_may_serve_under_its_own_name_while_it_is_valid() {
-        let (valid, expired) = (authority(2999), authority(2001));
+    fn accepts_an_unexpired_ca_certificate_for_its_own_host_name() {
+        let (valid, expired) = (generate_ca_certificate(2999), generate_ca_certificate(2001));
         assert_eq!(verify(&valid, &valid, "api.example"), Ok(()));
         assert!(verify(&valid, &valid, "other.example").is_err());
         assert_eq!(verify(&expired, &expired, "api.example"), Err(CertificateError::Expired.into()));
     }
 
     #[test]
-    fn another_authority_is_refused_with_advice() {
-        let error = verify(&authority(2999), &authority(2999), "api.example").unwrap_err();
+    fn rejects_an_untrusted_ca_certificate_with_advice() {
+        let error = verify(&generate_ca_certificate(2999), &generate_ca_certificate(2999), "api.example").unwrap_err();
         let wrapped = io::Error::other(io::Error::new(io::ErrorKind::InvalidData, error));
         assert!(tls_cause(&wrapped).and_then(explain).unwrap().contains("CA:FALSE"));
     }
