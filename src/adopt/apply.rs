@@ -208,7 +208,9 @@ impl Entry {
                 Ok(()) => self.changes.push(format!("set maxmemory {} on {}", size::directive(bytes), server.pod)),
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));
-                    unchanged.extend(planned.filter(|_| !error.may_have_written()));
+                    if !error.may_have_written() {
+                        unchanged.extend(planned);
+                    }
                     // Any error other than a refused `CONFIG` suggests that the other servers' measurements are stale
                     // too.
                     is_stopped = !error.is_refusal_of_config();

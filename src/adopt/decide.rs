@@ -196,7 +196,10 @@ fn find_oom_kill(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
         let is_refilling = server.sample.as_ref().is_ok_and(|sample| {
             sample.maxmemory == 0 && !sample.evicts_any_key() && sample.uptime_seconds < REFILL_SECONDS
         });
-        let Some(limit) = server.limit.filter(|_| server.restarts.is_down || is_refilling) else { continue };
+        if !server.restarts.is_down && !is_refilling {
+            continue;
+        }
+        let Some(limit) = server.limit else { continue };
         let reason = format!("{} was OOM-killed at {}", server.pod, Quantity::of_bytes(limit));
         return Some(advise_limit(subject, server, find_limit(subject, server, limit), &reason));
     }

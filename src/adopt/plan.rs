@@ -183,7 +183,10 @@ impl Entry {
             Outlook::Lost(_) => true,
             Outlook::Kept | Outlook::Unknown(_) => self.subject.workload.gitops.is_some(),
         };
-        let targets = self.decision.targets.iter().filter(|_| is_wanted && self.decision.step.fits());
+        if !is_wanted || !self.decision.step.fits() {
+            return Vec::new();
+        }
+        let targets = self.decision.targets.iter();
         targets.map(|(container, bytes)| self.subject.describe_fix(container, *bytes)).collect()
     }
 }

@@ -85,7 +85,10 @@ impl Plan {
                 page.wrapped(&format!("{label}: {line}"), 2)?;
             }
         }
-        for line in entry.lines_for_repository().iter().filter(|_| !self.is_undo) {
+        if self.is_undo {
+            return Ok(());
+        }
+        for line in entry.lines_for_repository() {
             let place =
                 entry.subject.workload.gitops.map_or("to keep it".to_owned(), |tool| format!("in Git ({tool})"));
             page.wrapped(&format!("{place}: {line}"), 2)?;

@@ -221,7 +221,10 @@ impl Crash<'_> {
     /// Returns the step that rebuilds a damaged nodes.conf from a peer's `CLUSTER NODES`. That output has the format of
     /// nodes.conf, so the node gets its ID, role and slots back.
     fn rebuild_nodes_file(&self) -> Option<Cure> {
-        let peer = self.peer.clone().filter(|_| *self.resource == self.workload.object)?;
+        if *self.resource != self.workload.object {
+            return None;
+        }
+        let peer = self.peer.clone()?;
         let configured = self.container.config.as_ref()?.directive("cluster-config-file");
         let file = configured.value().map_or("nodes.conf", |setting| setting.value.as_str());
         if file.starts_with('/') && !file.starts_with(self.container.storage.as_ref()?.directory.value()?.as_str()) {

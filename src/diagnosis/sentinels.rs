@@ -5,7 +5,7 @@ use super::history::have_one_history;
 use super::member::{Member, Response, name_all};
 use super::replication::{give_password, unite};
 use super::services::needs_sentinels;
-use super::sets::{ServerSet, Watch};
+use super::sets::{ExcessSentinels, ServerSet, Watch};
 use super::verdict::Diagnosis;
 use crate::kubernetes::shell_word;
 use crate::rules::Fault;
@@ -181,7 +181,10 @@ pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
     watches.retain(|watch| {
         !watch.has_flag("s_down") && !watch.text("runid").is_empty() && !watch.sentinel.answers.is_fresh()
     });
-    let first = *watches.first().filter(|_| !set.is_sharded())?;
+    if set.is_sharded() {
+        return None;
+    }
+    let first = *watches.first()?;
     let (wrong, truth, cure) = match set.masters().as_slice() {
         [master] if !master.answers.is_fresh() => {
             let wrong = watches.iter().find(|watch| !watch.names(master))?;
@@ -205,9 +208,9 @@ pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
 /// Diagnoses Sentinels that have merged with the Sentinels of another set. Each group then reconfigures the other's
 /// servers.
 pub(super) fn check_merged(set: &ServerSet) -> Option<Diagnosis> {
-    let (watch, usable, own) = set.find_foreign_sentinels()?;
+    let ExcessSentinels { watch, usable, expected } = set.find_foreign_sentinels()?;
     let message = format!(
-        "Sentinel on {} reaches {usable} Sentinels, of which only {own} belong to the set",
+        "Sentinel on {} reaches {usable} Sentinels, of which only {expected} belong to the set",
         watch.sentinel.name
     );
     let advice = "back up the master, since the others may replace its data; then give each set its own master name and password, and run SENTINEL RESET";

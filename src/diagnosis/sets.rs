@@ -29,6 +29,15 @@ pub(super) struct Watch<'a> {
     pub(super) fields: &'a Fields,
 }
 
+/// The evidence that a Sentinel reaches more Sentinels than belong to its set.
+pub(super) struct ExcessSentinels<'a> {
+    pub(super) watch: Watch<'a>,
+    /// The number of usable Sentinels that `SENTINEL CKQUORUM` reports.
+    pub(super) usable: u64,
+    /// The number of Sentinels that belong to the set.
+    pub(super) expected: u64,
+}
+
 pub(super) fn group<'a>(members: &[&'a Member]) -> Vec<ServerSet<'a>> {
     let mut sets: Vec<ServerSet> = Vec::new();
     let mut sentinels: BTreeMap<&ObjectRef, Vec<&Member>> = BTreeMap::new();
@@ -156,16 +165,16 @@ impl<'a> ServerSet<'a> {
     }
 
     /// Finds a Sentinel that reaches more Sentinels than belong to the set.
-    pub(super) fn find_foreign_sentinels(&self) -> Option<(Watch<'a>, u64, u64)> {
+    pub(super) fn find_foreign_sentinels(&self) -> Option<ExcessSentinels<'a>> {
         let youngest = self.sentinels.iter().map(|sentinel| sentinel.number("uptime_in_seconds")).min()?;
         let pods = u64::try_from(self.sentinels.len()).ok()?;
         for &watch in self.watches.iter().filter(|watch| watch.sentinel.shape.object.kind != LONE_SERVER) {
-            let own = pods.max(watch.sentinel.shape.sentinels);
+            let expected = pods.max(watch.sentinel.shape.sentinels);
             // The `CKQUORUM` reply begins like `OK 3 usable Sentinels`. The Sentinel of a replaced Pod is counted until
             // it is detected as down, so recently started sets are skipped.
             let usable = watch.text("ckquorum").split(' ').nth(1).and_then(|count| count.parse().ok()).unwrap_or(0);
-            if usable > own && youngest > watch.number("down-after-milliseconds") / 1000 + PING_SECONDS {
-                return Some((watch, usable, own));
+            if usable > expected && youngest > watch.number("down-after-milliseconds") / 1000 + PING_SECONDS {
+                return Some(ExcessSentinels { watch, usable, expected });
             }
         }
         None
