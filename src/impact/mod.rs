@@ -1,8 +1,8 @@
 //! Predicts which workloads another policy would deny, patch, restart or warn of, and the memory that it would add.
 //!
-//! The manifests count as stored already, as the old policy would have stored them. Each workload is asked about twice
-//! under either policy: created anew, and rolled out (its Pod template changed by somebody, as `kubectl rollout restart`
-//! does). No policy restarts anything by itself.
+//! The manifests count as already stored under the old policy. Each workload is simulated twice under each policy: as a
+//! create, and as a rollout (a change of its Pod template, as by `kubectl rollout restart`). A policy never restarts
+//! Pods by itself.
 
 mod change;
 mod creation;
@@ -27,14 +27,14 @@ pub(crate) use self::workload::WorkloadImpact;
 
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
 
-/// What another policy changes.
+/// The effects of replacing the current policy with another policy.
 #[derive(Debug)]
 pub(crate) struct Impact {
-    /// The names of the policies.
+    /// The names of the old and the new policy.
     pub(crate) policies: Change<String>,
-    /// How many Kubernetes objects were read.
+    /// The number of Kubernetes objects that were read.
     pub(crate) objects: usize,
-    /// `None` for manifests.
+    /// The part of the cluster that was read; `None` if the objects came from manifest files.
     pub(crate) scope: Option<ReadScope>,
     pub(crate) workloads: Vec<WorkloadImpact>,
     /// The namespaces whose memory requests change, or whose quota is known.
@@ -44,12 +44,12 @@ pub(crate) struct Impact {
 /// The part of a cluster that was read.
 #[derive(Debug)]
 pub(crate) struct ReadScope {
-    /// `None` for all namespaces.
+    /// The namespace that was read; `None` if all namespaces were read.
     pub(crate) namespace: Option<String>,
 }
 
 impl Impact {
-    /// Asks both policies about all workloads.
+    /// Simulates the admission of all workloads under the old and the new policy.
     pub(crate) fn measure(
         policies: &Change<NamedPolicies>,
         workloads: &[ManifestWorkload],

@@ -11,21 +11,21 @@ use crate::policy::{Installed, Mode, Policies, Target};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct NamespaceMode {
     pub(crate) namespace: String,
-    /// `None` if no installation could be read.
+    /// The namespace's effective mode; `None` if no installation of Plimsoll could be read.
     pub(crate) mode: Option<Mode>,
     /// The workloads that are denied under `enforce`, at their next rollout or if they are created anew.
     pub(crate) denied: BTreeSet<ObjectRef>,
 }
 
 impl NamespaceMode {
-    /// Lists the namespaces that are the keys of `denied`.
+    /// Returns the effective mode and the denied workloads of each namespace in `denied_by_namespace`.
     pub(crate) fn list(
         policies: &Policies,
         installed: Option<&Installed>,
-        denied: BTreeMap<String, BTreeSet<ObjectRef>>,
+        denied_by_namespace: BTreeMap<String, BTreeSet<ObjectRef>>,
     ) -> Vec<Self> {
-        let mut namespaces = Vec::with_capacity(denied.len());
-        for (namespace, denied) in denied {
+        let mut namespaces = Vec::with_capacity(denied_by_namespace.len());
+        for (namespace, denied) in denied_by_namespace {
             let cap = installed.and_then(|installed| installed.mode_in(policies.labels_of_namespace(&namespace)));
             let mode = cap.map(|cap| cap.min(policies.of(&Target::namespace(&namespace)).mode));
             namespaces.push(Self { namespace, mode, denied });

@@ -1,4 +1,4 @@
-//! The policies that are compared.
+//! The old or the new set of policies that `policy impact` compares.
 
 use std::sync::Arc;
 
@@ -9,42 +9,42 @@ use crate::engine::{Outcome, simulate_admission};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Policies, Reach, Target};
 
-/// How a cluster without Plimsoll is called.
+/// The policy name that is shown for a cluster without Plimsoll.
 pub(crate) const NO_POLICY: &str = "none";
 
-/// Policies under a name; nobody is asked where there are none.
+/// A set of policies with a display name. If `policies` is `None`, every object is admitted unchanged.
 pub(crate) struct NamedPolicies {
-    /// Such as `profile baseline`.
+    /// The display name, such as `profile baseline`.
     pub(crate) name: String,
     pub(crate) policies: Option<Policies>,
 }
 
 impl NamedPolicies {
-    /// With the labels of the Namespaces among the manifests.
+    /// Gives the policies the labels of the Namespace objects in `manifests`.
     pub(crate) fn with_namespaces_of(self, manifests: &ManifestSet) -> Self {
         let policies = self.policies.map(|policies| policies.with_namespaces(manifests.namespaces()));
         Self { name: self.name, policies }
     }
 
-    /// What becomes of `object`, created or updated from `old`.
+    /// Simulates the admission of `object`: an update if `old_object` is given, and otherwise a create.
     pub(crate) fn simulate(
         &self,
         workload: &ManifestWorkload,
         object: &Arc<Value>,
-        old: Option<&Arc<Value>>,
+        old_object: Option<&Arc<Value>>,
     ) -> Outcome {
         let surroundings = workload.manifests();
         let namespace = &workload.name().namespace;
         match self.policies.as_ref().filter(|policies| Reach::default().why_excluded(policies, namespace).is_none()) {
-            Some(policies) if old.is_none() => {
+            Some(policies) if old_object.is_none() => {
                 simulate_admission(policies, object, None, &FreshNamespace::new(surroundings, object))
             }
-            Some(policies) => simulate_admission(policies, object, old, surroundings),
+            Some(policies) => simulate_admission(policies, object, old_object, surroundings),
             None => Outcome { stored: Arc::clone(object), ..Outcome::default() },
         }
     }
 
-    /// The name of the policy that holds for a workload.
+    /// Returns the name of the policy that applies to `workload`.
     pub(crate) fn policy_for(&self, workload: &ManifestWorkload) -> String {
         let Some(policies) = &self.policies else { return NO_POLICY.to_owned() };
         policies.of(&Target::workload(&workload.workload, workload.object())).name.clone()

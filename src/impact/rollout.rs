@@ -1,4 +1,4 @@
-//! The next rollout of a workload: its Pod template changed by somebody, as `kubectl rollout restart` does.
+//! Simulates a workload's next rollout, that is, a change of its Pod template as by `kubectl rollout restart`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,17 +11,17 @@ use crate::kubernetes::capacity::take_out_uncounted;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
 use crate::policy::{Policies, Reach, Target};
 
-/// The next rollout of a workload.
+/// The predicted result of a workload's next rollout.
 pub(crate) struct Rollout {
-    /// The outcome of admission. Of the workload as it would be stored, only the fields are kept by which Pods are counted.
+    /// The outcome of admission. The stored workload in it keeps only the fields that are needed to count its Pods.
     pub(crate) outcome: Outcome,
-    /// The rules that it would fix too if the workload were annotated `plimsoll.dev/adopt`.
+    /// The further rules that the rollout would fix if the workload had the annotation `plimsoll.dev/adopt`.
     pub(crate) adoptable: Vec<String>,
     pub(crate) side_effects: SideEffects,
 }
 
-/// Simulates the next rollout of each workload as it is stored; `None` for a bare Pod, and for all components of a resource
-/// but the first.
+/// Simulates the next rollout of each stored workload. An entry is `None` for a bare Pod, and for all components of a
+/// resource but the first.
 pub(crate) fn next_rollouts(
     policies: &Policies,
     reach: &Reach,
@@ -30,14 +30,15 @@ pub(crate) fn next_rollouts(
     map_in_parallel(workloads, |workload| next_rollout(policies, reach, workload))
 }
 
-/// The rules that act on the creation of a workload.
+/// The rules that would deny or patch a workload if it were created anew.
 #[derive(Debug)]
 pub(crate) struct Creation {
     pub(crate) denied: BTreeSet<String>,
     pub(crate) patched: BTreeSet<String>,
 }
 
-/// Creates a stored workload anew, without the Pods and claims that it has; `None` if the webhook would not be asked.
+/// Simulates creating a stored workload anew, without its existing Pods and claims. Returns `None` if the webhook would
+/// not be called, and for all components of a resource but the first.
 pub(crate) fn simulate_creation(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Creation> {
     if !workload.is_first() || reach.why_excluded(policies, &workload.name().namespace).is_some() {
         return None;
@@ -64,11 +65,11 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
     let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
     let mut adoptable = outcome.take_rules_fixable_by_adoption(policies, policy, stored);
     if outcome.keeps_request {
-        // Quotas and autoscalers may withhold the raise too, which only a whole review shows.
-        let then =
+        // Quotas and autoscalers may also withhold the higher memory request, and only a full review shows that.
+        let adopted_outcome =
             simulation.simulate_request(&with_adopt_annotation(&restarted), Some(&with_adopt_annotation(stored)));
-        if then.denied.is_empty() {
-            adoptable = then.patched.difference(&outcome.patched).cloned().collect();
+        if adopted_outcome.denied.is_empty() {
+            adoptable = adopted_outcome.patched.difference(&outcome.patched).cloned().collect();
         }
     }
     let side_effects = SideEffects::between(stored, &outcome.stored);

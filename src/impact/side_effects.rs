@@ -1,4 +1,4 @@
-//! The changes of a rollout that no rule reports: values that Plimsoll takes back, or moves out of a plan.
+//! The changes of a rollout that no rule reports: owned values that Plimsoll removes, or moves out of a plan.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,12 +11,12 @@ use crate::patch::ownership::still_owned;
 use crate::patch::plan;
 use crate::patch::resource::FieldMark;
 
-/// The difference in Plimsoll's own values between two states of a workload.
+/// The difference in the owned values between two states of a workload.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SideEffects {
-    /// True if they move from a plan into the Pod template, which then differs from its manifest.
+    /// True if the owned values move from a plan into the Pod template, which then differs from its manifest.
     pub(crate) drifts: bool,
-    /// The names of those that are gone, such as `save`.
+    /// The names of the owned values that are removed, such as `save`.
     pub(crate) lost: BTreeSet<String>,
 }
 

@@ -1,4 +1,4 @@
-//! What differs between two policies: by rules for one workload, and in numbers for all.
+//! The differences between two policies: the changed rules of one workload, and the counts over all workloads.
 
 use std::collections::BTreeSet;
 
@@ -6,26 +6,27 @@ use super::change::Change;
 use super::workload::WorkloadImpact;
 use crate::engine::Outcome;
 
-/// How many workloads meet what they did not meet before.
+/// The numbers of workloads that the new policy denies, patches or warns about, unlike the old policy.
 #[derive(Debug, Default)]
 pub(crate) struct Summary {
     pub(crate) denied: usize,
     pub(crate) denied_at_rollout: usize,
     pub(crate) patched: usize,
-    /// Those whose Pods change at the next rollout.
+    /// The number of workloads whose Pods change at the next rollout.
     pub(crate) changed_at_rollout: usize,
     pub(crate) warned: usize,
-    /// Those whose plan moves into the Pod template.
+    /// The number of workloads whose owned values move from a plan into the Pod template.
     pub(crate) drifting: usize,
-    /// Those that lose a value of Plimsoll's.
+    /// The number of workloads that lose an owned value.
     pub(crate) losing_values: usize,
-    /// Those that the next rollout gives a maxmemory under the new policy, whatever the old one does.
+    /// The number of workloads that get a maxmemory at the next rollout under the new policy, regardless of the old
+    /// policy.
     pub(crate) given_maxmemory: usize,
-    /// Those that it leaves without.
+    /// The number of workloads that still lack a maxmemory after the next rollout under the new policy.
     pub(crate) left_without_maxmemory: usize,
 }
 
-/// The rules of the new outcome that the old one did not have, and those that are gone.
+/// The rules that act on a workload only under the new policy, and the rules that act only under the old policy.
 #[derive(Debug, Default)]
 pub(crate) struct RuleChanges<'a> {
     pub(crate) denied: Vec<&'a str>,
@@ -34,12 +35,11 @@ pub(crate) struct RuleChanges<'a> {
     pub(crate) no_longer_denied: Vec<&'a str>,
     pub(crate) no_longer_warned: Vec<&'a str>,
     pub(crate) no_longer_patched: Vec<&'a str>,
-    /// Whether the fixes of the new outcome alone do not settle.
+    /// True if the rounds of fixes reach a stable result under the old policy but not under the new policy.
     pub(crate) unsettled: bool,
 }
 
 impl Summary {
-    /// Counts.
     pub(crate) fn count(workloads: &[WorkloadImpact]) -> Self {
         let mut summary = Self::default();
         for workload in workloads {
@@ -63,7 +63,6 @@ impl Summary {
 }
 
 impl<'a> RuleChanges<'a> {
-    /// Compares the outcomes.
     pub(crate) fn between(outcomes: &'a Change<Outcome>) -> Self {
         let Change { old, new } = outcomes;
         Self {
@@ -71,7 +70,7 @@ impl<'a> RuleChanges<'a> {
             warned: subtract_rules(&new.warned, &[&old.warned]),
             patched: subtract_rules(&new.patched, &[&old.patched]),
             no_longer_denied: subtract_rules(&old.denied, &[&new.denied]),
-            // What is denied or fixed now needs no words about its warning.
+            // A rule that now denies or fixes the workload is not also reported as "no longer warned".
             no_longer_warned: subtract_rules(&old.warned, &[&new.warned, &new.denied, &new.patched]),
             no_longer_patched: subtract_rules(&old.patched, &[&new.patched]),
             unsettled: new.unsettled && !old.unsettled,
@@ -79,8 +78,8 @@ impl<'a> RuleChanges<'a> {
     }
 }
 
-/// The rules that none of the others holds.
-fn subtract_rules<'a>(rules: &'a BTreeSet<String>, others: &[&BTreeSet<String>]) -> Vec<&'a str> {
-    let rest = rules.iter().filter(|rule| !others.iter().any(|other| other.contains(*rule)));
+/// Returns the rules that are in none of `excluded_sets`.
+fn subtract_rules<'a>(rules: &'a BTreeSet<String>, excluded_sets: &[&BTreeSet<String>]) -> Vec<&'a str> {
+    let rest = rules.iter().filter(|rule| !excluded_sets.iter().any(|excluded| excluded.contains(*rule)));
     rest.map(String::as_str).collect()
 }

@@ -1,4 +1,4 @@
-//! What becomes of one workload under either policy: created anew, and rolled out.
+//! Simulates the create and the next rollout of one workload, under the old and the new policy.
 
 use std::sync::Arc;
 
@@ -10,24 +10,24 @@ use crate::engine::{Outcome, changed_paths, with_pod_restart_change};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::ManifestWorkload;
 
-/// What becomes of one workload.
+/// The admission outcomes of one workload under the old and the new policy.
 #[derive(Debug)]
 pub(crate) struct WorkloadImpact {
     pub(crate) object: ObjectRef,
-    /// The names of the policies that hold for it.
+    /// The names of the old and the new policy that apply to the workload.
     pub(crate) policy: Change<String>,
-    /// What happens when it is created anew.
+    /// The outcomes of creating the workload anew.
     pub(crate) create: Change<Outcome>,
-    /// What happens at its next rollout; nothing for a bare Pod.
+    /// The outcomes of the workload's next rollout; `None` for a bare Pod.
     pub(crate) rollout: Option<Change<Outcome>>,
 }
 
 impl WorkloadImpact {
-    /// Asks both policies about it.
     pub(crate) fn measure(policies: &Change<NamedPolicies>, workload: &ManifestWorkload) -> Self {
         let object = workload.resource();
         let create = policies.map(|policies| policies.simulate(workload, object, None));
-        // What a cluster has stored is stored as it is; a manifest as the old policy left it.
+        // An object from a cluster is already the stored one. For a manifest, use what the old policy would have
+        // stored.
         let is_stored = object.pointer("/metadata/uid").is_some();
         let stored = if is_stored { Arc::clone(object) } else { Arc::clone(&create.old.stored) };
         let restarted = with_pod_restart_change(object).map(Arc::new);
@@ -37,13 +37,13 @@ impl WorkloadImpact {
         Self { object: ObjectRef::of(object), policy, create, rollout }
     }
 
-    /// How it is stored under either policy once it is rolled out.
+    /// Returns the workload as each policy would store it after the next rollout, or after the create for a bare Pod.
     pub(crate) fn stored(&self) -> StoredWorkload {
         let outcomes = self.rollout.as_ref().unwrap_or(&self.create);
         StoredWorkload { object: self.object.clone(), stored: outcomes.map(|outcome| Arc::clone(&outcome.stored)) }
     }
 
-    /// What the next rollout of its Pods brings that it would not have brought under the old policy: JSON pointers.
+    /// Lists the JSON pointers under `/spec` at which the next rollout's result differs between the two policies.
     pub(crate) fn changed_paths(&self) -> Vec<String> {
         let Some(rollout) = &self.rollout else { return Vec::new() };
         let mut paths = changed_paths(&rollout.old.stored, &rollout.new.stored);
@@ -52,7 +52,7 @@ impl WorkloadImpact {
         paths
     }
 
-    /// Compares Plimsoll's own values after the next rollout under either policy.
+    /// Compares the owned values after the next rollout under the old and the new policy.
     pub(crate) fn side_effects(&self) -> SideEffects {
         match &self.rollout {
             Some(Change { old, new }) if new.denied.is_empty() => SideEffects::between(&old.stored, &new.stored),
@@ -60,23 +60,23 @@ impl WorkloadImpact {
         }
     }
 
-    /// A readable path: containers by name, and without the prefix that leads to the Pod template.
-    pub(crate) fn readable_path(&self, path: &str) -> String {
-        let short = path.strip_prefix("/spec/template/spec/").unwrap_or(path.trim_start_matches('/'));
-        let mut words: Vec<&str> = short.split('/').collect();
-        words.retain(|word| *word != "-"); // The end of a list, in a JSON patch.
-        if let [list, index, rest @ ..] = words.as_slice()
+    /// Formats a JSON pointer for users: it names containers by name, and drops the prefix of the Pod template.
+    pub(crate) fn readable_path(&self, json_pointer: &str) -> String {
+        let short = json_pointer.strip_prefix("/spec/template/spec/").unwrap_or(json_pointer.trim_start_matches('/'));
+        let mut segments: Vec<&str> = short.split('/').collect();
+        segments.retain(|segment| *segment != "-"); // In a JSON patch, `-` means the end of a list.
+        if let [list, index, rest @ ..] = segments.as_slice()
             && let Some(name) = self.element_name(list, index)
         {
             let element = format!("{} {name}", list.trim_end_matches('s'));
             return if rest.is_empty() { element } else { format!("{} of {element}", rest.join(".")) };
         }
-        words.join(".")
+        segments.join(".")
     }
 
-    /// The name of an element in a list of its Pods, such as a container.
-    fn element_name(&self, list: &str, index: &str) -> Option<&str> {
+    /// Returns the name of an item in a list of the Pod spec, such as the name of a container.
+    fn element_name(&self, list_key: &str, index: &str) -> Option<&str> {
         let object = &self.rollout.as_ref()?.new.stored;
-        object.pointer(&format!("/spec/template/spec/{list}/{index}/name"))?.as_str()
+        object.pointer(&format!("/spec/template/spec/{list_key}/{index}/name"))?.as_str()
     }
 }
