@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use rustls::ClientConfig;
 
-/// A password. It has no way to be printed.
+/// A password. The type has no `Display`, and its `Debug` output is redacted.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Password(String);
 
 impl Password {
-    /// Takes the first line of a file: editors end it, and no password does.
-    pub(crate) fn of_file(text: &str) -> Self {
-        Self(text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_owned())
+    /// Takes the first line of a file as the password, since editors add a final line break that is not part of it.
+    pub(crate) fn of_file(contents: &str) -> Self {
+        Self(contents.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_owned())
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {
@@ -36,7 +36,7 @@ impl fmt::Debug for Password {
 /// A user and its password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Login {
-    /// The ACL user; `None` for the default one.
+    /// The ACL user; `None` for the user `default`.
     pub(crate) user: Option<String>,
     pub(crate) password: Option<Password>,
 }
@@ -44,17 +44,17 @@ pub(crate) struct Login {
 /// The settings that all connections of a run share.
 #[derive(Debug, Clone)]
 pub(crate) struct Access {
-    /// `None` for plain connections.
+    /// The TLS configurations; `None` for connections without TLS.
     pub(crate) tls: Option<TlsAccess>,
-    /// The time for one server's connection and answers; `None` for no limit.
+    /// The time limit for connecting to one server and reading its replies; `None` for no limit.
     pub(crate) timeout: Option<Duration>,
 }
 
-/// TLS for connections to an address, and for port-forwards.
+/// The TLS client configurations for direct connections to an address, and for port-forwards.
 #[derive(Debug, Clone)]
 pub(crate) struct TlsAccess {
-    /// Verifies the authority and the host name.
+    /// The configuration that verifies both the CA and the host name of the server's certificate.
     pub(super) named: Arc<ClientConfig>,
-    /// Verifies the authority only: the API server identifies the Pod.
+    /// The configuration that verifies only the CA, since the API server already identifies the Pod.
     pub(super) forwarded: Arc<ClientConfig>,
 }

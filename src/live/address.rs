@@ -3,15 +3,15 @@
 use super::query::WorkloadQuery;
 use crate::kubernetes::ObjectRef;
 
-/// An address, and whose server is there.
+/// A server's address from `--live-address`, with the workload that the server belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ServerAddress {
-    /// `KIND/NAMESPACE/NAME`, `NAMESPACE/NAME` or a name alone; `None` for a standalone server.
+    /// The workload as `KIND/NAMESPACE/NAME`, `NAMESPACE/NAME` or `NAME`; `None` for a server outside any workload.
     pub(crate) workload: Option<String>,
     pub(crate) address: String,
 }
 
-/// Why an address belongs to no workload.
+/// The reason why a `--live-address` can't be assigned to exactly one workload.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AddressError {
     #[error("no audited Redis workload is called {0}; check the name, and that -n or -A covers its namespace")]
@@ -20,7 +20,7 @@ pub(crate) enum AddressError {
     Ambiguous(String),
 }
 
-/// Returns true for `HOST:PORT`, and false for a URL, which may hold a password.
+/// Returns true if `text` is `HOST:PORT`. A URL is rejected, since it may contain a password.
 pub(crate) fn is_host_and_port(text: &str) -> bool {
     let Some((host, port)) = text.rsplit_once(':') else { return false };
     !host.is_empty() && !host.contains(['/', '@', '=']) && port.parse::<u16>().is_ok()
@@ -37,19 +37,19 @@ impl ServerAddress {
         is_valid.then(|| Self { workload, address: address.to_owned() })
     }
 
-    /// Adds the address to the query of its workload. The name of an operator's resource stands for its first component, which
-    /// runs its servers. A standalone address is left alone.
+    /// Adds the address to the query of its workload. The name of an operator's resource selects the resource's first
+    /// component, which runs the servers. An address without a workload is not added to any query.
     ///
     /// # Errors
-    /// When no workload has that name, or several have.
+    /// Fails if no workload has the given name, or if several have it.
     pub(crate) fn assign(&self, queries: &mut [WorkloadQuery]) -> Result<(), AddressError> {
         let Some(name) = &self.workload else { return Ok(()) };
         let is_resource = |query: &WorkloadQuery| query.is_first && is_named(&query.shape.resource, name);
         let by_resource = queries.iter().any(is_resource);
-        let mut found = queries
+        let mut matching = queries
             .iter_mut()
             .filter(|query| if by_resource { is_resource(query) } else { is_named(&query.object, name) });
-        match (found.next(), found.next()) {
+        match (matching.next(), matching.next()) {
             (Some(query), None) => {
                 query.addresses.push(self.address.clone());
                 Ok(())
@@ -60,8 +60,8 @@ impl ServerAddress {
     }
 }
 
-fn is_named(object: &ObjectRef, name: &str) -> bool {
-    let mut parts = name.rsplit('/');
+fn is_named(object: &ObjectRef, qualified_name: &str) -> bool {
+    let mut parts = qualified_name.rsplit('/');
     parts.next() == Some(&object.name)
         && parts.next().is_none_or(|namespace| namespace == object.namespace)
         && parts.next().is_none_or(|kind| kind.eq_ignore_ascii_case(&object.kind))
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_may_say_whose_server_it_is() {
+    fn parses_an_address_with_an_optional_workload() {
         let parse = |text: &str| ServerAddress::parse(text).map(|parsed| (parsed.workload, parsed.address));
         assert_eq!(parse("localhost:6379"), Some((None, "localhost:6379".to_owned())));
         assert_eq!(parse("shop/cart=[::1]:6379"), Some((Some("shop/cart".to_owned()), "[::1]:6379".to_owned())));

@@ -1,4 +1,4 @@
-//! The commands that a server is sent, and its answers as data.
+//! Sends the read-only commands to one server, and parses the replies.
 
 use std::ops::RangeInclusive;
 
@@ -9,53 +9,54 @@ use super::session::Session;
 use crate::diagnosis::Address;
 use crate::workload::{Answers, Fields, SLOTS};
 
-/// Masters that a Sentinel is asked about.
+/// The maximum number of masters about which one Sentinel is queried.
 const MAX_MASTERS: usize = 100;
 
-/// All that one query has found out.
+/// The answers and errors from querying one server.
 #[derive(Default)]
 pub(super) struct Examination {
     pub(super) answers: Answers,
     pub(super) refusals: Vec<Refusal>,
-    /// The addresses that a Cluster node holds.
+    /// The addresses of the nodes in a Cluster node's reply to `CLUSTER SHARDS`.
     pub(super) peers: Vec<Address>,
-    /// The directives by which it announces another address than its own.
+    /// The directives, such as `replica-announce-ip`, with which the server announces an address other than its own.
     pub(super) announced: Fields,
     pub(super) needs_password: bool,
     /// True if the login came from a Secret that the server's own container names.
     pub(super) has_tried_own_secret: bool,
 }
 
-/// Asks a server or Sentinel. `directives` are those whose values are wanted. Refusals are returned with the answers.
+/// Queries a server or Sentinel, including the values of `directives`. The errors of single commands are returned in
+/// the result, together with the answers.
 ///
 /// # Errors
-/// When nothing is to be had of it.
+/// Fails if `INFO` fails, or on an error after which no command can succeed.
 pub(super) async fn ask_server(session: &mut Session<'_>, directives: &[String]) -> Result<Examination, Refusal> {
     let mut answers = Answers { info: read_info(&session.ask(Command::Info).await?), ..Answers::default() };
-    // Valkey may call it by another name.
+    // Valkey may report the mode as `server_mode`.
     let mode = answers.info.text("redis_mode").or(answers.info.text("server_mode")).unwrap_or_default().to_owned();
-    let (mut refused, mut peers) = (Vec::new(), Vec::new());
-    let asked = match mode.as_str() {
+    let (mut command_errors, mut peers) = (Vec::new(), Vec::new());
+    let mode_result = match mode.as_str() {
         "sentinel" => ask_sentinel(session, &mut answers).await,
         "cluster" => ask_cluster(session, &mut answers, &mut peers).await,
         _ => Ok(()),
     };
-    record_refusal(asked, &mut refused)?;
+    record_refusal(mode_result, &mut command_errors)?;
     let mut announced = Fields::default();
     if mode != "sentinel" {
-        record_refusal(ask_config(session, directives, &mut answers).await, &mut refused)?;
-        // A refusal of these leaves only the verdict unknown, and no fact of a rule.
-        let deciding = list_deciding_directives(session, &answers);
-        let _ = ask_config(session, &deciding, &mut answers).await;
+        record_refusal(ask_config(session, directives, &mut answers).await, &mut command_errors)?;
+        // An error here is ignored: only the diagnosis needs these directives, and no rule does.
+        let diagnosis_directives = list_deciding_directives(session, &answers);
+        let _ = ask_config(session, &diagnosis_directives, &mut answers).await;
         let pattern = if mode == "cluster" { "cluster-*" } else { "replica-announce-*" };
         announced = ask_announced(session, pattern).await;
-        // INFO tells of forks, which matter most: without the right to ask for more that is enough.
+        // `INFO` already reports forks, the most important pauses, so a refused `LATENCY LATEST` is ignored.
         answers.pauses =
             session.ask(Command::LatencyLatest).await.map(|events| read_pauses(&events)).unwrap_or_default();
     }
     Ok(Examination {
         answers,
-        refusals: refused,
+        refusals: command_errors,
         peers,
         announced,
         needs_password: session.has_logged_in,
@@ -81,11 +82,11 @@ fn list_deciding_directives(session: &Session<'_>, answers: &Answers) -> Vec<Str
     names.into_iter().filter(|name| answers.config.text(name).is_none()).map(str::to_owned).collect()
 }
 
-/// Goes on after what only one command was refused for.
-fn record_refusal(asked: Result<(), Refusal>, refused: &mut Vec<Refusal>) -> Result<(), Refusal> {
-    match asked {
-        Err(refusal) if refusal.is_final() => return Err(refusal),
-        Err(refusal) => refused.push(refusal),
+/// Adds an error that affects only one command to `command_errors`, and returns any other error.
+fn record_refusal(result: Result<(), Refusal>, command_errors: &mut Vec<Refusal>) -> Result<(), Refusal> {
+    match result {
+        Err(error) if error.is_final() => return Err(error),
+        Err(error) => command_errors.push(error),
         Ok(()) => {}
     }
     Ok(())
@@ -94,7 +95,7 @@ fn record_refusal(asked: Result<(), Refusal>, refused: &mut Vec<Refusal>) -> Res
 async fn ask_config(session: &mut Session<'_>, directives: &[String], answers: &mut Answers) -> Result<(), Refusal> {
     for name in directives {
         let reply = session.ask(Command::ConfigGet(name)).await?;
-        // A version that does not know the directive answers an empty list.
+        // A server version without this directive replies with an empty list.
         if let Some(value) = reply.get(name).and_then(Reply::text) {
             answers.config.insert(name, value.to_owned());
         }
@@ -102,9 +103,9 @@ async fn ask_config(session: &mut Session<'_>, directives: &[String], answers: &
     Ok(())
 }
 
-/// Asks for the addresses that a server announces. A refusal leaves them unknown, and affects no rule.
-async fn ask_announced(session: &mut Session<'_>, pattern: &str) -> Fields {
-    session.ask(Command::ConfigGet(pattern)).await.map(|reply| read_pairs(&reply)).unwrap_or_default()
+/// Queries the directives that match `directive_pattern`. An error leaves them unknown, which affects no rule.
+async fn ask_announced(session: &mut Session<'_>, directive_pattern: &str) -> Fields {
+    session.ask(Command::ConfigGet(directive_pattern)).await.map(|reply| read_pairs(&reply)).unwrap_or_default()
 }
 
 async fn ask_cluster(
@@ -113,9 +114,9 @@ async fn ask_cluster(
     peers: &mut Vec<Address>,
 ) -> Result<(), Refusal> {
     answers.cluster = read_info(&session.ask(Command::ClusterInfo).await?);
-    let is_whole = answers.cluster.number("cluster_slots_ok").is_none_or(|served| served >= u64::from(SLOTS));
-    // Redis 6 lacks the command: the finding then names no slots.
-    if !is_whole && let Ok(shards) = session.ask(Command::ClusterShards).await {
+    let serves_all_slots = answers.cluster.number("cluster_slots_ok").is_none_or(|served| served >= u64::from(SLOTS));
+    // Redis 6 has no `CLUSTER SHARDS`, so the finding then does not name the unserved slots.
+    if !serves_all_slots && let Ok(shards) = session.ask(Command::ClusterShards).await {
         answers.served_slots = Some(served_slots(&shards));
         for node in shards.list().iter().filter_map(|shard| shard.get("nodes")).flat_map(Reply::list) {
             let node = read_pairs(node);
@@ -132,7 +133,7 @@ async fn ask_sentinel(session: &mut Session<'_>, answers: &mut Answers) -> Resul
         let Some(name) = fields.text("name").map(str::to_owned) else { continue };
         let command = Command::SentinelCkquorum(&name);
         let verdict = match session.send(command).await? {
-            // This one error is a verdict; all others are refusals.
+            // A `NOQUORUM` error is a valid answer to `SENTINEL CKQUORUM`. Any other error reply is a failure.
             Reply::Error(verdict) if verdict.starts_with("NOQUORUM") => verdict,
             reply => session.accept(reply, command)?.text().unwrap_or_default().to_owned(),
         };
@@ -142,13 +143,13 @@ async fn ask_sentinel(session: &mut Session<'_>, answers: &mut Answers) -> Resul
     Ok(())
 }
 
-/// Lines of `name:value`.
+/// Parses a reply that consists of `name:value` lines, such as that of `INFO`.
 pub(super) fn read_info(reply: &Reply) -> Fields {
     let lines = reply.text().unwrap_or_default().lines();
     lines.filter_map(|line| line.split_once(':')).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// Events, each with when it came, how long it took and how long at most.
+/// Maps each event in a reply to `LATENCY LATEST` to its maximum latency.
 fn read_pauses(events: &Reply) -> Fields {
     let mut pauses = Fields::default();
     for event in events.list() {
@@ -159,7 +160,7 @@ fn read_pauses(events: &Reply) -> Fields {
     pauses
 }
 
-/// A flat list of names and values.
+/// Parses a flat list in which names and values alternate.
 fn read_pairs(reply: &Reply) -> Fields {
     let mut fields = Fields::default();
     for pair in reply.list().chunks_exact(2) {
@@ -171,11 +172,11 @@ fn read_pairs(reply: &Reply) -> Fields {
 }
 
 fn is_online_master(node: &Reply) -> bool {
-    let is = |name, value| node.get(name).and_then(Reply::text) == Some(value);
-    is("role", "master") && is("health", "online")
+    let has_value = |name, value| node.get(name).and_then(Reply::text) == Some(value);
+    has_value("role", "master") && has_value("health", "online")
 }
 
-/// The slots of shards with a master that is online.
+/// Returns the slot ranges of the shards whose master is online, from a reply to `CLUSTER SHARDS`.
 fn served_slots(shards: &Reply) -> Vec<RangeInclusive<u16>> {
     let mut served = Vec::new();
     for shard in shards.list() {
@@ -183,8 +184,8 @@ fn served_slots(shards: &Reply) -> Vec<RangeInclusive<u16>> {
             continue;
         }
         let slots = shard.get("slots").map_or(&[] as &[Reply], Reply::list);
-        for run in slots.chunks_exact(2) {
-            if let [Reply::Text(first), Reply::Text(last)] = run
+        for slot_range in slots.chunks_exact(2) {
+            if let [Reply::Text(first), Reply::Text(last)] = slot_range
                 && let (Ok(first), Ok(last)) = (first.parse(), last.parse())
             {
                 served.push(first..=last);

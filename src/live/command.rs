@@ -1,28 +1,29 @@
-//! All that a query sends to a running server. Nothing else can be: a session takes a [`Command`] and no text.
+//! The complete list of commands that a query can send to a running server. A session accepts only a
+//! [`ReadOnlyCommand`], never free text.
 
 use super::access::Password;
 
-/// A command that changes nothing.
+/// A Redis command that changes nothing on the server.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Command<'a> {
-    /// Who asks. Without a user it is the default one.
+    /// `AUTH`. Without a `user`, the command logs in as the user `default`.
     Auth {
         user: Option<&'a str>,
         password: &'a Password,
     },
     Info,
-    /// Directives by a name or a pattern. Those that hold passwords are never asked for.
+    /// `CONFIG GET` with a directive's name or a pattern. Directives that contain passwords are never requested.
     ConfigGet(&'a str),
     LatencyLatest,
     ClusterInfo,
     ClusterShards,
     SentinelMasters,
-    /// By the name of a master.
+    /// `SENTINEL CKQUORUM` with the name of a master.
     SentinelCkquorum(&'a str),
 }
 
 impl Command<'_> {
-    /// Its name, as `rename-command` and messages have it.
+    /// Returns the command's name, as it appears in `rename-command` and in messages.
     pub(super) fn name(&self) -> &'static str {
         match self {
             Self::Auth { .. } => "AUTH",
@@ -36,21 +37,21 @@ impl Command<'_> {
         }
     }
 
-    /// As it goes over the wire: an array of bulk strings.
+    /// Encodes the command in RESP, as an array of bulk strings.
     pub(super) fn to_bytes(self) -> Vec<u8> {
-        let mut words: Vec<&[u8]> = self.name().split(' ').map(str::as_bytes).collect();
+        let mut arguments: Vec<&[u8]> = self.name().split(' ').map(str::as_bytes).collect();
         match &self {
             Self::Auth { user, password } => {
-                words.extend(user.map(str::as_bytes));
-                words.push(password.as_bytes());
+                arguments.extend(user.map(str::as_bytes));
+                arguments.push(password.as_bytes());
             }
-            Self::ConfigGet(word) | Self::SentinelCkquorum(word) => words.push(word.as_bytes()),
+            Self::ConfigGet(argument) | Self::SentinelCkquorum(argument) => arguments.push(argument.as_bytes()),
             Self::Info | Self::LatencyLatest | Self::ClusterInfo | Self::ClusterShards | Self::SentinelMasters => {}
         }
-        let mut bytes = format!("*{}\r\n", words.len()).into_bytes();
-        for word in words {
-            bytes.extend_from_slice(format!("${}\r\n", word.len()).as_bytes());
-            bytes.extend_from_slice(word);
+        let mut bytes = format!("*{}\r\n", arguments.len()).into_bytes();
+        for argument in arguments {
+            bytes.extend_from_slice(format!("${}\r\n", argument.len()).as_bytes());
+            bytes.extend_from_slice(argument);
             bytes.extend_from_slice(b"\r\n");
         }
         bytes
@@ -61,9 +62,10 @@ impl Command<'_> {
 mod tests {
     use super::*;
 
-    /// Whoever adds a command reads here that it must change nothing; `tests/it/live` asks real servers whether it does.
+    /// A new command must be read-only and be added to this list. `tests/it/live` checks on real servers that it
+    /// changes nothing.
     #[test]
-    fn these_are_all_commands() {
+    fn encodes_each_allowed_command_and_hides_the_password() {
         let password = Password::from("secret".to_owned());
         let all = [
             Command::Auth { user: Some("auditor"), password: &password },

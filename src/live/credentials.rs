@@ -1,6 +1,6 @@
-//! The logins of a run, and which server gets which: the file of `--live-credentials`.
+//! Parses the file of `--live-credentials`, and selects the login for each server.
 //!
-//! No error quotes the file. A password may stand anywhere in a mistyped one, even as a key or a path.
+//! Error messages never quote the file, because a mistyped file may have a password anywhere, even as a key or a path.
 
 use std::io;
 use std::path::Path;
@@ -14,16 +14,16 @@ use crate::kubernetes::ObjectRef;
 
 const FIELDS: [&str; 7] = ["namespace", "workload", "container", "address", "user", "password", "passwordFile"];
 
-/// Reads a password file by the path that an entry gives.
+/// A function that reads the file named by an entry's `passwordFile`.
 type ReadFile<'a> = &'a dyn Fn(&Path) -> io::Result<Vec<u8>>;
 
-/// The logins of a run.
+/// The logins that an audit can use for the servers that it queries.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Credentials {
     entries: Vec<Entry>,
     /// The login of the servers that no entry matches.
     default: Login,
-    /// Whether a server that refuses its login gets the password from the Secret that its Pod names.
+    /// True if a server that rejects its login is retried with the password from the Secret that its Pod references.
     pub(crate) reads_secrets: bool,
 }
 
@@ -31,14 +31,14 @@ pub(crate) struct Credentials {
 #[derive(Debug, Clone)]
 struct Entry {
     namespace: Option<String>,
-    /// `NAME` or `KIND/NAME`.
+    /// The workload that the entry applies to, as `NAME` or `KIND/NAME`.
     workload: Option<String>,
     container: Option<String>,
     address: Option<String>,
     login: Login,
 }
 
-/// Why a credentials file can't be used.
+/// An error in a credentials file.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CredentialsError {
     #[error("the file is not UTF-8")]
@@ -53,7 +53,7 @@ pub(crate) enum CredentialsError {
     Entry(usize, EntryError),
 }
 
-/// Why one entry can't be used.
+/// An error in one entry of a credentials file.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EntryError {
     #[error("expected a mapping with the fields {}", FIELDS.join(", "))]
@@ -101,34 +101,34 @@ fn find_odd_blank(text: &str) -> Option<CredentialsError> {
 
 impl Credentials {
     /// Gives all servers the same login.
-    pub(crate) fn shared(default: Login) -> Self {
-        Self { entries: Vec::new(), default, reads_secrets: false }
+    pub(crate) fn shared(login: Login) -> Self {
+        Self { entries: Vec::new(), default: login, reads_secrets: false }
     }
 
-    /// Reads a credentials file. `default` is for the servers that it does not list.
+    /// Parses a credentials file. `default_login` is used for the servers that match no entry.
     ///
     /// # Errors
-    /// When the file is malformed, or a password file can't be read.
-    pub(crate) fn parse(bytes: &[u8], default: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
+    /// Fails if the file is malformed, or if a password file can't be read.
+    pub(crate) fn parse(bytes: &[u8], default_login: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
         let text = str::from_utf8(bytes).map_err(|_| CredentialsError::Encoding)?;
-        // Such a character may also be part of a password, so it only explains a file that is refused.
-        Self::parse_text(text, default, read_file).map_err(|error| find_odd_blank(text).unwrap_or(error))
+        // A tab or no-break space may be part of a password, so it is reported only if the file fails to parse.
+        Self::parse_text(text, default_login, read_file).map_err(|error| find_odd_blank(text).unwrap_or(error))
     }
 
-    fn parse_text(text: &str, default: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
+    fn parse_text(text: &str, default_login: Login, read_file: ReadFile) -> Result<Self, CredentialsError> {
         let file = serde_saphyr::from_str::<Value>(text);
-        let file = file.map_err(|error| CredentialsError::Syntax(error.location().map(|at| at.line())))?;
+        let file = file.map_err(|error| CredentialsError::Syntax(error.location().map(|location| location.line())))?;
         let servers = file.as_object().filter(|file| file.len() == 1).and_then(|file| file.get("servers")?.as_array());
         let mut entries = Vec::new();
         for (index, entry) in servers.ok_or(CredentialsError::Shape)?.iter().enumerate() {
             entries.push(Entry::parse(entry, read_file).map_err(|error| CredentialsError::Entry(index + 1, error))?);
         }
-        Ok(Self { entries, default, reads_secrets: false })
+        Ok(Self { entries, default: default_login, reads_secrets: false })
     }
 
     /// Returns the login of the first entry that matches a server. `address` is `None` for a port-forward.
-    pub(super) fn login_for(&self, query: &WorkloadQuery, container: &str, address: Option<&str>) -> &Login {
-        let entry = self.entries.iter().find(|entry| entry.matches(query, container, address));
+    pub(super) fn login_for(&self, query: &WorkloadQuery, container_name: &str, address: Option<&str>) -> &Login {
+        let entry = self.entries.iter().find(|entry| entry.matches(query, container_name, address));
         entry.map_or(&self.default, |entry| &entry.login)
     }
 
@@ -177,14 +177,14 @@ impl Entry {
         Ok(())
     }
 
-    fn matches(&self, query: &WorkloadQuery, container: &str, address: Option<&str>) -> bool {
+    fn matches(&self, query: &WorkloadQuery, container_name: &str, address: Option<&str>) -> bool {
         self.namespace.as_ref().is_none_or(|namespace| *namespace == query.object.namespace)
             && self
                 .workload
                 .as_ref()
                 .is_none_or(|name| is_named(&query.object, name) || is_named(&query.shape.resource, name))
-            && self.container.as_deref().is_none_or(|name| name == container)
-            && self.address.as_deref().is_none_or(|own| Some(own) == address)
+            && self.container.as_deref().is_none_or(|name| name == container_name)
+            && self.address.as_deref().is_none_or(|entry_address| Some(entry_address) == address)
     }
 }
 
@@ -195,18 +195,18 @@ fn is_named(object: &ObjectRef, name: &str) -> bool {
     }
 }
 
-/// Refuses numbers and booleans: YAML would turn the password `0123` into another one.
-fn read_text(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
-    match fields.get(name) {
+/// Reads a string field. Numbers and booleans are rejected, since YAML would change a password such as `0123`.
+fn read_text(fields: &Map<String, Value>, field_name: &'static str) -> Result<Option<String>, EntryError> {
+    match fields.get(field_name) {
         None => Ok(None),
         Some(Value::String(text)) if !text.is_empty() => Ok(Some(text.clone())),
-        Some(_) => Err(EntryError::NotText(name)),
+        Some(_) => Err(EntryError::NotText(field_name)),
     }
 }
 
-fn read_name(fields: &Map<String, Value>, name: &'static str) -> Result<Option<String>, EntryError> {
-    match read_text(fields, name)? {
-        Some(text) if text.contains('*') => Err(EntryError::Wildcard(name)),
+fn read_name(fields: &Map<String, Value>, field_name: &'static str) -> Result<Option<String>, EntryError> {
+    match read_text(fields, field_name)? {
+        Some(text) if text.contains('*') => Err(EntryError::Wildcard(field_name)),
         text => Ok(text),
     }
 }

@@ -1,4 +1,4 @@
-//! Turns the outcome of queries into the members that a diagnosis judges.
+//! Converts query results into the `Member`s (servers and Sentinels) that the diagnosis evaluates.
 
 use super::answers::Examination;
 use super::pods::RunningPod;
@@ -7,10 +7,10 @@ use super::refusal::Refusal;
 use super::route::{Route, host_of};
 use crate::diagnosis::{Block, Member, Response, Target};
 
-/// Missing Pods of one workload that are counted. `replicas` may be any number.
+/// The maximum number of missing servers that are added for one workload, since `replicas` may be arbitrarily large.
 const MAX_MISSING: u64 = 64;
 
-/// The place of a server in its workload.
+/// The workload, container and Pod that a queried server belongs to.
 #[derive(Clone, Copy)]
 pub(super) struct Seat<'a> {
     pub(super) query: &'a WorkloadQuery,
@@ -19,17 +19,17 @@ pub(super) struct Seat<'a> {
 }
 
 impl Seat<'_> {
-    pub(super) fn to_member(self, name: &str, route: &Route, examination: &Examination) -> Member {
-        let Examination { answers, refusals, peers, announced, needs_password, .. } = examination;
-        let response = self.classify(name, examination);
-        let current = self.pod.zip(self.container).and_then(|(pod, container)| pod.limit(&container.name));
+    pub(super) fn to_member(self, server_name: &str, route: &Route, query_result: &Examination) -> Member {
+        let Examination { answers, refusals, peers, announced, needs_password, .. } = query_result;
+        let response = self.classify(server_name, query_result);
+        let current_limit = self.pod.zip(self.container).and_then(|(pod, container)| pod.limit(&container.name));
         let is_sentinel = match answers.info.text("run_id") {
             Some(_) => answers.info.text("sentinel_masters").is_some(),
             None => self.container.is_some_and(|container| container.is_sentinel),
         };
         let mut target = self.find_target(route);
         target.has_expired_certificate = refusals.contains(&Refusal::CertificateExpired);
-        // Without a handshake, only the Pod tells whether there is a password.
+        // An expired certificate prevents the handshake, so only the Pod spec shows whether a password is needed.
         target.needs_password = *needs_password || (target.needs_password && target.has_expired_certificate);
         Member {
             is_sentinel,
@@ -38,11 +38,11 @@ impl Seat<'_> {
             announced: announced.clone(),
             target,
             pod: self.pod.map(|pod| pod.member.clone()),
-            limit: current.into_iter().chain(self.container.and_then(|container| container.limit)).min(),
+            limit: current_limit.into_iter().chain(self.container.and_then(|container| container.limit)).min(),
             certificate_file: self.container.and_then(|container| container.certificate_file.clone()),
             lacks_config: refusals.contains(&Refusal::UnknownCommand("CONFIG GET")),
-            is_silent: refusals.iter().any(|it| matches!(it, Refusal::ConnectionRefused(_) | Refusal::Late(_))),
-            ..Member::new(name.to_owned(), &self.query.shape, response)
+            is_silent: refusals.iter().any(|error| matches!(error, Refusal::ConnectionRefused(_) | Refusal::Late(_))),
+            ..Member::new(server_name.to_owned(), &self.query.shape, response)
         }
     }
 
@@ -59,39 +59,47 @@ impl Seat<'_> {
         }
     }
 
-    fn classify(self, name: &str, examination: &Examination) -> Response {
-        // The roles are known without the configuration.
-        let is_minor =
-            |refusal: &&Refusal| refusal.command().is_some_and(|it| ["CONFIG GET", "SENTINEL CKQUORUM"].contains(&it));
-        let Some(refusal) = examination.refusals.iter().find(|refusal| !is_minor(refusal)) else {
-            let info = &examination.answers.info;
+    fn classify(self, server_name: &str, query_result: &Examination) -> Response {
+        // A failed `CONFIG GET` or `SENTINEL CKQUORUM` is minor, since `INFO` already gives the server's role.
+        let is_minor = |refusal: &&Refusal| {
+            refusal.command().is_some_and(|command| ["CONFIG GET", "SENTINEL CKQUORUM"].contains(&command))
+        };
+        let Some(refusal) = query_result.refusals.iter().find(|refusal| !is_minor(refusal)) else {
+            let info = &query_result.answers.info;
             let has_role =
                 matches!(info.text("role"), Some("master" | "slave")) || info.text("sentinel_masters").is_some();
             if has_role && info.text("dragonfly_version").is_none() {
                 return Response::Answered;
             }
-            return Response::Unasked(format!("a Redis master, replica or Sentinel on {name}"));
+            return Response::Unasked(format!("a Redis master, replica or Sentinel on {server_name}"));
         };
-        // Under ACLs, the Secret may hold the password of a user whose name we do not know.
+        // With ACL users, the Secret may contain the password of a user whose name is unknown.
         let has_users = self.container.is_some_and(|container| container.has_users);
         match refusal {
             Refusal::Loading => Response::Blocked(Block::Loading),
             Refusal::Busy(command) => Response::Blocked(Block::Busy(command)),
             Refusal::OutOfConnections => Response::Blocked(Block::NoFreeConnection),
             Refusal::CertificateExpired => Response::Blocked(Block::CertificateExpired),
-            Refusal::WrongPassword if examination.has_tried_own_secret && !has_users => {
+            Refusal::WrongPassword if query_result.has_tried_own_secret && !has_users => {
                 Response::Blocked(Block::PasswordRefused)
             }
-            _ if self.pod.zip(self.container).is_some_and(|(pod, it)| pod.restarts(&it.name).is_down) => Response::Down,
-            _ => Response::Unasked(refusal.requirement(name)),
+            _ if self.pod.zip(self.container).is_some_and(|(pod, container)| pod.restarts(&container.name).is_down) => {
+                Response::Down
+            }
+            _ => Response::Unasked(refusal.requirement(server_name)),
         }
     }
 }
 
-/// Drops the servers that were reached twice, and adds those that a workload should have and that nobody asked.
-pub(super) fn complete(query: &WorkloadQuery, asked: Vec<Member>, missing: &Response) -> Vec<Member> {
+/// Removes the servers that were reached twice, and adds a member with `response_if_missing` for each server that the
+/// workload should have but that was not queried.
+pub(super) fn complete(
+    query: &WorkloadQuery,
+    queried_members: Vec<Member>,
+    response_if_missing: &Response,
+) -> Vec<Member> {
     let mut members: Vec<Member> = Vec::new();
-    for member in asked {
+    for member in queried_members {
         let id = member.text("run_id");
         members.retain(|known| id.is_empty() || known.text("run_id") != id);
         members.push(member);
@@ -103,7 +111,8 @@ pub(super) fn complete(query: &WorkloadQuery, asked: Vec<Member>, missing: &Resp
         let present = members.iter().filter(|member| member.is_sentinel == is_sentinel).count();
         let [in_pod, present] = [in_pod, present].map(|count| u64::try_from(count).unwrap_or(u64::MAX));
         for _ in 0..pods.saturating_mul(in_pod).saturating_sub(present).min(MAX_MISSING) {
-            members.push(Member { is_sentinel, ..Member::new(name.clone(), &query.shape, missing.clone()) });
+            members
+                .push(Member { is_sentinel, ..Member::new(name.clone(), &query.shape, response_if_missing.clone()) });
         }
     }
     if members.is_empty() && query.expects_pods {

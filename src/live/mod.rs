@@ -1,8 +1,8 @@
-//! Queries running servers, through the API server's port-forward to their Pods or at an address. Their answers become data
-//! of the model.
+//! Queries running servers, through a port-forward to their Pods or directly at an address, and adds their answers to
+//! the model.
 //!
-//! Only the read-only commands of one table (`command.rs`) are sent. A server that hangs, lies or refuses costs no more than
-//! its deadline, and is reported as an unknown fact.
+//! Only the read-only commands in `command.rs` are sent. A server that hangs, sends invalid replies or refuses the
+//! query delays the run by at most its timeout, and is reported as an unknown fact.
 
 mod access;
 mod address;

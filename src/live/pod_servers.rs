@@ -1,4 +1,4 @@
-//! The servers in the Pods of workloads, each with its own answers and a way back to it.
+//! Queries the servers in the Pods of workloads, and keeps the endpoint of each server for a later connection.
 
 use futures_util::{StreamExt as _, stream};
 
@@ -20,7 +20,7 @@ pub(crate) struct PodServer {
     pub(crate) contact: Contact,
 }
 
-/// The way to a server in a Pod, and its login.
+/// The Pod, port and login that are needed to connect to one server.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Contact {
     namespace: String,
@@ -41,20 +41,20 @@ impl Survey {
     /// Queries the running Pods, and returns the servers of each query in the same order.
     ///
     /// # Errors
-    /// When the Pods can't be listed.
+    /// Fails if the Pods can't be listed.
     pub(crate) async fn ask_pods(&self, queries: &[WorkloadQuery]) -> Result<Vec<Vec<PodServer>>, ReadError> {
         let pods = self.list_pods(queries).await?;
-        let mut questions = Vec::new();
+        let mut pending_queries = Vec::new();
         for (index, query) in queries.iter().enumerate() {
             for pod in pods.of(index) {
                 for container in &query.containers {
-                    questions.push(async move { (index, self.ask_pod(query, pod, container).await) });
+                    pending_queries.push(async move { (index, self.ask_pod(query, pod, container).await) });
                 }
             }
         }
         let mut answers: Vec<_> =
-            stream::iter(questions).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
-        answers.sort_by_key(|(place, _)| *place);
+            stream::iter(pending_queries).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
+        answers.sort_by_key(|(position, _)| *position);
         let mut servers: Vec<Vec<PodServer>> = queries.iter().map(|_| Vec::new()).collect();
         for (_, (index, server)) in answers {
             if let Some(servers) = servers.get_mut(index) {
@@ -64,12 +64,12 @@ impl Survey {
         Ok(servers)
     }
 
-    /// Connects to a server again, logs in, and asks for its `INFO`.
+    /// Reconnects to a server, logs in, and reads the server's `INFO`.
     ///
     /// # Errors
-    /// When it does not answer that.
-    pub(crate) async fn open(&self, contact: &Contact) -> Result<OpenServer, Refusal> {
-        self.asker.open(&contact.to_ask(&[])).await
+    /// Fails if the connection, the login or `INFO` fails.
+    pub(crate) async fn open(&self, endpoint: &Contact) -> Result<OpenServer, Refusal> {
+        self.asker.open(&endpoint.to_ask(&[])).await
     }
 
     async fn ask_pod(&self, query: &WorkloadQuery, pod: &RunningPod, container: &ContainerQuery) -> PodServer {

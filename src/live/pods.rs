@@ -10,13 +10,13 @@ use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::diagnosis::MemberPod;
 use crate::kubernetes::{Kind, ObjectRef, Quantity, controller, list, owning_workloads, plain, text};
 
-/// A Pod that runs.
+/// The details of a running Pod that are needed to query its servers.
 pub(super) struct RunningPod {
     pub(super) name: ObjectRef,
-    /// The memory limits of its containers in bytes.
+    /// The memory limit of each container in bytes, by container name.
     limits: BTreeMap<String, u64>,
     restarts: BTreeMap<String, Restarts>,
-    /// For each server and Sentinel, the keys that may hold its password.
+    /// The Secret keys that may contain the password of each server and Sentinel, by container name.
     password_keys: BTreeMap<String, Vec<SecretKey>>,
     own_logins: BTreeMap<String, OwnLogin>,
     pub(super) member: MemberPod,
@@ -26,9 +26,9 @@ pub(super) struct RunningPod {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Restarts {
     pub(crate) count: u64,
-    /// True if it has ended, or waits for its start.
+    /// True if the container is terminated or waiting to start.
     pub(crate) is_down: bool,
-    /// True if it was OOM-killed when it last ended.
+    /// True if the container's last termination was an OOM kill.
     pub(crate) was_oom_killed: bool,
 }
 
@@ -37,10 +37,10 @@ pub(crate) struct Restarts {
 pub(super) struct RunningPods(BTreeMap<usize, Vec<RunningPod>>);
 
 impl RunningPods {
-    /// Lists them, and keeps nothing of other Pods.
+    /// Lists the running Pods of the workloads in `queries`. All other Pods are discarded.
     ///
     /// # Errors
-    /// When the Pods can't be listed.
+    /// Fails if the Pods can't be listed.
     pub(super) async fn list(reader: &ClusterReader, queries: &[WorkloadQuery]) -> Result<Self, ReadError> {
         let names = index_names(queries);
         let mut pods = Self::default();
@@ -54,16 +54,16 @@ impl RunningPods {
         Ok(pods)
     }
 
-    pub(super) fn of_saved(saved: &[&Value], queries: &[WorkloadQuery]) -> Self {
+    pub(super) fn of_saved(dumped_pods: &[&Value], queries: &[WorkloadQuery]) -> Self {
         let (names, mut pods) = (index_names(queries), Self::default());
-        for (index, pod) in saved.iter().filter_map(|pod| read_running(pod, &names, queries)) {
+        for (index, pod) in dumped_pods.iter().filter_map(|pod| read_running(pod, &names, queries)) {
             pods.0.entry(index).or_default().push(pod);
         }
         pods
     }
 
-    pub(super) fn of(&self, query: usize) -> &[RunningPod] {
-        self.0.get(&query).map(Vec::as_slice).unwrap_or_default()
+    pub(super) fn of(&self, query_index: usize) -> &[RunningPod] {
+        self.0.get(&query_index).map(Vec::as_slice).unwrap_or_default()
     }
 }
 
@@ -76,17 +76,18 @@ fn index_names(queries: &[WorkloadQuery]) -> BTreeMap<ObjectRef, usize> {
     names
 }
 
-/// Reads a running Pod of one of these workloads, with the index of its workload. A terminating Pod is left out.
+/// Reads a Pod and returns it with the index of its workload's query; `None` if the Pod is not running, is terminating
+/// or belongs to no workload in `query_indexes`.
 fn read_running(
     pod: &Value,
-    names: &BTreeMap<ObjectRef, usize>,
+    query_indexes: &BTreeMap<ObjectRef, usize>,
     queries: &[WorkloadQuery],
 ) -> Option<(usize, RunningPod)> {
     if text(pod, "/status/phase") != "Running" || !text(pod, "/metadata/deletionTimestamp").is_empty() {
         return None;
     }
     let workloads = controller(pod).map_or_else(|| vec![ObjectRef::of(pod)], |owner| owning_workloads(&owner));
-    let index = *workloads.iter().find_map(|workload| names.get(workload))?;
+    let index = *workloads.iter().find_map(|workload| query_indexes.get(workload))?;
     let mut running = RunningPod::read(pod);
     for container in queries.get(index).iter().flat_map(|query| &query.containers) {
         let keys = find_password_keys(pod, &container.name, container.is_sentinel);
@@ -96,16 +97,16 @@ fn read_running(
     Some((index, running))
 }
 
-/// Returns the namespace of all of these; empty if there are several.
-fn common_namespace<'a>(mut names: impl Iterator<Item = &'a ObjectRef>) -> String {
-    let first = names.next().map_or("", |name| name.namespace.as_str());
-    if names.all(|name| name.namespace == first) { first.to_owned() } else { String::new() }
+/// Returns the namespace that all `objects` share; an empty string if they are in several namespaces.
+fn common_namespace<'a>(mut objects: impl Iterator<Item = &'a ObjectRef>) -> String {
+    let first = objects.next().map_or("", |object| object.namespace.as_str());
+    if objects.all(|object| object.namespace == first) { first.to_owned() } else { String::new() }
 }
 
 impl RunningPod {
     fn read(pod: &Value) -> Self {
         let mut limits = BTreeMap::new();
-        // The status wins over the spec: a resize may be pending.
+        // The limit in the status overrides the limit in the spec, since an in-place resize may be pending.
         for at in ["/spec/containers", "/status/containerStatuses"] {
             for container in list(pod, at) {
                 let limit = container.pointer("/resources/limits/memory").map(plain);
@@ -124,7 +125,7 @@ impl RunningPod {
             labels: pod["metadata"]["labels"].as_object().cloned().unwrap_or_default(),
             is_ready: !list(pod, "/status/conditions")
                 .iter()
-                .any(|it| it["type"] == "Ready" && it["status"] == "False"),
+                .any(|condition| condition["type"] == "Ready" && condition["status"] == "False"),
         };
         Self {
             name: ObjectRef::of(pod),
@@ -136,26 +137,26 @@ impl RunningPod {
         }
     }
 
-    pub(super) fn own_login(&self, container: &str) -> OwnLogin {
-        self.own_logins.get(container).cloned().unwrap_or_default()
+    pub(super) fn own_login(&self, container_name: &str) -> OwnLogin {
+        self.own_logins.get(container_name).cloned().unwrap_or_default()
     }
 
-    pub(super) fn restarts(&self, container: &str) -> Restarts {
-        self.restarts.get(container).copied().unwrap_or_default()
+    pub(super) fn restarts(&self, container_name: &str) -> Restarts {
+        self.restarts.get(container_name).copied().unwrap_or_default()
     }
 
-    pub(super) fn password_keys(&self, container: &str) -> &[SecretKey] {
-        self.password_keys.get(container).map(Vec::as_slice).unwrap_or_default()
+    pub(super) fn password_keys(&self, container_name: &str) -> &[SecretKey] {
+        self.password_keys.get(container_name).map(Vec::as_slice).unwrap_or_default()
     }
 
-    pub(super) fn limit(&self, container: &str) -> Option<u64> {
-        self.limits.get(container).copied()
+    pub(super) fn limit(&self, container_name: &str) -> Option<u64> {
+        self.limits.get(container_name).copied()
     }
 
-    /// Returns a container's limit if it is the same in all Pods: any of them may be behind an address.
-    pub(super) fn common_limit(pods: &[Self], container: &str) -> Option<u64> {
-        let limit = pods.first()?.limit(container)?;
-        pods.iter().all(|pod| pod.limit(container) == Some(limit)).then_some(limit)
+    /// Returns a container's memory limit if it is the same in all Pods, since an address may lead to any of the Pods.
+    pub(super) fn common_limit(pods: &[Self], container_name: &str) -> Option<u64> {
+        let limit = pods.first()?.limit(container_name)?;
+        pods.iter().all(|pod| pod.limit(container_name) == Some(limit)).then_some(limit)
     }
 }
 
@@ -177,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pod_belongs_to_its_controller_or_to_a_deployment() {
+    fn maps_a_pod_to_its_owning_workload() {
         let workloads = [("sts", "cache"), ("deploy", "cache"), ("rs", "by-hand"), ("ro", "cart"), ("po", "a")];
         let mut names = BTreeMap::new();
         for (index, (kind, name)) in workloads.into_iter().enumerate() {
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_server_at_an_address_has_the_limit_of_all_its_pods() {
+    fn returns_a_memory_limit_only_if_all_pods_agree() {
         let limit_behind = |limits: &[&str]| {
             let pod =
                 |limit| json!({"spec": {"containers": [{"name": "a", "resources": {"limits": {"memory": limit}}}]}});
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_limit_of_the_kubelet_wins() {
+    fn prefers_the_limit_in_the_container_status_to_the_spec() {
         let container = |limit: &str| json!([{"name": "redis", "resources": {"limits": {"memory": limit}}}]);
         let pod = json!({"spec": {"containers": container("1Gi")}, "status": {"containerStatuses": container("2Gi")}});
         assert_eq!(RunningPod::read(&pod).limits["redis"], 2 << 30);

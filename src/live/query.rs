@@ -1,4 +1,4 @@
-//! The questions for the servers of one workload, and their answers.
+//! The data that is needed to query the servers of one workload, and the servers' answers.
 
 use std::sync::Arc;
 
@@ -11,26 +11,26 @@ use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
 
-/// Everything that querying a workload's servers requires. It is small, so the continuous audit keeps it.
+/// The data that is needed to query a workload's servers. The struct is small, so the continuous audit keeps it.
 #[derive(Debug, Clone)]
 pub(crate) struct WorkloadQuery {
     pub(crate) object: ObjectRef,
     pub(crate) shape: Arc<Shape>,
-    /// The UID of the object that gets its Events; empty outside the continuous audit.
+    /// The UID of the object to which the workload's Events are attached; empty outside the continuous audit.
     pub(crate) uid: String,
-    /// False for all components of a resource but the first.
+    /// True for a plain workload and for the first component of an operator's resource.
     pub(super) is_first: bool,
-    /// The Rollout that runs the template of this Deployment.
+    /// The Argo Rollout that references this Deployment's Pod template.
     pub(super) rollout: Option<ObjectRef>,
-    /// False if it is scaled to zero.
+    /// False if the workload is scaled to zero.
     pub(super) expects_pods: bool,
-    /// Its servers and Sentinels.
+    /// The workload's server and Sentinel containers.
     pub(super) containers: Vec<ContainerQuery>,
-    /// The addresses that the user gave for it.
+    /// The addresses that the user gave for the workload with `--live-address`.
     pub(super) addresses: Vec<String>,
 }
 
-/// The questions for one container.
+/// The ports, directives and other settings that are needed to query the server in one container.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct ContainerQuery {
@@ -39,18 +39,18 @@ pub(super) struct ContainerQuery {
     /// The port for a connection without TLS.
     pub(super) port: u16,
     pub(super) tls_port: u16,
-    /// The directives to compare with the configuration.
+    /// The directives whose values on the running server are compared with the declared configuration.
     pub(super) directives: Vec<String>,
     pub(super) limit: Option<u64>,
     pub(super) certificate_file: Option<String>,
     key_file: Option<String>,
     has_tls: bool,
-    /// True if it listens on no TCP port.
+    /// True if the server listens on no TCP port.
     pub(super) is_portless: bool,
     directory: Option<String>,
-    /// True if its configuration defines ACL users.
+    /// True if the server's configuration defines ACL users.
     pub(super) has_users: bool,
-    /// The name of its command-line client.
+    /// The name of the image's command-line client, such as `redis-cli`.
     client: String,
 }
 
@@ -58,7 +58,7 @@ pub(super) struct ContainerQuery {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Observation {
     pub(super) servers: Vec<LiveServer>,
-    /// The input that each failed query required.
+    /// A description of the missing input of each failed query, such as a password.
     pub(super) missing: Vec<String>,
 }
 
@@ -100,13 +100,14 @@ impl WorkloadQuery {
         Self { is_first, ..self }
     }
 
-    /// Returns the way to the server of a Pod that was made from this template.
-    pub(crate) fn find_server_in(&self, pod: &ObjectRef, template: &Value) -> Option<Target> {
+    /// Returns the details for running `redis-cli` against the server in `pod`; `None` if the workload has only
+    /// Sentinels.
+    pub(crate) fn find_server_in(&self, pod: &ObjectRef, pod_template: &Value) -> Option<Target> {
         let server = self.containers.iter().find(|container| !container.is_sentinel)?;
-        Some(server.target_in(pod, server.port, OwnLogin::find(template, &server.name, server.is_sentinel)))
+        Some(server.target_in(pod, server.port, OwnLogin::find(pod_template, &server.name, server.is_sentinel)))
     }
 
-    /// Leaves out the Sentinels, and asks the servers for this directive alone.
+    /// Removes the Sentinels from the query, and makes `directive` the only directive that the servers are queried for.
     pub(crate) fn of_servers(mut self, directive: &str) -> Self {
         self.containers.retain(|container| !container.is_sentinel);
         for container in &mut self.containers {
@@ -119,7 +120,7 @@ impl WorkloadQuery {
 impl ContainerQuery {
     fn new(scene: &Scene, container: &Container) -> Self {
         let is_sentinel = container.role == Role::Sentinel;
-        // The scene also knows the variables that Bitnami's images take their ports from.
+        // The scene also reads the environment variables from which Bitnami's images take their ports.
         let auth = scene.auth(container);
         let plain = auth.port.number().or_else(|| configured_port(container, "port"));
         let tls = auth.tls_port.number().or_else(|| configured_port(container, "tls-port"));
@@ -145,7 +146,7 @@ impl ContainerQuery {
     pub(super) fn target_in(&self, pod: &ObjectRef, port: u16, login: OwnLogin) -> Target {
         let mut options = Vec::new();
         if self.has_tls && port == self.tls_port {
-            // The connection stays inside the Pod, and the certificate may be the fault.
+            // `--insecure` is acceptable: the connection stays inside the Pod, and a bad certificate may be the fault.
             options.extend(["--tls", "--insecure"]);
             if let (Some(certificate), Some(key)) = (&self.certificate_file, &self.key_file) {
                 options.extend(["--cert", certificate, "--key", key]);
@@ -166,32 +167,33 @@ impl ContainerQuery {
     }
 }
 
-fn configured(container: &Container, name: &str) -> Option<String> {
-    match container.config.as_ref()?.directive(name) {
+fn configured(container: &Container, directive: &str) -> Option<String> {
+    match container.config.as_ref()?.directive(directive) {
         Fact::Set(setting) => Some(setting.value),
         _ => None,
     }
 }
 
-fn configured_port(container: &Container, name: &str) -> Option<u16> {
-    configured(container, name)?.parse().ok().filter(|port| *port > 0)
+fn configured_port(container: &Container, directive: &str) -> Option<u16> {
+    configured(container, directive)?.parse().ok().filter(|port| *port > 0)
 }
 
-fn configured_path(container: &Container, name: &str) -> Option<String> {
-    configured(container, name).filter(|path| path.starts_with('/') && !has_placeholder(path.as_bytes()))
+fn configured_path(container: &Container, directive: &str) -> Option<String> {
+    configured(container, directive).filter(|path| path.starts_with('/') && !has_placeholder(path.as_bytes()))
 }
 
-/// Returns the `containerPort` that is named after Redis, for a server whose configuration can't be read.
-fn declared_port(container: &Value, usual: u16) -> u16 {
+/// Returns the `containerPort` with a Redis-like name, or else `default_port`. This is the fallback if the server's
+/// configuration can't be read.
+fn declared_port(container: &Value, default_port: u16) -> u16 {
     let names = ["redis", "tcp-redis", "valkey", "sentinel", "redis-sentinel"];
     let named = list(container, "/ports").iter().find(|port| names.contains(&text(port, "/name")));
-    named.and_then(|port| u16::try_from(port.get("containerPort")?.as_u64()?).ok()).unwrap_or(usual)
+    named.and_then(|port| u16::try_from(port.get("containerPort")?.as_u64()?).ok()).unwrap_or(default_port)
 }
 
 impl Observation {
-    /// Puts the answers into the model.
+    /// Adds the servers' answers and the missing inputs to the model.
     pub(crate) fn add_to(self, workload: &mut Workload) {
-        // Dragonfly gives its INFO Redis' names, but has its own allocator, snapshots and flags.
+        // Dragonfly's `INFO` uses the field names of Redis, but its allocator, snapshots and flags differ.
         let is_dragonfly = self.servers.iter().any(|server| server.answers.info.text("dragonfly_version").is_some());
         if is_dragonfly || workload.is_dragonfly() {
             let needs = Needs::thing("a Redis server: the rules on running servers do not hold for Dragonfly");

@@ -1,39 +1,39 @@
-//! Why a server could not be queried, or not for everything.
+//! The errors that make a query of a running server fail, fully or for one command.
 
 use std::io;
 use std::time::Duration;
 
 use rustls::CertificateError;
 
-/// Why a query failed.
+/// The reason why a query of a running server failed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Refusal {
-    /// NOAUTH, and the user gave no password for this server.
+    /// The server replied `NOAUTH`, and the user gave no password for it.
     NoPassword,
-    /// WRONGPASS, or NOAUTH in spite of a password.
+    /// The server replied `WRONGPASS`, or `NOAUTH` although a password was sent.
     WrongPassword,
-    /// `--live-secrets` found no password, with the reason.
+    /// `--live-secrets` found no password. The string is the reason.
     NoSecret(String),
-    /// NOPERM.
+    /// The server replied `NOPERM` to the named command.
     NotPermitted(&'static str),
-    /// An unknown command.
+    /// The named command is renamed or disabled on the server.
     UnknownCommand(&'static str),
-    /// LOADING.
+    /// The server replied `LOADING`, since it is still loading its data set.
     Loading,
-    /// BUSY, with the command whose `KILL` ends it.
+    /// The server replied `BUSY`. The string is `SCRIPT` or `FUNCTION`, whose `KILL` subcommand unblocks the server.
     Busy(&'static str),
     CertificateExpired,
     /// The server has `maxclients` connections.
     OutOfConnections,
-    /// DENIED: protected mode admits only loopback.
+    /// The server replied `DENIED`, since protected mode accepts only loopback clients.
     Protected,
-    /// Any other error.
+    /// The named command got any other error reply.
     Refused(&'static str),
-    /// No answer in time.
+    /// The server did not answer within this timeout.
     Late(Duration),
     /// Nothing listens on the port. The text may name the port.
     ConnectionRefused(String),
-    /// No connection, with the reason.
+    /// No connection could be made. The string is the reason.
     Unreachable(String),
     /// The server closed a connection without TLS.
     Closed,
@@ -44,21 +44,21 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// Classifies an error reply. Its text is never kept: it may repeat the arguments of `AUTH`.
-    pub(crate) fn of_error(error: &str, command: &'static str, has_password: bool) -> Self {
-        let starts = |words: &[&str]| words.iter().any(|words| error.starts_with(words));
-        match error.split(' ').next().unwrap_or_default() {
+    /// Classifies an error reply. The reply's text is never kept, since it may repeat the arguments of `AUTH`.
+    pub(crate) fn of_error(reply_text: &str, command: &'static str, has_password: bool) -> Self {
+        let starts_with_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| reply_text.starts_with(prefix));
+        match reply_text.split(' ').next().unwrap_or_default() {
             "NOAUTH" if !has_password => Self::NoPassword,
             "NOAUTH" | "WRONGPASS" => Self::WrongPassword,
             "NOPERM" => Self::NotPermitted(command),
             "LOADING" => Self::Loading,
-            "BUSY" if error.contains("SCRIPT KILL") => Self::Busy("SCRIPT"),
-            "BUSY" if error.contains("FUNCTION KILL") => Self::Busy("FUNCTION"),
+            "BUSY" if reply_text.contains("SCRIPT KILL") => Self::Busy("SCRIPT"),
+            "BUSY" if reply_text.contains("FUNCTION KILL") => Self::Busy("FUNCTION"),
             "DENIED" => Self::Protected,
-            _ if starts(&["ERR invalid password"]) => Self::WrongPassword,
-            // A Cluster node goes on with "+ cluster connections reached".
-            _ if starts(&["ERR max number of clients"]) => Self::OutOfConnections,
-            _ if starts(&["ERR unknown command", "ERR Unknown subcommand", "ERR unknown subcommand"]) => {
+            _ if starts_with_any(&["ERR invalid password"]) => Self::WrongPassword,
+            // Only the prefix is compared, since a Cluster node appends "+ cluster connections reached".
+            _ if starts_with_any(&["ERR max number of clients"]) => Self::OutOfConnections,
+            _ if starts_with_any(&["ERR unknown command", "ERR Unknown subcommand", "ERR unknown subcommand"]) => {
                 Self::UnknownCommand(command)
             }
             _ => Self::Refused(command),
@@ -70,7 +70,7 @@ impl Refusal {
         self.command().is_none()
     }
 
-    /// Returns the command, if only that one was refused.
+    /// Returns the name of the failed command if the error affects only that command; `None` otherwise.
     pub(super) fn command(&self) -> Option<&'static str> {
         match self {
             Self::NotPermitted(command) | Self::UnknownCommand(command) | Self::Refused(command) => Some(command),
@@ -78,35 +78,39 @@ impl Refusal {
         }
     }
 
-    /// Names the missing input, as the object of "requires".
-    pub(crate) fn requirement(&self, servers: &str) -> String {
+    /// Describes the input that a successful query needs, as a phrase that follows "requires" in a message.
+    pub(crate) fn requirement(&self, server_names: &str) -> String {
         match self {
             Self::NoPassword => {
                 format!(
-                    "a password for {servers} (--live-password-file FILE, an entry in --live-credentials FILE, or --live-secrets for a Pod)"
+                    "a password for {server_names} (--live-password-file FILE, an entry in --live-credentials FILE, or --live-secrets for a Pod)"
                 )
             }
-            Self::WrongPassword => format!("a valid user and password for {servers} (authentication failed)"),
-            Self::NoSecret(why) => format!("a password for {servers} (--live-secrets: {why})"),
-            Self::NotPermitted(command) => format!("an ACL user that may run {command} on {servers}"),
+            Self::WrongPassword => format!("a valid user and password for {server_names} (authentication failed)"),
+            Self::NoSecret(reason) => format!("a password for {server_names} (--live-secrets: {reason})"),
+            Self::NotPermitted(command) => format!("an ACL user that may run {command} on {server_names}"),
             Self::UnknownCommand(command) => {
-                format!("the command {command}, which is renamed or disabled on {servers}")
+                format!("the command {command}, which is renamed or disabled on {server_names}")
             }
-            Self::Loading => format!("a later run: the data set of {servers} is still loading"),
-            Self::Busy(_) => format!("a later run: a script keeps {servers} busy"),
-            Self::CertificateExpired => format!("a connection to {servers} (the server's certificate has expired)"),
-            Self::OutOfConnections => format!("a free connection on {servers} (maxclients is reached)"),
-            Self::Protected => format!("a port-forward to {servers} (protected mode refuses remote clients)"),
-            Self::Refused(command) => format!("a successful {command} on {servers} (the reply was an error)"),
-            Self::Late(timeout) => format!("a reply from {servers} within {timeout:?} (--live-timeout)"),
-            Self::ConnectionRefused(why) | Self::Unreachable(why) => format!("a connection to {servers} ({why})"),
+            Self::Loading => format!("a later run: the data set of {server_names} is still loading"),
+            Self::Busy(_) => format!("a later run: a script keeps {server_names} busy"),
+            Self::CertificateExpired => {
+                format!("a connection to {server_names} (the server's certificate has expired)")
+            }
+            Self::OutOfConnections => format!("a free connection on {server_names} (maxclients is reached)"),
+            Self::Protected => format!("a port-forward to {server_names} (protected mode refuses remote clients)"),
+            Self::Refused(command) => format!("a successful {command} on {server_names} (the reply was an error)"),
+            Self::Late(timeout) => format!("a reply from {server_names} within {timeout:?} (--live-timeout)"),
+            Self::ConnectionRefused(reason) | Self::Unreachable(reason) => {
+                format!("a connection to {server_names} ({reason})")
+            }
             Self::Closed => {
-                format!("a connection to {servers} (closed by the server; if it uses TLS, pass --live-ca FILE)")
+                format!("a connection to {server_names} (closed by the server; if it uses TLS, pass --live-ca FILE)")
             }
             Self::ClosedTls => {
-                format!("a TLS connection to {servers} (closed by the server; is TLS enabled on this port?)")
+                format!("a TLS connection to {server_names} (closed by the server; is TLS enabled on this port?)")
             }
-            Self::NotRedis(what) => format!("a Redis reply from {servers} (the reply was {what})"),
+            Self::NotRedis(description) => format!("a Redis reply from {server_names} (the reply was {description})"),
         }
     }
 }
@@ -122,12 +126,12 @@ impl From<io::Error> for Refusal {
                 _ => Self::Unreachable(super::tls::describe_error(error)),
             };
         }
-        // The kind reads better than "(os error 111)".
-        let why = if error.raw_os_error().is_some() { error.kind().to_string() } else { error.to_string() };
+        // The error kind, such as "connection refused", reads better than "(os error 111)".
+        let reason = if error.raw_os_error().is_some() { error.kind().to_string() } else { error.to_string() };
         match error.kind() {
             BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof => Self::Closed,
-            ConnectionRefused => Self::ConnectionRefused(why),
-            _ => Self::Unreachable(why),
+            ConnectionRefused => Self::ConnectionRefused(reason),
+            _ => Self::Unreachable(reason),
         }
     }
 }

@@ -1,7 +1,7 @@
-//! Repeats `INFO` where one sample can't tell healthy replication from broken.
+//! Repeats `INFO` when a single sample can't distinguish healthy replication from broken replication.
 //!
-//! A replica acknowledges its offset once a second, so on a busy master it always seems to lack the latest writes. A replica
-//! that waits out `repl-diskless-sync-delay` looks like one that can't connect.
+//! A replica acknowledges its offset once a second, so on a busy master it always seems to lack the latest writes. A
+//! replica that waits out `repl-diskless-sync-delay` looks like a replica that can't connect.
 
 use std::time::Duration;
 
@@ -13,16 +13,17 @@ use super::refusal::Refusal;
 use super::session::Session;
 use crate::workload::{Answers, Fields};
 
-/// The wait for a first sync to start: the default `repl-diskless-sync-delay` of 5 seconds, and the timers of both sides.
+/// The longest wait for a first sync to start. It covers the default `repl-diskless-sync-delay` of 5 seconds and the
+/// timers of master and replica.
 pub(super) const MAX_WAIT: Duration = Duration::from_secs(8);
 /// The wait for replicas to acknowledge the offset of the first sample.
 const ACKNOWLEDGEMENT_WAIT: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(250);
-/// The further samples that a sync without data must last for, and the time between them.
+/// The maximum number of further `INFO` samples that are taken of a sync that has received no data.
 const SYNC_SAMPLES: usize = 10;
 const SYNC_POLL: Duration = Duration::from_millis(60);
 
-/// Updates `answers` until replication looks healthy, or has had its time.
+/// Repeats `INFO` and updates `answers` until replication looks healthy or the waiting time is over.
 pub(super) async fn confirm(session: &mut Session<'_>, answers: &mut Answers) -> Result<(), Refusal> {
     let began = Instant::now();
     confirm_sync(session, answers).await?;
@@ -39,7 +40,8 @@ pub(super) async fn confirm(session: &mut Session<'_>, answers: &mut Answers) ->
     Ok(())
 }
 
-/// Samples a sync again that has received nothing. A replica that its master refuses reports one during each attempt.
+/// Repeats `INFO` while a sync is in progress but has received no data. A replica that its master rejects briefly
+/// reports such a sync during each attempt.
 async fn confirm_sync(session: &mut Session<'_>, answers: &mut Answers) -> Result<(), Refusal> {
     for _ in 0..SYNC_SAMPLES {
         let info = &answers.info;
@@ -57,8 +59,8 @@ fn is_waiting_for_replica(answers: &Answers) -> bool {
 }
 
 /// Combines the master's earlier offset with the replicas' later acknowledgements.
-fn with_replicas_of(earlier: &Fields, later: &Fields) -> Fields {
-    let own = earlier.iter().filter(|(name, _)| !Answers::is_replica_field(name));
-    let replicas = later.iter().filter(|(name, _)| Answers::is_replica_field(name));
-    own.chain(replicas).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+fn with_replicas_of(earlier_info: &Fields, later_info: &Fields) -> Fields {
+    let master_fields = earlier_info.iter().filter(|(name, _)| !Answers::is_replica_field(name));
+    let replicas = later_info.iter().filter(|(name, _)| Answers::is_replica_field(name));
+    master_fields.chain(replicas).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }

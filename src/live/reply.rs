@@ -1,17 +1,17 @@
-//! The replies of a server (RESP2), within bounds: a server may be anything, and send anything.
+//! Reads a server's replies (RESP2) with limits on size and depth, since the server is not trusted.
 //!
-//! The reader is our own, since the libraries at hand bound neither the depth of a reply nor its size.
+//! Plimsoll has its own reader because the available libraries limit neither the depth nor the size of a reply.
 
 use tokio::io::{AsyncBufRead, AsyncBufReadExt as _, AsyncReadExt as _};
 
 use super::refusal::Refusal;
 
-/// Bytes of one reply. `INFO` of a busy server has 10,000; `CLUSTER SHARDS` 300 for each node.
+/// The maximum size of one reply. `INFO` of a busy server has 10,000 bytes, and `CLUSTER SHARDS` has 300 for each node.
 const MAX_BYTES: usize = 1 << 20;
-/// `CLUSTER SHARDS` nests four lists.
+/// The maximum nesting depth of a reply. `CLUSTER SHARDS` nests four lists.
 const MAX_DEPTH: usize = 6;
 
-/// One reply.
+/// One RESP2 reply of a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Reply {
     Text(String),
@@ -29,21 +29,21 @@ impl Reply {
         if let Self::List(list) = self { list } else { &[] }
     }
 
-    /// The value behind a name in a flat list of names and values.
+    /// Returns the value that follows `name` in a flat list of alternating names and values.
     pub(crate) fn get(&self, name: &str) -> Option<&Self> {
         let pairs = self.list().chunks_exact(2);
         pairs.filter_map(|pair| pair.split_first()).find(|(key, _)| key.text() == Some(name))?.1.first()
     }
 }
 
-/// Reads one reply.
+/// Reads one RESP2 reply from `stream`.
 pub(crate) async fn read_reply(stream: &mut (impl AsyncBufRead + Unpin + Send)) -> Result<Reply, Refusal> {
     Reader { stream, left: MAX_BYTES }.read(0).await
 }
 
 struct Reader<'a, S> {
     stream: &'a mut S,
-    /// Bytes that the reply may still take.
+    /// The number of bytes that the rest of the reply may have.
     left: usize,
 }
 
@@ -58,7 +58,7 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
             "$" => self.bulk(parse_length(rest)?).await.map(Reply::Text),
             "*" if depth >= MAX_DEPTH => Err(Refusal::NotRedis("nested too deeply")),
             "*" => {
-                let mut list = Vec::new(); // Its length is a claim: room is taken as replies come.
+                let mut list = Vec::new(); // Don't preallocate: the declared length is not trusted.
                 for _ in 0..parse_length(rest)? {
                     list.push(Box::pin(self.read(depth + 1)).await?);
                 }
@@ -70,8 +70,8 @@ impl<S: AsyncBufRead + Unpin + Send> Reader<'_, S> {
 
     async fn line(&mut self) -> Result<String, Refusal> {
         let mut line = Vec::new();
-        let most = u64::try_from(self.left).unwrap_or(u64::MAX);
-        let read = (&mut *self.stream).take(most).read_until(b'\n', &mut line).await?;
+        let limit = u64::try_from(self.left).unwrap_or(u64::MAX);
+        let read = (&mut *self.stream).take(limit).read_until(b'\n', &mut line).await?;
         self.left -= read;
         match line.strip_suffix(b"\r\n") {
             Some(line) => Ok(String::from_utf8_lossy(line).into_owned()),
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn replies_are_read() {
+    async fn parses_each_reply_type() {
         let text = |text: &str| Reply::Text(text.to_owned());
         assert_eq!(read(b"+OK\r\n").await, Ok(text("OK")));
         assert_eq!(read(b"-ERR no\r\n").await, Ok(Reply::Error("ERR no".to_owned())));
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hostile_reply_is_bounded() {
+    async fn rejects_oversized_and_malformed_replies() {
         let deep = b"*1\r\n".repeat(100_000);
         assert_eq!(read(&deep).await, Err(Refusal::NotRedis("nested too deeply")));
         for long in [b"$99999999999\r\n".to_vec(), vec![b'+'; MAX_BYTES + 1], b"*1\r\n$1048576\r\n".to_vec()] {

@@ -1,4 +1,4 @@
-//! The query of one server, from the connection to the last answer.
+//! Connects to one server, logs in and runs the query.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,23 +19,23 @@ use super::session::{Session, Stream};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::workload::Answers;
 
-/// The way to a server.
+/// The network path to a server: a direct connection or a port-forward.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Route {
-    /// Straight, at `host:port`.
+    /// A direct TCP connection to `host:port`.
     Address(String),
-    /// Through the API server to a port of a Pod.
+    /// A port-forward through the API server to a port of a Pod.
     Pod { namespace: String, name: String, port: u16 },
 }
 
-/// A server to query.
+/// A server to query, with its login and the directives to read.
 #[derive(Debug, Clone)]
 pub(crate) struct ServerToAsk<'a> {
     pub(crate) route: Route,
     pub(crate) login: &'a Login,
-    /// The keys that its Pod names, for when it refuses the login; `None` if no Secret may be read.
+    /// The Secret keys of the server's Pod, to try if the server rejects `login`; `None` if Secrets may not be read.
     pub(crate) secrets: Option<&'a [SecretKey]>,
-    /// The directives whose values are wanted.
+    /// The directives to read with `CONFIG GET`.
     pub(crate) directives: &'a [String],
 }
 
@@ -45,65 +45,66 @@ pub(crate) struct OpenServer {
     pub(crate) answers: Answers,
 }
 
-/// Queries servers.
+/// A client that connects to running servers and queries them.
 pub(crate) struct Asker {
     pub(crate) access: Access,
-    /// The cluster that has the Pods.
+    /// The API client for port-forwards and Secrets; `None` without a cluster.
     pub(crate) cluster: Option<ClusterReader>,
 }
 
 impl Asker {
-    /// Queries one server, and returns its answers with whatever it refused.
-    pub(crate) async fn ask(&self, target: &ServerToAsk<'_>) -> (Answers, Vec<Refusal>) {
-        let Examination { answers, refusals, .. } = self.examine(target).await;
+    /// Queries one server, and returns the answers together with the errors.
+    pub(crate) async fn ask(&self, query: &ServerToAsk<'_>) -> (Answers, Vec<Refusal>) {
+        let Examination { answers, refusals, .. } = self.examine(query).await;
         (answers, refusals)
     }
 
-    pub(super) async fn examine(&self, target: &ServerToAsk<'_>) -> Examination {
-        let mut failed = Examination { needs_password: target.login.password.is_some(), ..Examination::default() };
-        let mut asked = self.try_to_ask(target, target.login).await;
-        if target.needs_secret(asked.as_ref().err()) {
+    pub(super) async fn examine(&self, query: &ServerToAsk<'_>) -> Examination {
+        let mut failed = Examination { needs_password: query.login.password.is_some(), ..Examination::default() };
+        let mut result = self.try_to_ask(query, query.login).await;
+        if query.needs_secret(result.as_ref().err()) {
             failed.needs_password = true;
-            match self.read_secret(target).await {
+            match self.read_secret(query).await {
                 Ok(secret) => {
                     failed.has_tried_own_secret = secret.is_own;
                     for login in &secret.logins {
-                        if target.needs_secret(asked.as_ref().err()) {
-                            asked = self.try_to_ask(target, login).await;
+                        if query.needs_secret(result.as_ref().err()) {
+                            result = self.try_to_ask(query, login).await;
                         }
                     }
                 }
-                Err(refusal) => asked = Err(refusal),
+                Err(error) => result = Err(error),
             }
         }
-        match asked {
+        match result {
             Ok(examination) => examination,
-            Err(refusal @ Refusal::OutOfConnections) => {
-                Examination { answers: Answers::out_of_connections(), refusals: vec![refusal], ..failed }
+            Err(error @ Refusal::OutOfConnections) => {
+                Examination { answers: Answers::out_of_connections(), refusals: vec![error], ..failed }
             }
             Err(Refusal::Closed) if self.access.tls.is_some() => {
                 Examination { refusals: vec![Refusal::ClosedTls], ..failed }
             }
-            Err(refusal) => Examination { refusals: vec![refusal], ..failed },
+            Err(error) => Examination { refusals: vec![error], ..failed },
         }
     }
 
-    pub(super) async fn open(&self, target: &ServerToAsk<'_>) -> Result<OpenServer, Refusal> {
-        let mut opened = self.try_to_open(&target.route, target.login).await;
-        if !target.needs_secret(opened.as_ref().err()) {
+    pub(super) async fn open(&self, query: &ServerToAsk<'_>) -> Result<OpenServer, Refusal> {
+        let mut opened = self.try_to_open(&query.route, query.login).await;
+        if !query.needs_secret(opened.as_ref().err()) {
             return opened;
         }
-        for login in &self.read_secret(target).await?.logins {
-            if target.needs_secret(opened.as_ref().err()) {
-                opened = self.try_to_open(&target.route, login).await;
+        for login in &self.read_secret(query).await?.logins {
+            if query.needs_secret(opened.as_ref().err()) {
+                opened = self.try_to_open(&query.route, login).await;
             }
         }
         opened
     }
 
-    /// Only a port-forward leads to the Pod that names the Secret, so an address never gets its password.
-    async fn read_secret(&self, target: &ServerToAsk<'_>) -> Result<SecretLogin, Refusal> {
-        match (&target.route, &self.cluster, target.secrets) {
+    /// Reads the logins from the Secret that the server's Pod references. A direct address never gets this password,
+    /// because only a port-forward is sure to reach that Pod.
+    async fn read_secret(&self, query: &ServerToAsk<'_>) -> Result<SecretLogin, Refusal> {
+        match (&query.route, &self.cluster, query.secrets) {
             (Route::Pod { namespace, .. }, Some(cluster), Some(keys)) => read_login(cluster, namespace, keys).await,
             _ => Err(Refusal::NoPassword),
         }
@@ -118,14 +119,14 @@ impl Asker {
         within(self.access.timeout, open).await
     }
 
-    async fn try_to_ask(&self, target: &ServerToAsk<'_>, login: &Login) -> Result<Examination, Refusal> {
+    async fn try_to_ask(&self, query: &ServerToAsk<'_>, login: &Login) -> Result<Examination, Refusal> {
         let first = async {
-            let mut session = Session::open(self.connect(&target.route).await?, login).await?;
-            let answered = ask_server(&mut session, target.directives).await?;
+            let mut session = Session::open(self.connect(&query.route).await?, login).await?;
+            let answered = ask_server(&mut session, query.directives).await?;
             Ok((session, answered))
         };
         let (mut session, mut examination) = within(self.access.timeout, first).await?;
-        // The wait is ours, so it does not count against the server's time.
+        // Plimsoll itself waits for replication to settle, so that wait is added to the server's timeout.
         let timeout = self.access.timeout.map(|timeout| timeout.saturating_add(replication::MAX_WAIT));
         within(timeout, replication::confirm(&mut session, &mut examination.answers)).await?;
         Ok(examination)
@@ -150,8 +151,8 @@ impl Asker {
 }
 
 impl ServerToAsk<'_> {
-    fn needs_secret(&self, refusal: Option<&Refusal>) -> bool {
-        self.secrets.is_some() && matches!(refusal, Some(Refusal::NoPassword | Refusal::WrongPassword))
+    fn needs_secret(&self, error: Option<&Refusal>) -> bool {
+        self.secrets.is_some() && matches!(error, Some(Refusal::NoPassword | Refusal::WrongPassword))
     }
 }
 
@@ -169,7 +170,7 @@ fn describe_forward_error(error: &ReadError) -> String {
     }
 }
 
-/// Gives a server so much time for some work.
+/// Awaits `work`, and fails with `QueryError::TimedOut` if it takes longer than `timeout`.
 pub(crate) async fn within<T>(
     timeout: Option<Duration>,
     work: impl Future<Output = Result<T, Refusal>>,

@@ -22,33 +22,37 @@ const VARIABLES: [&str; 8] = [
 /// The variables that name the user of such a password.
 const USER_VARIABLES: [&str; 4] = ["VALKEY_USER", "VALKEY_USERNAME", "REDIS_USER", "REDIS_USERNAME"];
 const SENTINEL_VARIABLES: [&str; 3] = ["REDIS_SENTINEL_PASSWORD", "VALKEY_SENTINEL_PASSWORD", "SENTINELAUTH"];
-/// The files from which valkey-helm's init container takes the password of the user `default`, in its order.
+/// The files from which valkey-helm's init container takes the password of the user `default`, in the order that it
+/// tries them.
 const CHART_FILES: [&str; 2] = ["/valkey-users-secret/default", "/valkey-auth-secret/default-password"];
-/// The names under which a mounted Secret holds a server's password. `password` alone may be that of anything.
+/// The usual file names of a server's password in a mounted Secret. Plain `password` is omitted, since it may belong to
+/// anything.
 const FILE_NAMES: [&str; 3] = ["redis-password", "valkey-password", "keydb-password"];
-/// Keys that are tried for one server. With `envFrom`, only reading a Secret tells which variables it has.
+/// The maximum number of Secret keys that are tried for one server. With `envFrom` there are many candidates, since
+/// only reading the Secret shows which keys exist.
 const MAX_KEYS: usize = 24;
 
-/// A key of a Secret in the Pod's namespace.
+/// A key of a Secret in the Pod's namespace that may contain a server's password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct SecretKey {
     secret: String,
     key: String,
-    /// True if the Pod mounts it. Start scripts drop a file's last line break, but not a variable's.
+    /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file, but not of a
+    /// variable.
     is_file: bool,
-    /// The user that the same container names.
+    /// The ACL user from the environment of the container that references this key.
     user: Option<String>,
-    /// True if a variable of the server's own container names it. Any other key is a guess.
+    /// True if a variable of the server's own container references this key. Any other key is a guess.
     is_own: bool,
 }
 
-/// The logins to try with the password of one key.
+/// The logins to try with the password from one Secret key.
 pub(super) struct SecretLogin {
     pub(super) logins: Vec<Login>,
     pub(super) is_own: bool,
 }
 
-/// The login that a command finds inside a server's container.
+/// The ACL user and the password source that are available to a command inside a server's container.
 #[derive(Debug, Clone, Default)]
 pub(super) struct OwnLogin {
     pub(super) user: Option<String>,
@@ -56,8 +60,9 @@ pub(super) struct OwnLogin {
 }
 
 impl OwnLogin {
-    pub(super) fn find(pod: &Value, name: &str, is_sentinel: bool) -> Self {
-        let Some(container) = list(pod, "/spec/containers").iter().find(|container| text(container, "/name") == name)
+    pub(super) fn find(pod: &Value, container_name: &str, is_sentinel: bool) -> Self {
+        let Some(container) =
+            list(pod, "/spec/containers").iter().find(|container| text(container, "/name") == container_name)
         else {
             return Self::default();
         };
@@ -83,18 +88,18 @@ fn list_variables(container: &Value, is_sentinel: bool) -> Vec<String> {
 
 fn find_user(container: &Value) -> Option<String> {
     let user = text(USER_VARIABLES.iter().find_map(|name| find_variable(container, name))?, "/value");
-    // The password behind `requirepass` is the default user's.
+    // A password that follows `requirepass` belongs to the user `default`, so no other user is returned for it.
     (!user.is_empty() && find_password_variables(container).is_empty()).then(|| user.to_owned())
 }
 
-/// Lists the keys that may hold the password of a container's server, the likeliest first.
-pub(super) fn find_password_keys(pod: &Value, name: &str, is_sentinel: bool) -> Vec<SecretKey> {
+/// Lists the Secret keys that may contain the password of a container's server, the likeliest first.
+pub(super) fn find_password_keys(pod: &Value, container_name: &str, is_sentinel: bool) -> Vec<SecretKey> {
     let mut containers: Vec<&Value> = list(pod, "/spec/containers").iter().collect();
     containers.extend(list(pod, "/spec/initContainers"));
-    // An init container may write the password into a file, and an exporter needs it too.
-    containers.sort_by_key(|container| text(container, "/name") != name);
+    // Search the server's container first, then the others: an init container or an exporter may have the password too.
+    containers.sort_by_key(|container| text(container, "/name") != container_name);
     let mut keys = Vec::new();
-    // These come first, since that chart's exporter may log in as another user.
+    // The valkey-helm chart's password files come first, since the chart's exporter may log in as another user.
     for path in CHART_FILES {
         keys.extend(containers.iter().find_map(|container| key_of_file(pod, container, path)));
     }
@@ -110,8 +115,8 @@ pub(super) fn find_password_keys(pod: &Value, name: &str, is_sentinel: bool) -> 
         keys.extend(possible);
         for key in keys.iter_mut().skip(first) {
             key.user = find_user(container);
-            // A Sentinel's container also names the password of its master.
-            key.is_own = !is_sentinel && text(container, "/name") == name;
+            // A Sentinel's container also references its master's password, so a key found there is only a guess.
+            key.is_own = !is_sentinel && text(container, "/name") == container_name;
         }
     }
     for container in &containers {
@@ -121,7 +126,7 @@ pub(super) fn find_password_keys(pod: &Value, name: &str, is_sentinel: bool) -> 
     keys
 }
 
-/// Reads the first of these keys that exists.
+/// Reads the password from the first of `keys` that exists, and returns the logins to try with it.
 pub(super) async fn read_login(
     cluster: &ClusterReader,
     namespace: &str,
@@ -156,7 +161,7 @@ fn find_password_variables(container: &Value) -> Vec<String> {
     variables
 }
 
-/// Lists the paths in `requirepass $(cat PATH)`, and then those with a usual name in the container's mounts.
+/// Lists the paths in `requirepass $(cat PATH)`, followed by the usual password file names in each volume mount.
 fn find_password_files(container: &Value) -> Vec<String> {
     let line = [words(container, "/command"), words(container, "/args")].concat().join(" ");
     let mut paths = Vec::new();
@@ -172,22 +177,22 @@ fn find_password_files(container: &Value) -> Vec<String> {
     paths
 }
 
-fn find_variable<'a>(container: &'a Value, name: &str) -> Option<&'a Value> {
-    list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name)
+fn find_variable<'a>(container: &'a Value, variable_name: &str) -> Option<&'a Value> {
+    list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable_name)
 }
 
-fn key_of_variable(container: &Value, name: &str) -> Option<SecretKey> {
-    let reference = find_variable(container, name)?.pointer("/valueFrom/secretKeyRef")?;
+fn key_of_variable(container: &Value, variable_name: &str) -> Option<SecretKey> {
+    let reference = find_variable(container, variable_name)?.pointer("/valueFrom/secretKeyRef")?;
     let [secret, key] = ["/name", "/key"].map(|at| text(reference, at).to_owned());
     Some(SecretKey { secret, key, is_file: false, ..SecretKey::default() })
 }
 
-fn keys_of_env_from(container: &Value, name: &str) -> Vec<SecretKey> {
+fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
     let mut keys = Vec::new();
-    // A later source wins over an earlier one.
+    // A later `envFrom` source overrides an earlier source, so the list is searched backwards.
     for source in list(container, "/envFrom").iter().rev() {
         let secret = text(source, "/secretRef/name");
-        if let Some(key) = name.strip_prefix(text(source, "/prefix")).filter(|_| !secret.is_empty()) {
+        if let Some(key) = variable_name.strip_prefix(text(source, "/prefix")).filter(|_| !secret.is_empty()) {
             keys.push(SecretKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),
@@ -199,7 +204,7 @@ fn keys_of_env_from(container: &Value, name: &str) -> Vec<SecretKey> {
     keys
 }
 
-/// Finds the key that is mounted at a path.
+/// Finds the Secret key that is mounted at `path` in the container.
 fn key_of_file(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> {
     let mut mounts = Vec::new();
     for mount in list(container, "/volumeMounts") {
@@ -233,38 +238,43 @@ fn key_of_file(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> 
 mod tests {
     use super::*;
 
-    fn keys(spec: &str, is_sentinel: bool) -> Vec<String> {
+    fn list_key_names(spec: &str, is_sentinel: bool) -> Vec<String> {
         let pod: Value = serde_saphyr::from_str(&format!("{{spec: {spec}}}")).unwrap();
         let keys = find_password_keys(&pod, "redis", is_sentinel).into_iter();
         keys.map(|key| format!("{}/{}", key.secret, key.key)).collect()
     }
 
-    fn variable(name: &str, key: &str) -> String {
+    fn secret_env_yaml(name: &str, key: &str) -> String {
         format!("{{name: {name}, valueFrom: {{secretKeyRef: {{name: s, key: {key}}}}}}}")
     }
 
     #[test]
-    fn the_variable_behind_requirepass_comes_first_and_others_are_left_alone() {
-        let env =
-            [variable("DB_PASSWORD", "db"), variable("REDIS_PASSWORD", "usual"), variable("PW", "own")].join(", ");
+    fn lists_the_requirepass_variable_first_and_skips_unrelated_variables() {
+        let env = [
+            secret_env_yaml("DB_PASSWORD", "db"),
+            secret_env_yaml("REDIS_PASSWORD", "usual"),
+            secret_env_yaml("PW", "own"),
+        ]
+        .join(", ");
         for args in ["[--requirepass, $(PW)]", r#"[sh, -c, 'redis-server --requirepass "${PW}" --save ""']"#] {
             let spec = format!("{{containers: [{{name: redis, args: {args}, env: [{env}]}}]}}");
-            assert_eq!(keys(&spec, false), ["s/own", "s/usual"], "{args}");
+            assert_eq!(list_key_names(&spec, false), ["s/own", "s/usual"], "{args}");
         }
     }
 
     #[test]
-    fn a_container_has_its_own_password_before_that_of_another() {
-        let (usual, own) = (variable("REDIS_PASSWORD", "usual"), variable("REDIS_SENTINEL_PASSWORD", "sentinel"));
-        let exporter = variable("REDIS_PASSWORD", "exporter");
+    fn lists_keys_of_the_server_container_before_other_containers() {
+        let (usual, own) =
+            (secret_env_yaml("REDIS_PASSWORD", "usual"), secret_env_yaml("REDIS_SENTINEL_PASSWORD", "sentinel"));
+        let exporter = secret_env_yaml("REDIS_PASSWORD", "exporter");
         let spec = format!("{{containers: [{{name: a, env: [{exporter}]}}, {{name: redis, env: [{usual}, {own}]}}]}}");
-        assert_eq!(keys(&spec, false), ["s/usual", "s/exporter"]);
-        assert_eq!(keys(&spec, true), ["s/sentinel", "s/usual", "s/exporter"]);
+        assert_eq!(list_key_names(&spec, false), ["s/usual", "s/exporter"]);
+        assert_eq!(list_key_names(&spec, true), ["s/sentinel", "s/usual", "s/exporter"]);
     }
 
     #[test]
-    fn a_password_file_leads_to_the_key_that_is_mounted_there() {
-        for (mount, volume, found) in [
+    fn resolves_a_password_file_to_its_mounted_secret_key() {
+        for (mount, volume, expected) in [
             ("mountPath: /secrets/", "secret: {secretName: s}", &["s/pw"][..]),
             ("mountPath: /secrets", "secret: {secretName: s, items: [{key: k, path: pw}]}", &["s/k"]),
             ("mountPath: /secrets/pw, subPath: k", "projected: {sources: [{secret: {name: s}}]}", &["s/k"]),
@@ -275,9 +285,9 @@ mod tests {
             let env = "[{name: REDIS_PASSWORD_FILE, value: /secrets/pw}]";
             let container = format!("{{name: redis, env: {env}, volumeMounts: [{{name: v, {mount}}}]}}");
             let spec = format!("{{containers: [{container}], volumes: [{{name: v, {volume}}}]}}");
-            let mut named = keys(&spec, false);
+            let mut named = list_key_names(&spec, false);
             named.retain(|key| !FILE_NAMES.iter().any(|name| key.ends_with(name)));
-            assert_eq!(named, found, "{mount} {volume}");
+            assert_eq!(named, expected, "{mount} {volume}");
         }
     }
 
@@ -292,13 +302,13 @@ mod tests {
             let init = format!("{{name: init, args: ['{script}'], volumeMounts: [{{name: v, mountPath: {path}}}]}}");
             let volume = "{name: v, secret: {secretName: s}}";
             let spec = format!("{{containers: [{{name: redis}}], initContainers: [{init}], volumes: [{volume}]}}");
-            assert_eq!(keys(&spec, false)[0], first);
+            assert_eq!(list_key_names(&spec, false)[0], first);
         }
     }
 
     #[test]
     fn env_from_is_searched_under_its_prefix() {
         let spec = "{containers: [{name: redis, envFrom: [{prefix: VALKEY_, secretRef: {name: s}}, {configMapRef: {name: c}}]}]}";
-        assert_eq!(keys(spec, false), ["s/PASSWORD"]);
+        assert_eq!(list_key_names(spec, false), ["s/PASSWORD"]);
     }
 }

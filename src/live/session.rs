@@ -1,4 +1,4 @@
-//! A connection to a server, over which commands go and replies come.
+//! A connection to a server that sends commands and reads replies.
 
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader};
 
@@ -7,7 +7,7 @@ use super::command::Command;
 use super::refusal::Refusal;
 use super::reply::{Reply, read_reply};
 
-/// Any connection.
+/// A byte stream to a server: TCP or a port-forward, with or without TLS.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
@@ -18,7 +18,7 @@ pub(super) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    /// Logs in if a user is given. Otherwise the password is sent only to a server that asks for one.
+    /// Starts a session, and logs in if `login` has a user. Otherwise the password is sent only after a `NOAUTH` reply.
     pub(super) async fn open(stream: Box<dyn Stream>, login: &'a Login) -> Result<Self, Refusal> {
         let mut session = Self { stream: BufReader::new(stream), login, has_logged_in: false };
         if login.user.is_some() {
@@ -27,7 +27,8 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
-    /// Returns the reply to one command; an error reply is a refusal.
+    /// Sends a command and returns the reply. After `NOAUTH` it logs in and retries; any other error reply becomes an
+    /// `Err`.
     pub(super) async fn ask(&mut self, command: Command<'_>) -> Result<Reply, Refusal> {
         let mut reply = self.send(command).await?;
         if self.login.password.is_some() && matches!(&reply, Reply::Error(error) if error.starts_with("NOAUTH")) {
@@ -37,7 +38,7 @@ impl<'a> Session<'a> {
         self.accept(reply, command)
     }
 
-    /// Turns an error reply into a refusal.
+    /// Converts an error reply into a `QueryError`, and returns any other reply unchanged.
     pub(super) fn accept(&self, reply: Reply, command: Command<'_>) -> Result<Reply, Refusal> {
         match reply {
             Reply::Error(error) => Err(Refusal::of_error(&error, command.name(), self.login.password.is_some())),
@@ -45,16 +46,16 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Returns the reply as it comes, an error too.
+    /// Sends a command and returns the reply unchanged, even if it is an error reply.
     pub(super) async fn send(&mut self, command: Command<'_>) -> Result<Reply, Refusal> {
-        // If the peer has closed the connection, the reason is still there to be read.
+        // Write errors are ignored: a server that has closed the connection may have sent an error reply first.
         if self.stream.write_all(&command.to_bytes()).await.is_ok() {
             let _ = self.stream.flush().await;
         }
         read_reply(&mut self.stream).await
     }
 
-    /// Gives up the connection, which stays logged in.
+    /// Returns the underlying stream, which stays logged in.
     pub(super) fn into_stream(self) -> BufReader<Box<dyn Stream>> {
         self.stream
     }

@@ -1,4 +1,4 @@
-//! The query of all servers of several workloads.
+//! Queries all servers of several workloads concurrently.
 
 use std::collections::BTreeMap;
 
@@ -18,57 +18,61 @@ use crate::diagnosis::{Member, Response, Verdict, judge_sets};
 use crate::kubernetes::ObjectRef;
 use crate::workload::LiveServer;
 
-/// Servers that are queried at the same time.
+/// The maximum number of servers that are queried at the same time.
 pub(crate) const AT_ONCE: usize = 8;
 
-/// Queries the servers of workloads.
+/// The client and the credentials for querying all servers of a set of workloads.
 pub(crate) struct Survey {
     pub(crate) asker: Asker,
     pub(crate) credentials: Credentials,
-    /// Whether Pods are queried through port-forwards. Addresses always are.
+    /// True if Pods are queried through port-forwards. Explicit addresses are always queried.
     pub(crate) forwards: bool,
 }
 
-/// A server, and the way to query it.
+/// A server to query, with its route, its login and the workload that it belongs to.
 struct Target<'a> {
     server: LiveServer,
     way: ServerToAsk<'a>,
     seat: Seat<'a>,
 }
 
-/// The result of a survey.
+/// The answers and the diagnoses from querying the servers of several workloads.
 pub(crate) struct Surveyed {
-    /// One for each query, in the same order.
+    /// The answers for each `WorkloadQuery`, in the order of the queries.
     pub(crate) observations: Vec<Observation>,
     pub(crate) verdicts: BTreeMap<ObjectRef, Verdict>,
 }
 
 impl Survey {
-    /// Asks each server once. `saved` are the Pods of a dump, which tell whose an address is.
+    /// Queries each server once. `dumped_pods` are the Pods of a cluster dump, which map an address to its Pod.
     ///
     /// # Errors
-    /// When Pods are to be queried and can't be listed.
-    pub(crate) async fn run(&self, queries: &[WorkloadQuery], saved: &[&Value]) -> Result<Surveyed, ReadError> {
-        let saved = RunningPods::of_saved(saved, queries);
+    /// Fails if port-forwards are enabled and the Pods can't be listed.
+    pub(crate) async fn run(&self, queries: &[WorkloadQuery], dumped_pods: &[&Value]) -> Result<Surveyed, ReadError> {
+        let dumped_pods = RunningPods::of_saved(dumped_pods, queries);
         let pods = self.list_pods(queries).await?;
         let mut observations = vec![Observation::default(); queries.len()];
-        let mut questions = Vec::new();
+        let mut pending_queries = Vec::new();
         for (index, (query, observation)) in queries.iter().zip(&mut observations).enumerate() {
-            let targets = self.find_targets(query, pods.of(index), saved.of(index));
+            let targets = self.find_targets(query, pods.of(index), dumped_pods.of(index));
             if self.forwards && targets.is_empty() && query.expects_pods {
                 observation.missing.push("a running Pod".to_owned());
             }
-            questions.extend(targets.into_iter().map(|target| self.ask(index, target)));
+            pending_queries.extend(targets.into_iter().map(|target| self.ask(index, target)));
         }
         let mut answers: Vec<_> =
-            stream::iter(questions).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
-        answers.sort_by_key(|(place, _)| *place);
+            stream::iter(pending_queries).enumerate().map(keep_place).buffer_unordered(AT_ONCE).collect().await;
+        answers.sort_by_key(|(position, _)| *position);
         let mut refusals: BTreeMap<(usize, Refusal), Vec<String>> = BTreeMap::new();
-        let mut asked: BTreeMap<usize, Vec<Member>> = BTreeMap::new();
-        for (_, (index, Target { mut server, way, seat }, examination)) in answers {
-            asked.entry(index).or_default().push(seat.to_member(&server.name, &way.route, &examination));
-            server.answers = examination.answers;
-            for refusal in examination.refusals {
+        let mut queried_members: BTreeMap<usize, Vec<Member>> = BTreeMap::new();
+        for (_, (index, Target { mut server, way: server_query, seat: context }, query_result)) in answers {
+            queried_members.entry(index).or_default().push(context.to_member(
+                &server.name,
+                &server_query.route,
+                &query_result,
+            ));
+            server.answers = query_result.answers;
+            for refusal in query_result.refusals {
                 refusals.entry((index, refusal)).or_default().push(server.name.clone());
             }
             if let Some(observation) = observations.get_mut(index) {
@@ -84,17 +88,18 @@ impl Survey {
         let mut members = Vec::new();
         for (index, query) in queries.iter().enumerate() {
             let missing = self.explain_missing(query, pods.of(index));
-            members.extend(complete(query, asked.remove(&index).unwrap_or_default(), &missing));
+            members.extend(complete(query, queried_members.remove(&index).unwrap_or_default(), &missing));
         }
         Ok(Surveyed { observations, verdicts: judge_sets(&members) })
     }
 
-    /// Says why a workload's other servers were not asked.
+    /// Returns the response to record for the servers that a workload should have but that were not queried.
     fn explain_missing(&self, query: &WorkloadQuery, pods: &[RunningPod]) -> Response {
         if !self.forwards {
             return Response::Unasked(format!("a --live-address for each server of {}", query.object.name));
         }
-        // An operator may name its workloads otherwise than we expect, and a DaemonSet may have no node.
+        // No Pods need not mean an outage: an operator may name its workloads differently, and a DaemonSet may match no
+        // node.
         if pods.is_empty() && (query.shape.has_operator() || query.shape.replicas.is_none()) {
             return Response::Unasked(format!("a running Pod of {}", query.object.name));
         }
@@ -104,32 +109,34 @@ impl Survey {
     pub(super) async fn list_pods(&self, queries: &[WorkloadQuery]) -> Result<RunningPods, ReadError> {
         let Some(reader) = &self.asker.cluster else { return Ok(RunningPods::default()) };
         match RunningPods::list(reader, queries).await {
-            // For addresses the Pods only give the current limits; the declared ones will do.
+            // Without port-forwards the Pods only supply the current memory limits, and the declared limits suffice.
             Err(_) if !self.forwards => Ok(RunningPods::default()),
             listed => listed,
         }
     }
 
-    async fn ask<'a>(&self, index: usize, target: Target<'a>) -> (usize, Target<'a>, Examination) {
-        if matches!(target.way.route, Route::Pod { .. }) && target.seat.container.is_some_and(|it| it.is_portless) {
+    async fn ask<'a>(&self, query_index: usize, target: Target<'a>) -> (usize, Target<'a>, Examination) {
+        if matches!(target.way.route, Route::Pod { .. })
+            && target.seat.container.is_some_and(|container| container.is_portless)
+        {
             let refusal = Refusal::Unreachable("it can't be asked, since it has `port 0`".to_owned());
-            return (index, target, Examination { refusals: vec![refusal], ..Examination::default() });
+            return (query_index, target, Examination { refusals: vec![refusal], ..Examination::default() });
         }
         let examination = self.asker.examine(&target.way).await;
-        (index, target, examination)
+        (query_index, target, examination)
     }
 
     fn find_targets<'a>(
         &'a self,
         query: &'a WorkloadQuery,
         pods: &'a [RunningPod],
-        saved: &'a [RunningPod],
+        dumped_pods: &'a [RunningPod],
     ) -> Vec<Target<'a>> {
         let mut targets = Vec::new();
         for address in &query.addresses {
             let mut target = self.at_address(query, pods, address);
             let owners: Vec<&RunningPod> =
-                pods.iter().chain(saved).filter(|pod| pod.member.ip == host_of(address)).collect();
+                pods.iter().chain(dumped_pods).filter(|pod| pod.member.ip == host_of(address)).collect();
             if let [pod] = owners[..] {
                 target.seat.pod = Some(pod);
             }
@@ -141,8 +148,12 @@ impl Survey {
                 let route = Route::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };
                 let login = self.credentials.login_for(query, &container.name, None);
                 let server = describe_server(&pod.name.name, &container.name, pod.limit(&container.name));
-                let way = ServerToAsk { route, login, secrets, directives: &container.directives };
-                targets.push(Target { server, way, seat: Seat { query, container: Some(container), pod: Some(pod) } });
+                let server_query = ServerToAsk { route, login, secrets, directives: &container.directives };
+                targets.push(Target {
+                    server,
+                    way: server_query,
+                    seat: Seat { query, container: Some(container), pod: Some(pod) },
+                });
             }
         }
         targets
@@ -156,26 +167,32 @@ impl Survey {
         self.credentials.reads_secrets.then(|| pod.password_keys(&container.name))
     }
 
-    /// An address stands for the workload's first server, or else its first Sentinel.
+    /// Builds the target for an explicit address, which is taken to be the workload's first server, or else its first
+    /// Sentinel.
     fn at_address<'a>(&'a self, query: &'a WorkloadQuery, pods: &[RunningPod], address: &str) -> Target<'a> {
         let container = query.containers.iter().min_by_key(|container| container.is_sentinel);
         let name = container.map_or("", |container| container.name.as_str());
-        let way = ServerToAsk {
+        let server_query = ServerToAsk {
             route: Route::Address(address.to_owned()),
             login: self.credentials.login_for(query, name, Some(address)),
             secrets: None,
             directives: container.map(|container| container.directives.as_slice()).unwrap_or_default(),
         };
         let server = describe_server(address, name, RunningPod::common_limit(pods, name));
-        Target { server, way, seat: Seat { query, container, pod: None } }
+        Target { server, way: server_query, seat: Seat { query, container, pod: None } }
     }
 }
 
-/// Numbers an answer, so that a slow server holds up one slot and not the order of all.
-pub(super) async fn keep_place<F: Future>((place, question): (usize, F)) -> (usize, F::Output) {
-    (place, question.await)
+/// Awaits a future and returns its output with `index`, so that results which finish out of order can be sorted again.
+pub(super) async fn keep_place<F: Future>((index, future): (usize, F)) -> (usize, F::Output) {
+    (index, future.await)
 }
 
-fn describe_server(name: &str, container: &str, limit_bytes: Option<u64>) -> LiveServer {
-    LiveServer { name: name.to_owned(), container: container.to_owned(), limit_bytes, ..LiveServer::default() }
+fn describe_server(server_name: &str, container_name: &str, limit_bytes: Option<u64>) -> LiveServer {
+    LiveServer {
+        name: server_name.to_owned(),
+        container: container_name.to_owned(),
+        limit_bytes,
+        ..LiveServer::default()
+    }
 }

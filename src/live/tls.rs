@@ -1,4 +1,4 @@
-//! TLS to a server: its certificate is always held against the user's own authority.
+//! Sets up TLS to a server. The server's certificate is always verified against the user's own CA.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use rustls::{AlertDescription, CertificateError, ClientConfig, Error};
 use super::access::TlsAccess;
 use crate::trust::{self, IdentityError, Verifier};
 
-/// Why the given files can't be used for TLS.
+/// An error in the CA, certificate or key file that the user gave for TLS.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TlsSetupError {
     #[error("--live-ca: the file holds no valid certificate in PEM")]
@@ -27,24 +27,25 @@ pub(crate) enum TlsSetupError {
 }
 
 impl TlsAccess {
-    /// Sets up TLS with the servers of an authority. `client` is a certificate and its key. All are in PEM.
+    /// Builds the TLS configurations from a CA and an optional client certificate and key, all in PEM.
     ///
     /// # Errors
-    /// When a part is not valid PEM, or the parts do not match.
-    pub(crate) fn new(authority: &[u8], client: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
-        let authorities = CertificateDer::pem_slice_iter(authority).filter_map(Result::ok).collect();
+    /// Fails if an input is not valid PEM, or if the key does not match the certificate.
+    pub(crate) fn new(ca_pem: &[u8], client_cert_and_key: Option<(&[u8], &[u8])>) -> Result<Self, TlsSetupError> {
+        let authorities = CertificateDer::pem_slice_iter(ca_pem).filter_map(Result::ok).collect();
         let named = Verifier::new(authorities).map_err(|_| TlsSetupError::Authority)?;
         let provider = Arc::new(aws_lc_rs::default_provider());
-        let client = client.map(|(certificate, key)| read_identity(certificate, key)).transpose()?;
+        let client_cert_and_key =
+            client_cert_and_key.map(|(certificate, key)| read_identity(certificate, key)).transpose()?;
         let forwarded = named.for_any_name();
         Ok(Self {
-            named: client_config(&provider, named, client.clone())?,
-            forwarded: client_config(&provider, forwarded, client)?,
+            named: client_config(&provider, named, client_cert_and_key.clone())?,
+            forwarded: client_config(&provider, forwarded, client_cert_and_key)?,
         })
     }
 }
 
-/// Says why a handshake failed, and what to do.
+/// Describes why a TLS handshake failed, with advice for the common causes.
 pub(super) fn describe_error(error: &Error) -> String {
     let advice = match error {
         Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
@@ -61,12 +62,12 @@ pub(super) fn describe_error(error: &Error) -> String {
     advice.to_owned()
 }
 
-fn read_identity(certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, TlsSetupError> {
-    // Only a kubeconfig may hold a damaged block, which kubectl skips too.
-    if CertificateDer::pem_slice_iter(certificate).any(|block| block.is_err()) {
+fn read_identity(certificate_pem: &[u8], key_pem: &[u8]) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+    // Reject damaged PEM blocks here. They are tolerated only in a kubeconfig, where kubectl skips them too.
+    if CertificateDer::pem_slice_iter(certificate_pem).any(|block| block.is_err()) {
         return Err(TlsSetupError::Certificate);
     }
-    trust::identity(certificate, key).map_err(|error| match error {
+    trust::identity(certificate_pem, key_pem).map_err(|error| match error {
         IdentityError::Certificate => TlsSetupError::Certificate,
         IdentityError::Key => TlsSetupError::Key,
         IdentityError::Mismatch => TlsSetupError::Mismatch,
