@@ -1,4 +1,4 @@
-//! Describes the input that is missing when a fact is unknown. It is data, and is worded only for messages.
+//! Describes the input that is missing when a fact is unknown. A `Needs` is data, and is formatted only for messages.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,124 +6,129 @@ use std::sync::Arc;
 use crate::budget;
 use crate::kubernetes::{Lookup, ObjectRef};
 
-/// So many needs may speak of one another. A hostile script can make any number of them.
+/// The maximum depth to which one `Needs` may contain another. A hostile script could otherwise nest them without
+/// limit.
 const MAX_DEPTH: usize = 4;
 
-/// What it would take to see a fact. Its text is for people: whoever has to tell one need from another matches on the type.
+/// The missing input without which a fact stays unknown. Its text is only for display: code should match on the
+/// variant.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Needs {
-    /// An object, or all of a kind, that nobody looked up or could look up.
+    /// An object, or a list of objects, that was not looked up or could not be looked up.
     Lookup(Arc<Lookup>),
-    /// An object that is not there, or not yet.
+    /// An object that does not exist, or not yet.
     Absent(Arc<ObjectRef>),
-    /// What a failed look-up needed, as its caller reported it.
+    /// The missing input of a failed look-up, as text that the caller supplied.
     Reported(Arc<str>),
     /// The value of an environment variable.
     Variable(Arc<str>),
-    /// Scripts and files that take less work and memory to read.
+    /// Smaller scripts and files: reading the present ones exceeds the budget for work and memory.
     Budget,
-    /// Something else that nobody can see.
+    /// Any other input that Plimsoll can't read, described by a noun phrase.
     Thing(Words),
-    /// The answer to a question that all that can be seen leaves open.
+    /// The answer to a question that the readable input leaves open, such as "what sed prints".
     Answer(Words),
-    /// The same, where the answer is which branch of a start script is taken.
+    /// The branch that a start script takes, if the readable input does not decide it.
     Branch(Words),
-    /// All of these.
+    /// Several missing inputs, all of which are needed.
     All(Arc<[Self]>),
 }
 
-/// Our own words, and the names that they speak of. Text of an object is always a name: a part of the words is none, since
-/// these are written here.
+/// A message template with the names to insert into it. The template is a constant of Plimsoll, so text from a user's
+/// object can only appear as a [`Name`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Words {
-    /// Without any name.
+    /// A template into which no name is inserted.
     Plain(&'static str),
-    /// With names.
+    /// A template with a name for each `{}`.
     Named(Arc<Named>),
 }
 
-/// A phrase with a name for each `{}`.
+/// A message template with a name for each `{}`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Named {
     words: &'static str,
     names: Vec<Name>,
-    /// The clause that messages show in place of "depends on" and the words. It takes the same names.
+    /// The clause that messages show in place of "depends on" and the template. The clause takes the same names.
     reason: Option<&'static str>,
-    /// How many needs speak of one another here.
+    /// The depth to which other `Needs` values are nested in `names`.
     depth: usize,
 }
 
-/// What words speak of: a text of an object, or what something else needs.
+/// A value that fills a `{}` in the message of a [`Needs`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Name {
     /// The name of a file, variable or program.
     Text(String),
-    /// A word of our own, such as the name of a directive that we ask for, whatever an object says.
+    /// A name that comes from Plimsoll and not from a user's object, such as a directive. It is never redacted.
     Directive(String),
-    /// What something else needs.
+    /// Another missing input, nested in this message.
     Needs(Needs),
 }
 
 impl Needs {
-    /// This object.
+    /// Creates the `Needs` for an object that was not read.
     #[must_use]
     pub fn object(name: ObjectRef) -> Self {
         Self::Lookup(Arc::new(Lookup::Object(name)))
     }
 
-    /// An object that is not there, or not yet.
+    /// Creates the `Needs` for an object that does not exist, or not yet.
     #[must_use]
     pub fn absent(name: ObjectRef) -> Self {
         Self::Absent(Arc::new(name))
     }
 
-    /// The value of this variable.
+    /// Creates the `Needs` for the value of an environment variable.
     #[must_use]
-    pub fn variable(name: &str) -> Self {
-        Self::Variable(name.into())
+    pub fn variable(variable_name: &str) -> Self {
+        Self::Variable(variable_name.into())
     }
 
-    /// The value of this directive, which something fills in when the server starts.
+    /// Creates the `Needs` for the value of a directive that is only filled in when the server starts.
     #[must_use]
-    pub fn directive(name: &str) -> Self {
-        Self::thing("the value that {} gets at startup").with(Name::Directive(name.to_owned()))
+    pub fn directive(directive_name: &str) -> Self {
+        Self::thing("the value that {} gets at startup").with(Name::Directive(directive_name.to_owned()))
     }
 
-    /// A noun phrase that follows "depends on": `the text of {}`. [`Needs::with`] says which.
+    /// Creates a `Needs` from a noun phrase that follows "depends on", such as `the text of {}`. [`Needs::with`] fills
+    /// in each `{}`.
     #[must_use]
-    pub const fn thing(words: &'static str) -> Self {
-        Self::Thing(Words::Plain(words))
+    pub const fn thing(noun_phrase_template: &'static str) -> Self {
+        Self::Thing(Words::Plain(noun_phrase_template))
     }
 
-    /// An open question that follows "depends on": `what {} prints`. [`Needs::with`] says which.
+    /// Creates a `Needs` from a question that follows "depends on", such as `what {} prints`. [`Needs::with`] fills in
+    /// each `{}`.
     #[must_use]
-    pub const fn answer(words: &'static str) -> Self {
-        Self::Answer(Words::Plain(words))
+    pub const fn answer(question_template: &'static str) -> Self {
+        Self::Answer(Words::Plain(question_template))
     }
 
-    /// What follows "which branch of the start script": `sets {}`. [`Needs::with`] says which.
+    /// Creates a `Needs` from a phrase that follows "which branch of the start script", such as `sets {}`.
+    /// [`Needs::with`] fills in each `{}`.
     #[must_use]
-    pub const fn branch(words: &'static str) -> Self {
-        Self::Branch(Words::Plain(words))
+    pub const fn branch(branch_effect_template: &'static str) -> Self {
+        Self::Branch(Words::Plain(branch_effect_template))
     }
 
-    /// Puts a name where the next `{}` is in its words.
+    /// Fills the next `{}` of the message template with `placeholder_value`.
     #[must_use]
-    pub fn with(self, name: impl Into<Name>) -> Self {
+    pub fn with(self, placeholder_value: impl Into<Name>) -> Self {
         match self {
-            Self::Thing(words) => Self::Thing(words.with(name.into())),
-            Self::Answer(words) => Self::Answer(words.with(name.into())),
-            Self::Branch(words) => Self::Branch(words.with(name.into())),
+            Self::Thing(words) => Self::Thing(words.with(placeholder_value.into())),
+            Self::Answer(words) => Self::Answer(words.with(placeholder_value.into())),
+            Self::Branch(words) => Self::Branch(words.with(placeholder_value.into())),
             other => other,
         }
     }
 
-    /// Puts a word of our own where the next `{}` is. Unlike a name, it is never hidden.
-    pub(crate) fn with_own(self, word: &dyn fmt::Display) -> Self {
-        self.with(Name::Directive(word.to_string()))
+    /// Fills the next `{}` of the message template with a name that comes from Plimsoll, and so is never redacted.
+    pub(crate) fn with_own(self, name: &dyn fmt::Display) -> Self {
+        self.with(Name::Directive(name.to_string()))
     }
 
-    /// Gives a [`Needs::thing`] its own [reason](Needs::reason), for words that can't follow "depends on".
+    /// Gives a [`Needs::thing`] its own [reason](Needs::format_reason_clause), if its phrase can't follow "depends on".
     pub(crate) fn because(self, reason: &'static str) -> Self {
         let Self::Thing(words) = self else { return self };
         let mut named = words.into_named();
@@ -131,12 +136,12 @@ impl Needs {
         Self::Thing(Words::Named(named))
     }
 
-    /// Says why the fact is unknown, as a clause: `ConfigMap shop/cart was not read`.
+    /// Formats the reason why the fact is unknown as a clause, such as `ConfigMap shop/cart was not read`.
     pub(crate) fn reason(&self) -> String {
-        let part = Part(self);
+        let phrase = Part(self);
         match self {
-            Self::Lookup(lookup) if matches!(**lookup, Lookup::Object(_)) => format!("{part} was not read"),
-            Self::Lookup(_) => format!("the {part} were not read"),
+            Self::Lookup(lookup) if matches!(**lookup, Lookup::Object(_)) => format!("{phrase} was not read"),
+            Self::Lookup(_) => format!("the {phrase} were not read"),
             Self::Absent(name) => format!("{name} does not exist (yet)"),
             Self::Reported(text) => format!("requires {text}"),
             Self::Budget => "the scripts and configuration files are too large to analyse".to_owned(),
@@ -145,28 +150,28 @@ impl Needs {
                 Some(reason) => {
                     Self::Thing(Words::Named(Arc::new(Named { words: reason, ..Named::clone(named) }))).to_string()
                 }
-                None => format!("depends on {part}"),
+                None => format!("depends on {phrase}"),
             },
-            Self::Variable(_) | Self::Thing(_) | Self::Answer(_) | Self::Branch(_) => format!("depends on {part}"),
+            Self::Variable(_) | Self::Thing(_) | Self::Answer(_) | Self::Branch(_) => format!("depends on {phrase}"),
         }
     }
 
-    /// The same with every name as `show` shows it.
+    /// Returns a copy in which `map_name` has replaced each name from a user's object, for example to redact it.
     #[must_use]
-    pub fn with_names(&self, show: &dyn Fn(&str) -> String) -> Self {
-        let shown = |name: &ObjectRef| ObjectRef { name: show(&name.name), ..name.clone() };
+    pub fn with_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
+        let map_object = |name: &ObjectRef| ObjectRef { name: map_name(&name.name), ..name.clone() };
         match self {
             Self::Lookup(lookup) => match &**lookup {
-                Lookup::Object(name) => Self::object(shown(name)),
+                Lookup::Object(name) => Self::object(map_object(name)),
                 Lookup::All(_, _) | Lookup::Pods(_, _) => self.clone(),
             },
-            Self::Absent(name) => Self::absent(shown(name)),
-            Self::Variable(name) => Self::variable(&show(name)),
+            Self::Absent(name) => Self::absent(map_object(name)),
+            Self::Variable(name) => Self::variable(&map_name(name)),
             Self::Reported(_) | Self::Budget => self.clone(),
-            Self::Thing(words) => Self::Thing(words.with_names(show)),
-            Self::Answer(words) => Self::Answer(words.with_names(show)),
-            Self::Branch(words) => Self::Branch(words.with_names(show)),
-            Self::All(all) => Self::All(all.iter().map(|needs| needs.with_names(show)).collect()),
+            Self::Thing(words) => Self::Thing(words.with_names(map_name)),
+            Self::Answer(words) => Self::Answer(words.with_names(map_name)),
+            Self::Branch(words) => Self::Branch(words.with_names(map_name)),
+            Self::All(all) => Self::All(all.iter().map(|needs| needs.with_names(map_name)).collect()),
         }
     }
 
@@ -179,7 +184,7 @@ impl Needs {
         }
     }
 
-    /// Writes it as a part of other words: `what sed prints`.
+    /// Writes the missing input as a phrase that fits into a longer message, such as `what sed prints`.
     fn write_part(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Lookup(lookup) => match &**lookup {
@@ -197,8 +202,8 @@ impl Needs {
                 words.write(formatter)
             }
             Self::All(all) => {
-                for (at, needs) in all.iter().enumerate() {
-                    write!(formatter, "{}{needs}", if at == 0 { "" } else { ", " })?;
+                for (index, needs) in all.iter().enumerate() {
+                    write!(formatter, "{}{needs}", if index == 0 { "" } else { ", " })?;
                 }
                 Ok(())
             }
@@ -206,7 +211,7 @@ impl Needs {
     }
 }
 
-/// The missing input, as the JSON field `needs` has it: `ConfigMap shop/cart`, `to know what sed prints`.
+/// Formats the missing input for the JSON field `needs`, such as `ConfigMap shop/cart` or `to know what sed prints`.
 impl fmt::Display for Needs {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if matches!(self, Self::Answer(_) | Self::Branch(_)) {
@@ -216,7 +221,7 @@ impl fmt::Display for Needs {
     }
 }
 
-/// A need without the "to know" before a question.
+/// Displays a `Needs` without the "to know" that precedes a question.
 struct Part<'a>(&'a Needs);
 
 impl fmt::Display for Part<'_> {
@@ -246,14 +251,14 @@ impl Words {
         Self::Named(named)
     }
 
-    fn with_names(&self, show: &dyn Fn(&str) -> String) -> Self {
+    fn with_names(&self, map_name: &dyn Fn(&str) -> String) -> Self {
         let Self::Named(named) = self else { return self.clone() };
-        let shown = named.names.iter().map(|name| match name {
-            Name::Text(text) => Name::Text(show(text)),
+        let mapped = named.names.iter().map(|name| match name {
+            Name::Text(text) => Name::Text(map_name(text)),
             Name::Directive(name) => Name::Directive(name.clone()),
-            Name::Needs(needs) => Name::Needs(needs.with_names(show)),
+            Name::Needs(needs) => Name::Needs(needs.with_names(map_name)),
         });
-        Self::Named(Arc::new(Named { names: shown.collect(), ..**named }))
+        Self::Named(Arc::new(Named { names: mapped.collect(), ..**named }))
     }
 
     fn write(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -262,8 +267,8 @@ impl Words {
             Self::Named(named) => named,
         };
         let mut names = named.names.iter();
-        for (at, words) in named.words.split("{}").enumerate() {
-            let name = if at == 0 { None } else { names.next() };
+        for (index, words) in named.words.split("{}").enumerate() {
+            let name = if index == 0 { None } else { names.next() };
             match name {
                 Some(Name::Text(text) | Name::Directive(text)) => formatter.write_str(text)?,
                 Some(Name::Needs(needs)) => needs.write_part(formatter)?,
@@ -327,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_is_a_clause() {
+    fn formats_the_reason_as_a_clause() {
         let config_map = ObjectRef::new("v1", "ConfigMap", "shop", "a");
         assert_eq!(Needs::object(config_map.clone()).reason(), "ConfigMap shop/a was not read");
         assert_eq!(Needs::absent(config_map).reason(), "ConfigMap shop/a does not exist (yet)");
@@ -338,16 +343,17 @@ mod tests {
     }
 
     #[test]
-    fn only_names_are_shown_otherwise() {
+    fn maps_only_names_that_come_from_objects() {
         let needs =
             Needs::thing("{} of {}").with("key").with(Needs::object(ObjectRef::new("v1", "ConfigMap", "shop", "key")));
         assert_eq!(needs.with_names(&|name| name.to_uppercase()).to_string(), "KEY of ConfigMap shop/KEY");
         assert_eq!(Needs::directive("dir").with_names(&|_| String::new()), Needs::directive("dir"));
     }
 
-    /// Each command of a script may need what the one before needs.
+    /// Each command of a script may depend on the missing input of the previous command, so the nesting must be
+    /// limited.
     #[test]
-    fn a_long_chain_is_cut() {
+    fn truncates_deeply_nested_needs() {
         let mut needs = Needs::Budget;
         for _ in 0..100_000 {
             needs = Needs::thing("{} after {}").with("a").with(needs);
