@@ -1,4 +1,4 @@
-//! One workload that an operator makes of a resource.
+//! A component: one workload that an operator makes from its custom resource.
 
 use std::sync::Arc;
 
@@ -12,77 +12,84 @@ use crate::kubernetes::{Inventory, Kind, ObjectRef, Place, Pointer, text};
 use crate::redis::EMPTY_WORD;
 use crate::workload::{Fact, FactName, Needs, Surroundings, Topology, Workload};
 
-/// The server or Sentinel of every component.
+/// The JSON pointer to the server or Sentinel container, which is the first container of every component.
 pub(crate) const CONTAINER: &str = "/spec/template/spec/containers/0";
 
-/// One workload that an operator makes.
+/// One workload that an operator makes from its custom resource.
 #[derive(Debug, Clone)]
 pub(crate) struct Component {
-    /// The name that the operator gives it.
+    /// The name that the operator gives the workload.
     pub(crate) name: String,
-    /// The resource that it is made from.
+    /// The custom resource that the component is made from.
     pub(crate) resource: ObjectRef,
-    /// The StatefulSet or Deployment. It has the resource's labels, annotations and uid, and no owner. What the operator
-    /// sets on running servers stands in the `args` of [`CONTAINER`], so it wins as it does there.
+    /// The StatefulSet or Deployment, with the resource's labels, annotations and uid, and without an owner. Directives
+    /// that the operator sets with `CONFIG SET` are modelled as `args` of [`CONTAINER`], so that they override the
+    /// configuration file as they do on the running server.
     pub(crate) object: Arc<Value>,
-    /// The names of further workloads that differ from this one in name only: the other nodes of a ValkeyCluster.
+    /// The names of the workloads that differ from this component only in name: the other nodes of a ValkeyCluster.
     pub(crate) twins: Vec<String>,
-    /// True if it is one of another component's twins. Only [`expand_with_twins`](super::expand_with_twins) gives those.
+    /// True if this component is a copy of another one under a different name. Only
+    /// [`expand_with_twins`](super::expand_with_twins) returns such copies.
     pub(crate) is_twin: bool,
-    /// The field that takes directives of redis.conf; `None` for Sentinels.
+    /// The resource's field that accepts redis.conf directives; `None` for Sentinels.
     pub(crate) directives: Option<Pointer>,
-    /// The features that it lacks and that a field of the resource turns on.
+    /// The features that the component lacks, each with the resource's field that would enable it.
     pub(crate) switches: Vec<Switch>,
-    /// The notes on its resource. Only the first component that was read has them.
+    /// The notes on ignored or refused fields of the resource. Only the first component that was read has them.
     pub(crate) notes: Vec<Note>,
-    /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator makes with it.
+    /// The ConfigMaps, Services, claims and PodDisruptionBudgets that the operator generates together with the
+    /// workload.
     pub(super) made: Vec<Arc<Value>>,
     pub(super) fields: FieldMap,
-    /// The block of the resource that describes it.
+    /// The JSON pointer to the block of the resource that configures this component, such as `/spec/redis`.
     pub(super) home: Pointer,
     pub(super) facts: Facts,
 }
 
-/// Facts of a component that its object cannot express.
+/// The facts about a component that its StatefulSet or Deployment cannot express.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Facts {
-    /// True if the governing Service is never made, and nothing depends on it.
+    /// True if the operator never creates the StatefulSet's governing Service, and nothing depends on that Service.
     pub(super) lacks_governing_service: bool,
     /// True if the operator makes one Pod the master of the others.
     pub(super) is_replicated: bool,
-    /// The workload whose Sentinels watch its servers.
+    /// The workload whose Sentinels monitor this component's servers.
     pub(super) watched_by: Option<ObjectRef>,
-    /// What the operator sets on servers whose command is a script: name, value and field.
+    /// The directives that the operator sets on a server whose command is a script, each as name, value and resource
+    /// field.
     pub(super) set_later: Vec<(String, String, Pointer)>,
-    /// Why directives in `args` have placeholders.
+    /// The missing input that explains why directives in `args` have placeholder values.
     pub(super) open: Option<Needs>,
-    /// The line of a list at which the operator stops sending.
+    /// The first line of the resource's list of directives that `CONFIG SET` refuses. The operator sends no later line.
     pub(super) refused_line: Option<Pointer>,
-    /// The place for a directive without a value, if the operator would send its quotes to `CONFIG SET`.
+    /// The location to advise for a directive with an empty value, if the operator would send the `""` literally to
+    /// `CONFIG SET`.
     pub(super) place_for_empty: Option<&'static str>,
 }
 
 impl Component {
-    /// Says where a directive belongs that would have no effect at the end of [`Self::directives`].
-    pub(crate) fn find_other_place(&self, value: &str) -> Option<String> {
+    /// Describes where to write a directive that would have no effect at the end of [`Self::directives`]; `None` if
+    /// appending the directive there works.
+    pub(crate) fn find_other_place(&self, directive_value: &str) -> Option<String> {
         match (self.facts.place_for_empty, self.refused_line()) {
-            (Some(place), _) if value == EMPTY_WORD => Some(format!("in {place}")),
+            (Some(place), _) if directive_value == EMPTY_WORD => Some(format!("in {place}")),
             (_, Some(line)) => Some(format!("before the refused line {}", super::field_name(line))),
             _ => None,
         }
     }
 
-    /// Lays the objects that the operator makes over `below`. [`Component::object`] is read and judged with this inventory.
-    pub(crate) fn inventory<'a>(&self, below: &'a dyn Inventory) -> MadeInventory<'a> {
-        self.lay_over(Surroundings::from(below))
+    /// Returns `base` with the operator's generated objects added. [`Component::object`] is read and judged with this
+    /// inventory.
+    pub(crate) fn inventory<'a>(&self, base: &'a dyn Inventory) -> MadeInventory<'a> {
+        self.lay_over(Surroundings::from(base))
     }
 
-    /// The same as [`Component::inventory`], over an inventory that the result owns.
-    pub(crate) fn lay_over<B: Inventory>(&self, below: B) -> WithMade<B> {
-        WithMade::new(below, &self.made)
+    /// Returns an inventory that owns `base` and adds the objects that the operator generates for this component.
+    pub(crate) fn lay_over<B: Inventory>(&self, base: B) -> WithMade<B> {
+        WithMade::new(base, &self.made)
     }
 
-    /// Reads the model; `None` if the resource's own command starts no Redis.
+    /// Reads the component's model; `None` if the resource's custom command does not start Redis.
     pub(crate) fn read(&self, surroundings: Surroundings) -> Option<Workload> {
         let inventory = self.inventory(surroundings.inventory);
         let mut workload = Arc::unwrap_or_clone(surroundings.with(&inventory).read_workload(&self.object)?);
@@ -90,7 +97,8 @@ impl Component {
         Some(workload)
     }
 
-    /// Adds to a model of [`Component::object`] what the object cannot express.
+    /// Adds the facts that [`Component::object`] cannot express to its model, such as the replication that the operator
+    /// sets up.
     pub(crate) fn refine(&self, workload: &mut Workload) {
         if self.facts.lacks_governing_service {
             workload.governing = None;
@@ -115,28 +123,28 @@ impl Component {
             config.maxmemory_policy = Fact::Unknown(needs.clone());
         }
         for name in ["maxmemory", "maxmemory-policy"] {
-            let open = workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_of(name));
-            for unknown in open.filter(|unknown| unknown.needs == Needs::directive(name)) {
+            let unknowns = workload.unknown.iter_mut().filter(|unknown| Some(unknown.fact) == fact_of(name));
+            for unknown in unknowns.filter(|unknown| unknown.needs == Needs::directive(name)) {
                 unknown.needs = needs.clone();
             }
         }
     }
 
-    /// The field of the resource that a place in [`Component::object`] is a copy of, whether or not it is set. `None` if
-    /// the operator decides the place, or derives it.
-    pub(crate) fn field_of(&self, at: &Pointer) -> Option<Pointer> {
-        self.fields.copied_from(at)
+    /// Returns the resource field that the operator copies to `workload_pointer` in [`Component::object`], even if the
+    /// field is unset; `None` if the operator fixes or derives that value.
+    pub(crate) fn field_of(&self, workload_pointer: &Pointer) -> Option<Pointer> {
+        self.fields.copied_from(workload_pointer)
     }
 
-    /// Translates a place in the component, or in an object made with it, to the nearest field of the resource. A place in
-    /// one of the user's own objects stays.
+    /// Translates a place in the component, or in an object generated with it, to the nearest field of the resource. A
+    /// place in one of the user's own objects is returned unchanged.
     pub(crate) fn locate(&self, place: &Place) -> Place {
         let is_own = place.object == ObjectRef::of(&self.object);
         if !is_own && !self.makes(&place.object) {
             return place.clone();
         }
         let field = self.fields.origin((!is_own).then_some(&place.object), place);
-        // A line counts in a text that was copied whole, such as an inline script.
+        // Line and column stay valid only in a text that was copied whole, such as an inline script.
         let is_copy = is_own && self.field_of(&place.at).is_some();
         Place {
             object: self.resource.clone(),
@@ -146,37 +154,39 @@ impl Component {
         }
     }
 
-    /// The subject of a finding on the resource. Two components keep distinct identities by it.
-    pub(crate) fn subject(&self, subject: &str) -> String {
-        format!("{}/{subject}", self.name)
+    /// Prefixes a finding's subject with the component's name, so that the findings of two components stay distinct.
+    pub(crate) fn subject(&self, finding_subject: &str) -> String {
+        format!("{}/{finding_subject}", self.name)
     }
 
-    /// The line of `dynamicConfig` or `customConfig` at which the operator stops sending.
+    /// Returns the first line of `dynamicConfig` or `customConfig` that `CONFIG SET` refuses. The operator sends no
+    /// later line.
     pub(crate) fn refused_line(&self) -> Option<&Pointer> {
         self.facts.refused_line.as_ref()
     }
 
-    /// The name of [`CONTAINER`].
+    /// Returns the name of the server or Sentinel container.
     pub(crate) fn container_name(&self) -> &str {
         text(&self.object, &format!("{CONTAINER}/name"))
     }
 
-    /// True if [`Component::locate`] found no field nearer than the block that describes the component.
+    /// Returns true if `place` is the whole block of the resource that configures this component.
+    /// [`Component::translate_place_to_resource`] falls back to that block if it finds no nearer field.
     pub(crate) fn is_home(&self, place: &Place) -> bool {
         place.object == self.resource && place.at == self.home
     }
 
-    /// Names a model after the resource, with the origins of its values in the resource's fields.
+    /// Renames a model after the resource, and translates the origins of the model's values to the resource's fields.
     pub(crate) fn present(&self, workload: &mut Workload) {
         workload.put_under(self.resource.clone(), &|place| self.locate(place));
     }
 
-    /// Lists the objects of a kind that the operator makes together with the workload.
+    /// Lists the objects of `kind` that the operator generates together with the workload.
     pub(crate) fn made_of(&self, kind: &'static Kind) -> impl Iterator<Item = &Value> {
         self.made.iter().map(|made| &**made).filter(move |made| text(made, "/kind") == kind.name)
     }
 
-    /// True if the operator makes this object together with the workload.
+    /// Returns true if the operator generates `object` together with the workload.
     pub(crate) fn makes(&self, object: &ObjectRef) -> bool {
         self.made.iter().any(|made| ObjectRef::of(made) == *object)
     }

@@ -1,20 +1,21 @@
-//! The result of expanding one resource.
+//! The result of expanding an operator's resource into its components.
 
 use super::component::Component;
 use super::note::Note;
 use crate::kubernetes::Lookup;
 use crate::workload::{Surroundings, Workload};
 
-/// What an operator makes of one resource.
+/// The components that an operator makes from one custom resource, with the notes on that resource's fields.
 #[derive(Debug, Clone)]
 pub(crate) struct Expansion {
-    /// The workloads, servers first; never empty. See [`Expansion::is_served`].
+    /// The workloads, servers first. The list is never empty, even if the operator refuses the resource.
     pub(crate) components: Vec<Component>,
-    /// False if the operator makes no workload. The components are then those that it makes once the resource is mended.
+    /// False if the operator refuses the resource. `components` then has the workloads that it would make once the
+    /// resource is corrected.
     pub(crate) is_served: bool,
     /// Fields that have no effect, or that make the operator stop.
     pub(super) notes: Vec<Note>,
-    /// The look-ups that the expansion depends on. Those of each component's model come on top.
+    /// The look-ups that the expansion depends on, not counting the look-ups of each component's model.
     pub(crate) references: Vec<Lookup>,
 }
 
@@ -23,13 +24,13 @@ impl Expansion {
         Self { components, is_served: true, notes, references: Vec::new() }
     }
 
-    /// Returns the components that run Redis, each with its model. The first gets the notes.
+    /// Returns the components that run Redis, each with its model. The first component receives the resource's notes.
     pub(crate) fn read(mut self, surroundings: Surroundings) -> Vec<(Component, Workload)> {
-        let mut read = Vec::new();
+        let mut with_models = Vec::new();
         for component in self.components {
             let Some(model) = component.read(surroundings) else { continue };
-            read.push((Component { notes: std::mem::take(&mut self.notes), ..component }, model));
+            with_models.push((Component { notes: std::mem::take(&mut self.notes), ..component }, model));
         }
-        read
+        with_models
     }
 }

@@ -1,41 +1,42 @@
-//! One field of a resource that holds a value of a container, or a directive of its server.
+//! A field of an operator's resource that sets a container's value, such as its memory limit, or a server's directive.
 
 use serde_json::{Map, Value, json};
 
 use crate::kubernetes::{Pointer, plain, text};
 use crate::redis::{is_buffer_limit, split_directive, to_arguments};
 
-/// The container paths of the memory amounts.
+/// The paths of the memory request and the memory limit within a container.
 const AMOUNTS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
-/// The handlers of a probe.
+/// The keys of a probe's possible handlers.
 pub(super) const HANDLERS: [&str; 4] = ["exec", "httpGet", "tcpSocket", "grpc"];
-/// The probes of a container, each with the name that Spotahome gives it.
+/// The probes of a container, each with the name of the matching field in Spotahome's resource.
 pub(super) const PROBES: [(&str, &str); 3] = [
     ("livenessProbe", "customLivenessProbe"),
     ("readinessProbe", "customReadinessProbe"),
     ("startupProbe", "customStartupProbe"),
 ];
 
-/// A field of a resource.
+/// A field of an operator's resource that Plimsoll can read and write.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Field {
-    /// The path of the block that holds it, joined by dots: `spec.redis`. An entry of `containers` goes by its name.
+    /// The dotted path of the block that contains the field, such as `spec.redis`. An entry of `containers` is
+    /// addressed by its name.
     block: String,
     form: Form,
-    /// The path within the block, joined by dots; or the name of a directive.
+    /// The dotted path within the block, or the name of a directive.
     name: String,
 }
 
-/// How a block holds a field.
+/// The form in which a value or directive is stored in a block of the resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Form {
-    /// As a member.
+    /// An ordinary nested field, such as `resources.limits.memory`.
     Plain,
-    /// As words of `command`: `--maxmemory`, `768mb`.
+    /// Command-line options in `command`, such as `--maxmemory`, `768mb`.
     Options,
-    /// As a line of this list, which the operator sends to running servers.
+    /// A line of the named list, which the operator sends to running servers.
     Lines(&'static str),
-    /// As a member of `config`, which the operator sends to running servers.
+    /// An entry of the map `config`, which the operator sends to running servers.
     Config,
 }
 
@@ -53,23 +54,24 @@ impl Form {
     }
 }
 
-/// Returns true if a container path is a memory amount.
-pub(super) fn is_amount(path: &str) -> bool {
-    AMOUNTS.contains(&path)
+/// Returns true if `container_path` is the memory request or the memory limit.
+pub(super) fn is_amount(container_path: &str) -> bool {
+    AMOUNTS.contains(&container_path)
 }
 
-/// Returns true if a container path is a timing of a probe. It can be added, unlike a word of a command.
-pub(super) fn is_timing(path: &str) -> bool {
-    split_probe(path).is_some_and(|(_, rest)| ["timeoutSeconds", "initialDelaySeconds"].contains(&rest))
+/// Returns true if `container_path` is a probe's timeout or initial delay. Unlike an argument of the probe's command,
+/// such a value can be added if it is missing.
+pub(super) fn is_timing(container_path: &str) -> bool {
+    split_probe(container_path).is_some_and(|(_, rest)| ["timeoutSeconds", "initialDelaySeconds"].contains(&rest))
 }
 
 /// Splits a container path into the name of a probe and the path within it.
-pub(super) fn split_probe(path: &str) -> Option<(&str, &str)> {
-    path.split_once('.').filter(|(probe, _)| PROBES.iter().any(|(name, _)| name == probe))
+pub(super) fn split_probe(container_path: &str) -> Option<(&str, &str)> {
+    container_path.split_once('.').filter(|(probe, _)| PROBES.iter().any(|(name, _)| name == probe))
 }
 
 impl Field {
-    /// Returns the field that holds all annotations of a resource.
+    /// Returns the field `metadata.annotations` of a resource.
     pub(crate) fn annotations() -> Self {
         Self::new("metadata", Form::Plain, "annotations")
     }
@@ -78,7 +80,7 @@ impl Field {
         Self { block: block.to_owned(), form, name: name.to_owned() }
     }
 
-    /// Reads a field from its parts as the mark has them; `None` if Plimsoll writes no such field.
+    /// Reads a field from the parts of an entry in the mark; `None` if Plimsoll never writes such a field.
     pub(crate) fn parse(block: &str, name: &str, via: Option<&str>) -> Option<Self> {
         let form = match via {
             None => Form::Plain,
@@ -98,12 +100,13 @@ impl Field {
         &self.name
     }
 
-    /// Returns the member of the block that holds a directive; `None` for any other value.
+    /// Returns the key of the list or map that contains the directive, such as `customConfig`; `None` if the field is
+    /// not a directive.
     pub(crate) fn via(&self) -> Option<&'static str> {
         self.form.member()
     }
 
-    /// Returns true if the operator applies a change to running servers, without a rollout.
+    /// Returns true if the operator applies a change of this field to running servers, without a rollout.
     pub(crate) fn is_live(&self) -> bool {
         matches!(self.form, Form::Lines(_) | Form::Config)
     }
@@ -123,24 +126,24 @@ impl Field {
         Self::new(&self.block, self.form, name)
     }
 
-    /// Returns the path that users know it by: `spec.redis.command`.
+    /// Returns the dotted path that is shown to users, such as `spec.redis.command`.
     pub(crate) fn path(&self) -> String {
         let path = format!("{}.{}", self.block, self.via().unwrap_or(&self.name));
         path.replace(".containers.server.", ".containers[server].")
     }
 
-    /// Returns the place of the list that holds a directive.
+    /// Returns the JSON pointer of the list that contains the directive; `None` if the field is not stored in a list.
     pub(crate) fn list(&self) -> Option<Pointer> {
         let member = self.via().filter(|_| self.form != Form::Config)?;
         Some(Pointer::new(&format!("/{}/{member}", self.block.replace('.', "/"))))
     }
 
-    /// Returns the value in force: of several the last.
+    /// Returns the field's effective value, which is the last value if a list repeats the directive.
     pub(crate) fn get(&self, resource: &Value) -> Option<Value> {
         self.values(resource).pop()
     }
 
-    /// Lists all values that the field has: a list may name a directive twice.
+    /// Lists all values of the field, since a list may contain a directive more than once.
     pub(crate) fn values(&self, resource: &Value) -> Vec<Value> {
         let found = self.steps().into_iter().try_fold(resource, step_into).filter(|value| !value.is_null());
         match (self.list(), found) {
@@ -150,7 +153,8 @@ impl Field {
         }
     }
 
-    /// Replaces the value in force, or adds one. Returns false, and changes nothing, if the resource has another shape.
+    /// Replaces the effective value, or adds the value. Returns false, and changes nothing, if the resource has an
+    /// unexpected shape.
     pub(crate) fn set(&self, resource: &mut Value, value: &Value) -> bool {
         let Some(place) = self.steps().into_iter().try_fold(resource, make_step) else { return false };
         if self.list().is_none() {
@@ -162,17 +166,17 @@ impl Field {
         }
         let Some(list) = place.as_array_mut() else { return false };
         let (name, value) = (&self.name, plain(value));
-        let words = match self.form {
+        let items = match self.form {
             Form::Options => to_arguments(name, &value).into_iter().map(Value::from).collect(),
             _ => vec![json!(format!("{name} {value}"))],
         };
         let end = list.len();
         let replaced = self.find_all(list).pop().map_or(end..end, |(index, _)| index..index + self.width());
-        list.splice(replaced, words);
+        list.splice(replaced, items);
         true
     }
 
-    /// Removes a value, and the blocks that it leaves empty.
+    /// Removes `value` from the field, and then removes any enclosing blocks that have become empty.
     pub(crate) fn remove(&self, resource: &mut Value, value: &Value) {
         let steps = self.steps();
         let Some(place) = steps.iter().copied().try_fold(&mut *resource, make_step) else { return };
@@ -189,7 +193,7 @@ impl Field {
         }
     }
 
-    /// Lists the steps from the root to the value, or to its list.
+    /// Lists the keys from the root of the resource to the value, or to the list that contains the directive.
     fn steps(&self) -> Vec<&str> {
         let mut steps: Vec<&str> = self.block.split('.').chain(self.via()).collect();
         match self.form {
@@ -200,23 +204,24 @@ impl Field {
         steps
     }
 
-    /// Returns the number of items that the directive takes in its list.
+    /// Returns the number of list items that one occurrence of the directive occupies.
     fn width(&self) -> usize {
         match self.form {
-            // The option, the class, two sizes and seconds.
+            // A buffer limit has five items: the option, the client class, two sizes and the seconds.
             Form::Options if is_buffer_limit(&self.name) => 5,
             Form::Options => 2,
             _ => 1,
         }
     }
 
-    /// Finds the directive in a list: the index of each occurrence, with its value.
+    /// Returns the index and the value of each occurrence of the directive in `list`.
     fn find_all(&self, list: &[Value]) -> Vec<(usize, Value)> {
-        let mut found = Vec::new();
+        let mut occurrences = Vec::new();
         for (index, items) in list.windows(self.width()).enumerate() {
             let line = items.iter().map(plain).collect::<Vec<_>>().join(" ");
             let pair = match self.form {
-                // An option that has its value in the same word is not one that Plimsoll can replace.
+                // Plimsoll can't replace an option whose name and value share one list item, so such an option is
+                // skipped.
                 Form::Options if items.first().and_then(Value::as_str).is_none_or(|option| option.contains(' ')) => {
                     None
                 }
@@ -224,65 +229,65 @@ impl Field {
                 _ => split_directive(&line),
             };
             if let Some((_, value)) = pair.filter(|(name, _)| name.eq_ignore_ascii_case(&self.name)) {
-                found.push((index, Value::from(value)));
+                occurrences.push((index, Value::from(value)));
             }
         }
-        found
+        occurrences
     }
 }
 
 /// Finds an entry of a list by its index or its name.
-fn position(list: &[Value], step: &str) -> Option<usize> {
-    let index = step.parse().ok().filter(|index| *index < list.len());
-    index.or_else(|| list.iter().position(|entry| text(entry, "/name") == step))
+fn position(list: &[Value], segment: &str) -> Option<usize> {
+    let index = segment.parse().ok().filter(|index| *index < list.len());
+    index.or_else(|| list.iter().position(|entry| text(entry, "/name") == segment))
 }
 
-fn step_into<'a>(value: &'a Value, step: &str) -> Option<&'a Value> {
+fn step_into<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {
     match value {
-        Value::Array(list) => list.get(position(list, step)?),
-        _ => value.get(step),
+        Value::Array(list) => list.get(position(list, segment)?),
+        _ => value.get(segment),
     }
 }
 
-/// Steps into a member or an entry, and creates it if it is missing.
-fn make_step<'a>(value: &'a mut Value, step: &str) -> Option<&'a mut Value> {
+/// Returns the child of an object or list, creating a missing object key or a missing `server` container.
+fn make_step<'a>(value: &'a mut Value, segment: &str) -> Option<&'a mut Value> {
     if value.is_null() {
         *value = Value::Object(Map::new());
     }
     match value {
         Value::Object(map) => {
-            let member = map.entry(step).or_insert(Value::Null);
-            if step == "containers" && member.is_null() {
+            let member = map.entry(segment).or_insert(Value::Null);
+            if segment == "containers" && member.is_null() {
                 *member = json!([]);
             }
             Some(member)
         }
         Value::Array(list) => {
-            if step == "server" && position(list, step).is_none() {
-                list.push(json!({"name": step}));
+            if segment == "server" && position(list, segment).is_none() {
+                list.push(json!({"name": segment}));
             }
-            let index = position(list, step)?;
+            let index = position(list, segment)?;
             list.get_mut(index)
         }
         _ => None,
     }
 }
 
-/// Removes what is empty along these steps, the innermost first.
-fn prune(value: &mut Value, steps: &[&str]) {
-    let [step, below @ ..] = steps else { return };
+/// Removes the empty values along the path `segments`, the innermost first.
+fn prune(value: &mut Value, segments: &[&str]) {
+    let [segment, below @ ..] = segments else { return };
     match value {
         Value::Object(map) => {
-            let Some(member) = map.get_mut(*step) else { return };
+            let Some(member) = map.get_mut(*segment) else { return };
             prune(member, below);
             if member.is_null() || *member == json!({}) || *member == json!([]) {
-                map.shift_remove(*step);
+                map.shift_remove(*segment);
             }
         }
         Value::Array(list) => {
-            let Some(entry) = position(list, step).and_then(|index| list.get_mut(index)) else { return };
+            let Some(entry) = position(list, segment).and_then(|index| list.get_mut(index)) else { return };
             prune(entry, below);
-            list.retain(|entry| *entry != json!({"name": step}));
+            list.retain(|entry| *entry != json!({"name": segment}));
         }
         _ => {}
     }
@@ -292,9 +297,9 @@ fn prune(value: &mut Value, steps: &[&str]) {
 mod tests {
     use super::*;
 
-    /// Asserts what setting a value makes of a spec, and that removing it again gives the first one.
+    /// Asserts that setting the field turns `spec` into `wanted`, and that removing the value restores `spec`.
     #[track_caller]
-    fn adds(field: &Field, spec: &Value, wanted: &Value) {
+    fn assert_set_and_remove(field: &Field, spec: &Value, wanted: &Value) {
         let (mut resource, value) = (json!({"spec": spec}), json!("7"));
         assert!(field.set(&mut resource, &value));
         assert_eq!((&resource["spec"], field.get(&resource).as_ref()), (wanted, Some(&value)));
@@ -304,18 +309,26 @@ mod tests {
     }
 
     #[test]
-    fn each_form_is_added_and_removed_without_a_trace() {
+    fn removing_an_added_value_restores_the_resource_in_each_form() {
         let command = json!({"redis": {"command": ["redis-server", "--maxmemory-policy", "noeviction"]}});
         let longer =
             json!({"redis": {"command": ["redis-server", "--maxmemory-policy", "noeviction", "--maxmemory", "7"]}});
-        adds(&Field::new("spec.redis", Form::Options, "maxmemory"), &command, &longer);
+        assert_set_and_remove(&Field::new("spec.redis", Form::Options, "maxmemory"), &command, &longer);
         let lines = Field::new("spec.redisConfig", Form::Lines("dynamicConfig"), "maxmemory");
-        adds(&lines, &json!({}), &json!({"redisConfig": {"dynamicConfig": ["maxmemory 7"]}}));
-        adds(&Field::new("spec", Form::Config, "maxmemory"), &json!({}), &json!({"config": {"maxmemory": "7"}}));
+        assert_set_and_remove(&lines, &json!({}), &json!({"redisConfig": {"dynamicConfig": ["maxmemory 7"]}}));
+        assert_set_and_remove(
+            &Field::new("spec", Form::Config, "maxmemory"),
+            &json!({}),
+            &json!({"config": {"maxmemory": "7"}}),
+        );
         let timing = Field::new("spec.containers.server", Form::Plain, "readinessProbe.timeoutSeconds");
         let server = json!({"name": "server", "readinessProbe": {"timeoutSeconds": "7"}});
-        adds(&timing, &json!({}), &json!({"containers": [server]}));
-        adds(&timing, &json!({"containers": [{"name": "a"}]}), &json!({"containers": [{"name": "a"}, server]}));
+        assert_set_and_remove(&timing, &json!({}), &json!({"containers": [server]}));
+        assert_set_and_remove(
+            &timing,
+            &json!({"containers": [{"name": "a"}]}),
+            &json!({"containers": [{"name": "a"}, server]}),
+        );
     }
 
     #[test]
@@ -326,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resource_of_another_shape_is_left_alone() {
+    fn does_not_change_a_resource_with_an_unexpected_shape() {
         for spec in [json!({"redis": 7}), json!({"redis": []}), json!({"redis": {"command": "redis-server"}})] {
             let mut resource = json!({"spec": spec});
             assert!(!Field::new("spec.redis", Form::Options, "maxmemory").set(&mut resource, &json!("1")));
@@ -335,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_can_name_no_other_field() {
+    fn rejects_mark_entries_for_fields_that_plimsoll_never_writes() {
         assert_eq!(Field::parse("metadata", "resources.limits.memory", None), None);
         assert_eq!(Field::parse("spec.redis", "image", None), None);
         assert_eq!(Field::parse("spec.redis", "maxmemory", Some("args")), None);

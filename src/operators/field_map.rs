@@ -1,81 +1,87 @@
-//! The map from places in a component, and in the objects made with it, to the fields of the resource.
+//! Maps places in a component, and in the objects generated with it, to the fields of the operator's resource.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 
-/// Where each part of a component comes from.
+/// A map from each part of a component to the resource field that the part comes from.
 #[derive(Debug, Clone, Default)]
 pub(super) struct FieldMap(Vec<Entry>);
 
 #[derive(Debug, Clone)]
 struct Entry {
-    /// The object made with the workload; `None` for the workload itself.
+    /// The generated object that the mapping is for; `None` for the workload itself.
     object: Option<ObjectRef>,
     at: Pointer,
-    /// The line of a file; `None` for all of the place.
+    /// The line in a generated file; `None` if the mapping covers the whole value.
     line: Option<u32>,
     field: Pointer,
-    /// True if the place is a copy of the field, so that everything below corresponds too.
+    /// True if the value at `at` is a copy of `field`, so that all nested values correspond too.
     is_copy: bool,
 }
 
 impl FieldMap {
-    /// Records that a place of the workload is a copy of a field, whether or not the field is set.
-    pub(super) fn add_copy(&mut self, at: &str, field: &str) {
+    /// Records that a value of the workload is a copy of a resource field, whether or not the field is set.
+    pub(super) fn add_copy(&mut self, workload_pointer: &str, field_pointer: &str) {
         self.0.push(Entry {
             object: None,
-            at: Pointer::new(at),
+            at: Pointer::new(workload_pointer),
             line: None,
-            field: Pointer::new(field),
+            field: Pointer::new(field_pointer),
             is_copy: true,
         });
     }
 
-    /// Records that a field decides a place of the workload, and everything below it.
-    pub(super) fn add_origin(&mut self, at: &str, field: &str) {
-        let (at, field) = (Pointer::new(at), Pointer::new(field));
-        self.0.push(Entry { object: None, at, line: None, field, is_copy: false });
+    /// Records that a resource field determines a value of the workload, including all nested values.
+    pub(super) fn add_origin(&mut self, workload_pointer: &str, field_pointer: &str) {
+        let (workload_pointer, field_pointer) = (Pointer::new(workload_pointer), Pointer::new(field_pointer));
+        self.0.push(Entry { object: None, at: workload_pointer, line: None, field: field_pointer, is_copy: false });
     }
 
-    /// Records that a field decides another object, or one line of its file.
+    /// Records that a resource field determines a generated object, or one line of that object's file.
     pub(super) fn add_made(&mut self, object: ObjectRef, line: Option<u32>, field: &str) {
         let field = Pointer::new(field);
         self.0.push(Entry { object: Some(object), at: Pointer::root(), line, field, is_copy: false });
     }
 
-    pub(super) fn remove_below(&mut self, at: &Pointer) {
-        self.0.retain(|entry| entry.object.is_some() || !entry.at.is_within(at));
+    pub(super) fn remove_below(&mut self, workload_pointer: &Pointer) {
+        self.0.retain(|entry| entry.object.is_some() || !entry.at.is_within(workload_pointer));
     }
 
-    /// The field that a place of the workload is a copy of.
-    pub(super) fn copied_from(&self, at: &Pointer) -> Option<Pointer> {
-        self.nearest(None, at, None).filter(|entry| entry.is_copy).map(|entry| entry.translate(at))
+    /// Returns the resource field that is copied to `workload_pointer`; `None` if the value there is not a copy.
+    pub(super) fn copied_from(&self, workload_pointer: &Pointer) -> Option<Pointer> {
+        self.nearest(None, workload_pointer, None)
+            .filter(|entry| entry.is_copy)
+            .map(|entry| entry.translate(workload_pointer))
     }
 
-    /// The field that decides a place. `object` is `None` for the workload itself.
-    pub(super) fn origin(&self, object: Option<&ObjectRef>, place: &Place) -> Option<Pointer> {
-        self.nearest(object, &place.at, place.line).map(|entry| entry.translate(&place.at))
+    /// Returns the resource field that determines `place`. `generated_object` is `None` for a place in the workload
+    /// itself.
+    pub(super) fn origin(&self, generated_object: Option<&ObjectRef>, place: &Place) -> Option<Pointer> {
+        self.nearest(generated_object, &place.at, place.line).map(|entry| entry.translate(&place.at))
     }
 
-    /// The most specific entry; of equal ones the last.
-    fn nearest(&self, object: Option<&ObjectRef>, at: &Pointer, line: Option<u32>) -> Option<&Entry> {
-        let around = self.0.iter().filter(|entry| {
-            entry.object.as_ref() == object && at.is_within(&entry.at) && (entry.line.is_none() || entry.line == line)
+    /// Returns the most specific mapping that covers `json_pointer`. Of equally specific mappings, the last one wins.
+    fn nearest(&self, object: Option<&ObjectRef>, json_pointer: &Pointer, line: Option<u32>) -> Option<&Entry> {
+        let covering = self.0.iter().filter(|entry| {
+            entry.object.as_ref() == object
+                && json_pointer.is_within(&entry.at)
+                && (entry.line.is_none() || entry.line == line)
         });
-        around.max_by_key(|entry| (entry.at.as_str().len(), entry.line))
+        covering.max_by_key(|entry| (entry.at.as_str().len(), entry.line))
     }
 }
 
 impl Entry {
-    fn translate(&self, at: &Pointer) -> Pointer {
-        let below = at.as_str().strip_prefix(self.at.as_str()).filter(|_| self.is_copy).unwrap_or_default();
+    fn translate(&self, workload_pointer: &Pointer) -> Pointer {
+        let below =
+            workload_pointer.as_str().strip_prefix(self.at.as_str()).filter(|_| self.is_copy).unwrap_or_default();
         Pointer::new(&[self.field.as_str(), below].concat())
     }
 }
 
-/// A field as users write it: `spec.redis.customConfig[1]`.
-pub(crate) fn field_name(at: &Pointer) -> String {
+/// Formats a JSON pointer as users write a field path, such as `spec.redis.customConfig[1]`.
+pub(crate) fn field_name(pointer: &Pointer) -> String {
     let mut name = String::new();
-    for key in at.segments() {
+    for key in pointer.segments() {
         if key.parse::<usize>().is_ok() {
             name.extend(["[", &key, "]"]);
         } else {

@@ -1,4 +1,5 @@
-//! Lines that an operator sends to running servers by `CONFIG SET`, in order, until one is refused.
+//! Simulates the directives that an operator sends to running servers with `CONFIG SET`, in order, until one is
+//! refused.
 
 use serde_json::Value;
 
@@ -7,24 +8,25 @@ use super::draft::Draft;
 use crate::kubernetes::{Pointer, plain};
 use crate::redis::{HIDDEN, Server, SetAnswer, config_set, directive_name, is_secret_directive, split_buffer_limits};
 
-/// Lines of one list that are read. No real resource has as many.
+/// The maximum number of lines that are read from one list of directives. No real resource has that many.
 pub(super) const MAX_LINES: usize = 512;
 
-/// One `CONFIG SET`.
+/// One directive that the operator sends with `CONFIG SET`.
 pub(super) struct LiveLine {
     pub(super) name: String,
     pub(super) value: String,
-    /// The item of the resource's list.
+    /// The JSON pointer to the list item in the resource that contains this directive.
     pub(super) field: String,
 }
 
-/// The line at which the operator stops.
+/// The first line that `CONFIG SET` refuses, after which the operator sends no more lines.
 pub(super) struct Refusal {
     pub(super) field: String,
     pub(super) reason: &'static str,
 }
 
-/// Applies lines to a server, and returns the first that it refuses. A line whose answer depends on the version is skipped.
+/// Applies `lines` to the draft's server, and returns the first line that the server refuses. A line is skipped if its
+/// acceptance depends on the server version.
 pub(super) fn apply(draft: &mut Draft, lines: &[LiveLine]) -> Option<Refusal> {
     let server = Server::of_image(&draft.get(&format!("{CONTAINER}/image")).map(plain).unwrap_or_default());
     let takes_options = takes_options(draft);
@@ -47,14 +49,14 @@ pub(super) fn apply(draft: &mut Draft, lines: &[LiveLine]) -> Option<Refusal> {
         let args = format!("{CONTAINER}/args");
         draft.push_from(&args, format!("--{name}"), &line.field);
         for word in words {
-            // The kubelet would expand `$(NAME)` in an argument.
+            // Escape `$(`, since the kubelet would expand `$(NAME)` in an argument.
             draft.push_from(&args, word.replace("$(", "$$("), &line.field);
         }
     }
     None
 }
 
-/// True if the command is the server itself, so that `args` reach it.
+/// Returns true if the container's command is the server binary itself, so that `args` reach the server.
 pub(super) fn takes_options(draft: &Draft) -> bool {
     let program = draft.get(&format!("{CONTAINER}/command/0")).and_then(Value::as_str);
     program.is_some_and(|program| program.ends_with("-server"))

@@ -1,4 +1,4 @@
-//! The inventory of a component: the objects that the operator makes with it, laid over what there is.
+//! The inventory of a component: the known objects, plus the objects that the operator generates with the component.
 
 use std::sync::{Arc, OnceLock};
 
@@ -8,35 +8,37 @@ use crate::budget::Budget;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::workload::Surroundings;
 
-/// An inventory in which the operator has done its work.
+/// An inventory that adds the operator's generated objects to the objects of a base inventory.
 pub(crate) struct WithMade<B> {
     below: B,
     made: Vec<Made>,
 }
 
-/// The same over a borrowed inventory.
+/// A `ComponentInventory` over a borrowed base inventory.
 pub(crate) type MadeInventory<'a> = WithMade<Surroundings<'a>>;
 
 struct Made {
     name: ObjectRef,
     object: Arc<Value>,
-    /// The list of its kind, once somebody asks for it. The first object of a kind holds it.
+    /// The cached list of all objects of this kind, built on first use. Only the first generated object of a kind
+    /// stores it.
     list: OnceLock<Vec<Arc<Value>>>,
 }
 
 impl<B> WithMade<B> {
-    pub(super) fn new(below: B, objects: &[Arc<Value>]) -> Self {
-        let mut made = Vec::with_capacity(objects.len());
-        for object in objects {
+    pub(super) fn new(base: B, generated_objects: &[Arc<Value>]) -> Self {
+        let mut made = Vec::with_capacity(generated_objects.len());
+        for object in generated_objects {
             made.push(Made { name: ObjectRef::of(object), object: Arc::clone(object), list: OnceLock::new() });
         }
-        Self { below, made }
+        Self { below: base, made }
     }
 
-    fn list(&self, lookup: &Lookup, others: &[Arc<Value>]) -> Vec<Arc<Value>> {
+    fn list(&self, lookup: &Lookup, base_objects: &[Arc<Value>]) -> Vec<Arc<Value>> {
         let made: Vec<&Made> = self.made.iter().filter(|made| lookup.means(&made.name, &made.object)).collect();
-        let others = others.iter().filter(|other| made.iter().all(|made| made.name != ObjectRef::of(other)));
-        made.iter().map(|made| &made.object).chain(others).cloned().collect()
+        let base_objects =
+            base_objects.iter().filter(|other| made.iter().all(|made| made.name != ObjectRef::of(other)));
+        made.iter().map(|made| &made.object).chain(base_objects).cloned().collect()
     }
 }
 
@@ -48,7 +50,8 @@ impl<B: Inventory> Inventory for WithMade<B> {
         let Lookup::All(kind, _) = lookup else { return Seen::Found(std::slice::from_ref(&made.object)) };
         let others = match self.below.look(lookup) {
             Seen::Found(others) => others,
-            // One budget that covers the Pods answers the question. Of other kinds, an incomplete list is unknown.
+            // One generated PodDisruptionBudget for the Pods is enough for the rules. For other kinds, an incomplete
+            // list stays unknown.
             Seen::Unknown(needs) if **kind != Kind::POD_DISRUPTION_BUDGET => return Seen::Unknown(needs),
             Seen::Absent | Seen::Unknown(_) => &[],
         };

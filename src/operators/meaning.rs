@@ -1,22 +1,23 @@
-//! Compares parts of resources by meaning. An operator that updates a resource writes it back from its Go types: `0.5Gi`
-//! becomes `512Mi`, empty blocks appear, and zeros vanish.
+//! Compares parts of resources semantically. An operator that updates a resource writes it back from its Go types:
+//! `0.5Gi` becomes `512Mi`, empty blocks appear, and zeros vanish.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Quantity, plain};
 
-/// Returns true if two values mean the same: amounts by value; unset, empty, zero and false alike.
-pub(crate) fn same_meaning(one: &Value, other: &Value) -> bool {
-    match (one, other) {
-        (Value::Object(one), Value::Object(other)) => {
-            one.iter().all(|(key, value)| same_meaning(value, other.get(key).unwrap_or(&Value::Null)))
-                && other.iter().all(|(key, value)| one.contains_key(key) || is_empty(value))
+/// Returns true if two values are equivalent. Quantities are compared by value, and unset, empty, zero and false are
+/// equal.
+pub(crate) fn same_meaning(first: &Value, second: &Value) -> bool {
+    match (first, second) {
+        (Value::Object(first), Value::Object(second)) => {
+            first.iter().all(|(key, value)| same_meaning(value, second.get(key).unwrap_or(&Value::Null)))
+                && second.iter().all(|(key, value)| first.contains_key(key) || is_empty(value))
         }
-        (Value::Array(one), Value::Array(other)) => {
-            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| same_meaning(one, other))
+        (Value::Array(first), Value::Array(second)) => {
+            first.len() == second.len() && first.iter().zip(second).all(|(first, second)| same_meaning(first, second))
         }
-        _ if one == other || (is_empty(one) && is_empty(other)) => true,
-        _ => read_amount(one).is_some_and(|one| read_amount(other) == Some(one)),
+        _ if first == second || (is_empty(first) && is_empty(second)) => true,
+        _ => read_amount(first).is_some_and(|first| read_amount(second) == Some(first)),
     }
 }
 
@@ -42,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_round_trip_through_go_types_changes_no_meaning() {
+    fn values_stay_equal_after_a_round_trip_through_go_types() {
         let written = json!({"memory": "0.5Gi", "cpu": 1, "exporter": {"enabled": false}, "env": []});
         let respelled = json!({"memory": "512Mi", "cpu": "1", "exporter": {"image": ""}, "leader": {"resources": {}}});
         assert!(same_meaning(&written, &respelled) && same_meaning(&respelled, &written));

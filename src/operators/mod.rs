@@ -1,10 +1,11 @@
-//! Translates an operator's resource into the workloads that the operator makes of it.
+//! Translates an operator's custom resource into the workloads that the operator makes from it.
 //!
-//! [`expand`] is the entry. A [`Component`] is an ordinary StatefulSet or Deployment that starts with everything which the
-//! operator later sets on the running servers, so the model and the rules read it unchanged. Its places map back to the
-//! resource's fields. Each [`Operator`] has a folder and a line in `table`. No rule lives here.
+//! [`expand_into_components`] is the entry point. A [`Component`] is an ordinary StatefulSet or Deployment that starts
+//! with all the directives which the operator later sets on the running servers, so the model and the rules read it
+//! unchanged. Its places map back to the resource's fields. Each [`ResourceOperator`] has a folder and a line in
+//! `table`. This module contains no rules.
 //!
-//! `docs/operators.md` lists the facts, and the versions that they were taken from.
+//! `docs/operators.md` lists each operator's behaviour, and the operator version that it was taken from.
 
 mod component;
 mod draft;

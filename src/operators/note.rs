@@ -3,21 +3,21 @@
 use super::field_map::field_name;
 use crate::kubernetes::Pointer;
 
-/// A field that the operator does not treat as its writer expects.
+/// A report on a field of a resource that the operator ignores or refuses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Note {
     pub(crate) kind: NoteKind,
-    /// The field's name in a finding's identity; never an index or a value.
+    /// The field's name as it appears in a finding's identity. The name never contains a list index or a value.
     pub(crate) subject: String,
-    /// The field in the resource.
+    /// The JSON pointer to the field in the resource.
     pub(crate) at: Pointer,
-    /// What happens, on one line. It quotes no value that may be a secret, and no text of another object.
+    /// A one-line description of the effect. It quotes no value that may be a secret, and no text of another object.
     pub(crate) message: String,
-    /// What to do, in the imperative.
+    /// The advice to the user, in the imperative.
     pub(crate) advice: String,
 }
 
-/// The consequence of a [`Note`].
+/// The operator's reaction to the field of a [`FieldNote`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NoteKind {
     /// The field has no effect.
@@ -27,20 +27,20 @@ pub(crate) enum NoteKind {
 }
 
 impl Note {
-    /// A field without effect. The message is the field's name followed by `why`.
-    pub(super) fn ignored(field: &str, why: &str, advice: &str) -> Self {
-        Self::new(NoteKind::Ignored, field, why, advice)
+    /// Creates the note for a field that has no effect. The message is the field's path followed by `explanation`.
+    pub(super) fn ignored(field_pointer: &str, explanation: &str, advice: &str) -> Self {
+        Self::new(NoteKind::Ignored, field_pointer, explanation, advice)
     }
 
-    /// A field that stops the operator. The message is the field's name followed by `why`.
-    pub(super) fn refused(field: &str, why: &str, advice: &str) -> Self {
-        Self::new(NoteKind::Refused, field, why, advice)
+    /// Creates the note for a field that stops the operator. The message is the field's path followed by `explanation`.
+    pub(super) fn refused(field_pointer: &str, explanation: &str, advice: &str) -> Self {
+        Self::new(NoteKind::Refused, field_pointer, explanation, advice)
     }
 
-    fn new(kind: NoteKind, field: &str, why: &str, advice: &str) -> Self {
-        let at = Pointer::new(field);
+    fn new(kind: NoteKind, field_pointer: &str, explanation: &str, advice: &str) -> Self {
+        let at = Pointer::new(field_pointer);
         let keys: Vec<String> = at.segments().filter(|key| key.parse::<usize>().is_err()).collect();
-        let message = format!("{} {why}", field_name(&at));
+        let message = format!("{} {explanation}", field_name(&at));
         Self { kind, subject: keys.join("."), at, message, advice: advice.to_owned() }
     }
 }

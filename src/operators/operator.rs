@@ -1,4 +1,4 @@
-//! The interface of one operator: what it makes of a resource, and which fields Plimsoll may write.
+//! The interface of one operator: the workloads that it makes from a resource, and the fields that Plimsoll may write.
 
 use serde_json::Value;
 
@@ -10,83 +10,91 @@ use crate::kubernetes::{ObjectRef, controller};
 /// The highest maxmemory that an operator accepts in a field.
 pub(crate) struct Ceiling {
     pub(crate) bytes: u64,
-    /// The words in front of the amount: `Plimsoll writes at most`.
+    /// The text that precedes the amount in a message, such as `Plimsoll writes at most`.
     pub(crate) reason: &'static str,
 }
 
-/// The operator of one API group. A component is named by the workload that the operator makes of it. Lists of fields begin
-/// with the one that is preferred; a later one overrides an earlier one.
+/// The behaviour of the operator of one API group. A `component` parameter is the name of a workload that the operator
+/// makes. In a returned list of fields, the first is the preferred field to write, and a later field overrides an
+/// earlier field.
 pub(crate) trait Operator: Sync {
-    /// Returns the API group of its resources.
+    /// Returns the API group of the operator's resources.
     fn group(&self) -> &'static str;
 
-    /// Returns the workloads that it would make, with its defaults.
+    /// Returns the workloads that the operator would make from `resource`, with the operator's defaults applied.
     fn expand(&self, resource: &Resource) -> Expansion;
 
-    /// Returns the resource that a child was made from.
+    /// Returns the custom resource that `child` was made from; `None` if this operator did not make `child`.
     fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
         controller(child).filter(|owner| owner.group() == self.group())
     }
 
-    /// Lists the fields that set a path of a component's Redis container, such as `resources.requests.memory`.
-    fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field>;
+    /// Lists the resource fields that set `container_path`, such as `resources.requests.memory`, in a component's Redis
+    /// container.
+    fn value_fields(&self, resource: &Value, component: &str, container_path: &str) -> Vec<Field>;
 
-    /// Lists the fields that give a component's servers a directive.
-    fn directive_fields(&self, resource: &Value, component: &str, name: &str) -> Vec<Field>;
+    /// Lists the resource fields that set `directive` on a component's servers.
+    fn directive_fields(&self, resource: &Value, component: &str, directive: &str) -> Vec<Field>;
 
-    /// Collects the parts of a resource that surely go into a component's Pod template, besides the image, resources and
-    /// probes of its Redis container. Fields with a default are left out: spelling out a default restarts nothing.
+    /// Collects the parts of a resource that are certain to go into a component's Pod template, apart from the Redis
+    /// container's image, resources and probes. Fields with a default are omitted, since writing out a default restarts
+    /// no Pod.
     fn template_inputs(&self, resource: &Value, component: &str) -> Value;
 
-    /// Lists the keys of a spec below which a fix restarts no Pod.
+    /// Lists the keys in a resource's spec below which a change restarts no Pod.
     fn keys_without_rollout(&self) -> &'static [&'static str];
 
-    /// Returns a merge patch that restarts all Pods and means nothing else. `stamp` is a map of one label.
-    fn restart_patch(&self, resource: &Value, stamp: &Value) -> Value;
+    /// Returns a merge patch that restarts all Pods and has no other effect. `marker_label` is a map with one label.
+    fn restart_patch(&self, resource: &Value, marker_label: &Value) -> Value;
 
-    /// Returns the command that runs where the resource names none. Options are appended to it.
+    /// Returns the server command that the operator uses if the resource sets none. Options are appended to that
+    /// command.
     fn default_command(&self, _resource: &Value) -> Option<Value> {
         None
     }
 
-    /// Explains why a path of a container has no field.
-    fn explain_missing_field(&self, _component: &str, _path: &str) -> Option<String> {
+    /// Explains why the resource has no field that sets a given path of the container.
+    fn explain_missing_field(&self, _component: &str, _container_path: &str) -> Option<String> {
         None
     }
 
-    /// Names the condition on which a field takes effect, if the resource does not show it.
+    /// Describes the condition under which `field` takes effect, if the resource does not show whether it is met.
     fn condition(&self, _resource: &Value, _field: &Field) -> Option<&'static str> {
         None
     }
 
-    /// Explains when a server may run for long without the maxmemory of a field, and how to prevent that.
+    /// Explains when a restarted server may run for a long time without the maxmemory of `field`, and how to prevent
+    /// that.
     fn gap_at_start(&self, _resource: &Value, _field: &Field) -> Option<&'static str> {
         None
     }
 
-    /// Names the place for a directive of one component, where several share the field that Plimsoll writes.
+    /// Names the location for a directive that should apply to only one component, if several components share the
+    /// field that Plimsoll writes.
     fn unshared_directives(&self) -> Option<&'static str> {
         None
     }
 
-    /// Returns the bound on a maxmemory in a field.
+    /// Returns the highest maxmemory that may be written to `field`; `None` if there is no limit.
     fn ceiling(&self, _resource: &Value, _field: &Field) -> Option<Ceiling> {
         None
     }
 
-    /// Returns true if it writes a new resource back with other spellings, so that the generation rises without a change.
+    /// Returns true if the operator rewrites a new resource in an equivalent form, so that its generation rises without
+    /// a real change.
     fn raises_generation(&self) -> bool {
         false
     }
 
-    /// Returns the pointer to the list of annotations that are not copied into Pod templates; `None` if none is copied.
+    /// Returns the JSON pointer to the list of annotations that the operator does not copy into Pod templates; `None`
+    /// if the operator copies no annotations at all.
     fn ignored_annotations(&self) -> Option<&'static str> {
         None
     }
 }
 
 impl dyn Operator {
-    /// Returns true if a component reads a field.
+    /// Returns true if `field` sets a value or a directive of the named component.
     pub(crate) fn reads(&self, resource: &Value, component: &str, field: &Field) -> bool {
         let fields = match field.via() {
             Some(_) => self.directive_fields(resource, component, field.name()),
@@ -96,12 +104,13 @@ impl dyn Operator {
     }
 }
 
-/// Chooses among the fields for one value: the one that is in force, else the preferred one.
+/// Returns the last of `fields` that is set, since it overrides the others, or else the first, which is the preferred
+/// field.
 pub(crate) fn choose_field(resource: &Value, fields: &[Field]) -> Option<Field> {
     fields.iter().rfind(|field| field.get(resource).is_some()).or(fields.first()).cloned()
 }
 
-/// Copies the members of a block that have these names.
+/// Builds an object from the members of `block` that are listed in `names`. A missing member becomes `null`.
 pub(super) fn pick(block: Option<&Value>, names: &[&str]) -> Value {
     let members =
         names.iter().map(|name| (*name, block.and_then(|block| block.get(name)).cloned().unwrap_or_default()));

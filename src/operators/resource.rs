@@ -1,10 +1,11 @@
-//! A resource as an operator reads it. No shape is trusted: an absurd value counts as unset.
+//! Reads the fields of an operator's resource. The resource's shape is not trusted: a value of the wrong type counts as
+//! unset.
 
 use serde_json::Value;
 
 use crate::kubernetes::{Inventory, ObjectRef, controller, json, list, text};
 
-/// An operator's resource, with the objects around it.
+/// An operator's custom resource, with the inventory of the other known objects.
 pub(crate) struct Resource<'a> {
     pub(super) name: ObjectRef,
     pub(super) object: &'a Value,
@@ -12,51 +13,52 @@ pub(crate) struct Resource<'a> {
     pub(super) twins: Twins,
 }
 
-/// How workloads that differ in name only are expanded.
+/// The choice of how to expand twins, which are workloads that differ from each other only in name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Twins {
-    /// The first is built, and names the others.
+    /// Only the first workload is built as a component, and it lists the names of the others.
     Named,
-    /// The others are built too.
+    /// Every workload is built as a component.
     Built,
 }
 
 impl<'a> Resource<'a> {
-    /// The value of a field; `None` if it is missing or null.
-    pub(super) fn get(&self, field: &str) -> Option<&'a Value> {
-        json::at(self.object, field).filter(|value| !value.is_null())
+    /// Returns the value at `json_pointer`; `None` if it is missing or null.
+    pub(super) fn get(&self, json_pointer: &str) -> Option<&'a Value> {
+        json::at(self.object, json_pointer).filter(|value| !value.is_null())
     }
 
-    /// True if a field holds more than empty blocks, which operators write back.
-    pub(super) fn has(&self, field: &str) -> bool {
-        self.get(field).is_some_and(has_content)
+    /// Returns true if the value at `json_pointer` is set and not empty. Empty blocks don't count, since operators
+    /// write them back.
+    pub(super) fn has(&self, json_pointer: &str) -> bool {
+        self.get(json_pointer).is_some_and(has_content)
     }
 
-    pub(super) fn text(&self, field: &str) -> &'a str {
-        text(self.object, field)
+    pub(super) fn text(&self, json_pointer: &str) -> &'a str {
+        text(self.object, json_pointer)
     }
 
-    /// The text of a field, or `default` if it is empty.
-    pub(super) fn text_or<'d>(&self, field: &str, default: &'d str) -> &'d str
+    /// Returns the string at `json_pointer`, or `default` if that string is missing or empty.
+    pub(super) fn text_or<'d>(&self, json_pointer: &str, default: &'d str) -> &'d str
     where
         'a: 'd,
     {
-        Some(self.text(field)).filter(|text| !text.is_empty()).unwrap_or(default)
+        Some(self.text(json_pointer)).filter(|text| !text.is_empty()).unwrap_or(default)
     }
 
-    pub(super) fn list(&self, field: &str) -> &'a [Value] {
-        list(self.object, field)
+    pub(super) fn list(&self, json_pointer: &str) -> &'a [Value] {
+        list(self.object, json_pointer)
     }
 
-    pub(super) fn is_true(&self, field: &str) -> bool {
-        self.get(field) == Some(&Value::Bool(true))
+    pub(super) fn is_true(&self, json_pointer: &str) -> bool {
+        self.get(json_pointer) == Some(&Value::Bool(true))
     }
 
-    pub(super) fn number(&self, field: &str) -> Option<u64> {
-        self.get(field)?.as_u64()
+    pub(super) fn number(&self, json_pointer: &str) -> Option<u64> {
+        self.get(json_pointer)?.as_u64()
     }
 
-    /// The StatefulSet of this name, if the resource is its owner and it can be seen.
+    /// Returns the StatefulSet with this name if it is in the inventory and this resource is its controller.
     pub(super) fn child(&self, name: &str) -> Option<&'a Value> {
         let name = ObjectRef::new("apps/v1", "StatefulSet", &self.name.namespace, name);
         let child = self.inventory.object(&name).found()?;

@@ -1,8 +1,8 @@
-//! Fields that make an operator provide something which the user would otherwise write by hand.
+//! The resource fields that enable an optional feature of an operator, such as a PodDisruptionBudget or an exporter.
 
 use crate::kubernetes::Pointer;
 
-/// Something that an operator provides on request.
+/// An optional feature that an operator provides if a field of the resource enables it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Feature {
     DisruptionBudget,
@@ -10,15 +10,15 @@ pub(crate) enum Feature {
     Exporter,
     /// A claim for the `nodes.conf` of a Cluster node.
     NodesFileClaim,
-    /// Different nodes for the Pods of one shard.
+    /// The spreading of one shard's Pods over different nodes.
     ShardSpread,
 }
 
-/// The field that turns on a feature which a component lacks.
+/// The resource field that enables a feature which a component lacks.
 #[derive(Debug, Clone)]
 pub(crate) struct Switch {
     pub(crate) feature: Feature,
     pub(crate) field: Pointer,
-    /// The value to set, in words: `true`, `a claim template`.
+    /// A description of the value to set, such as `true` or `a claim template`.
     pub(crate) value: &'static str,
 }

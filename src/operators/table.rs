@@ -1,4 +1,4 @@
-//! The table of operators, and the questions that go through it.
+//! The table of supported operators, and the functions that dispatch to them.
 
 use serde_json::Value;
 
@@ -19,14 +19,15 @@ pub(crate) fn operator_of(name: &ObjectRef) -> Option<&'static dyn Operator> {
     OPERATORS.into_iter().find(|operator| operator.group() == name.group())
 }
 
-/// Expands an operator's resource; `None` for any other object.
+/// Expands an operator's resource into its components; `None` for any other object.
 ///
-/// What `inventory` does not hold is unknown. [`Expansion::references`] lists what was asked for.
+/// An object that is not in `inventory` counts as unknown. [`Expansion::references`] lists the look-ups that were made.
 pub(crate) fn expand(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
     expand_for(object, inventory, Twins::Named)
 }
 
-/// Expands as [`expand`] does, and adds a component for each twin.
+/// Expands a resource like [`expand_into_components`], but also builds a component for each workload that differs from
+/// the first only in name.
 pub(crate) fn expand_with_twins(object: &Value, inventory: &dyn Inventory) -> Option<Expansion> {
     expand_for(object, inventory, Twins::Built)
 }
@@ -40,8 +41,9 @@ fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option
     Some(expansion)
 }
 
-/// Returns the resource that a child was made from, in the version that the table of kinds has; `None` if no operator of
-/// this table made it. An owner reference is anybody's to write, so this excuses nothing at admission.
+/// Returns the resource that `child` was made from, with the API version from the table of kinds; `None` if no
+/// supported operator made it. Any client can write an owner reference, so admission must not exempt an object because
+/// of this result.
 pub(crate) fn resource_of(child: &Value) -> Option<ObjectRef> {
     let owner = OPERATORS.iter().find_map(|operator| operator.resource_of(child))?;
     let kind = Kind::of(&owner).filter(|kind| kind.is_operator_resource())?;

@@ -1,4 +1,4 @@
-//! Dragonfly's operator (dragonflydb/dragonfly-operator b28637d): `Dragonfly`.
+//! Supports the `Dragonfly` resource of Dragonfly's operator (dragonflydb/dragonfly-operator b28637d).
 
 mod operator;
 mod read;

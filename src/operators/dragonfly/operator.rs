@@ -1,4 +1,4 @@
-//! The fields of a `Dragonfly`. Plimsoll writes none of them.
+//! Implements `ResourceOperator` for the `Dragonfly` resource. Plimsoll writes none of that resource's fields.
 
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ impl Operator for Dragonfly {
         read::expand(resource)
     }
 
-    /// The operator does not mark its owner references as the controller's.
+    /// Searches all owner references, since Dragonfly's operator does not set `controller: true` on its reference.
     fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
         let namespace = text(child, "/metadata/namespace");
         let mut owners = list(child, "/metadata/ownerReferences").iter().map(|owner| {

@@ -9,7 +9,8 @@ use crate::operators::expansion::Expansion;
 use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 
-/// The default image. Its tag depends on the operator's version, which the resource does not show.
+/// The default image. The tag is omitted because it depends on the operator's version, which the resource does not
+/// show.
 const IMAGE: &str = "docker.dragonflydb.io/dragonflydb/dragonfly";
 const SERVER: &str = "dragonfly";
 const MEMCACHED_PORT: &str = "/spec/memcachedPort";
@@ -18,7 +19,7 @@ const CRON: &str = "/spec/snapshot/cron";
 pub(super) fn expand(resource: &Resource) -> Expansion {
     let name = resource.name.name.as_str();
     let mut draft = Draft::new(resource, ("StatefulSet", name), "/spec");
-    // The field has no default, so the operator makes no Pod without it.
+    // `spec.replicas` has no default, so the operator creates no Pod if it is unset.
     draft.set("/spec/replicas", 0);
     draft.copy("/spec/replicas", "/spec/replicas");
     draft.facts.is_replicated = resource.number("/spec/replicas") > Some(1);
@@ -34,7 +35,7 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     Expansion::new(vec![draft.finish()], find_refused(resource))
 }
 
-/// Finds the fields for which the operator makes and updates nothing.
+/// Finds the snapshot settings that make the operator refuse to create or update Pods.
 fn find_refused(resource: &Resource) -> Vec<Note> {
     const EXISTING: &str = "/spec/snapshot/existingPersistentVolumeClaimName";
     let has_template = resource.get("/spec/snapshot/persistentVolumeClaimSpec").is_some();
@@ -89,7 +90,7 @@ fn add_server(draft: &mut Draft) {
     }
 }
 
-/// Adds the flags and the variable for the password, the ACL file and TLS. They follow the user's own.
+/// Adds the flags and the variable for the password, the ACL file and TLS, after the user's own `args` and `env`.
 fn add_security(draft: &mut Draft) {
     const PASSWORD: &str = "/spec/authentication/passwordFromSecret";
     const FLAGS: [(&str, &str); 6] = [
@@ -111,13 +112,13 @@ fn add_security(draft: &mut Draft) {
     }
 }
 
-/// An entry with the server's name replaces the operator's container whole.
+/// Adds the `additionalContainers`. An entry with the server container's name replaces that container entirely.
 fn add_containers(draft: &mut Draft) {
     for (index, entry) in draft.resource.list("/spec/additionalContainers").iter().enumerate() {
         let field = format!("/spec/additionalContainers/{index}");
         if text(entry, "/name") != SERVER {
-            let at = draft.push(&format!("{POD}/containers"), entry.clone());
-            draft.map(&at, &field);
+            let pointer = draft.push(&format!("{POD}/containers"), entry.clone());
+            draft.map(&pointer, &field);
             continue;
         }
         draft.forget(CONTAINER);

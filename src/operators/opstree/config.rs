@@ -1,4 +1,5 @@
-//! The configuration of OpsTree's servers. From weakest to strongest: the percentage, the additional file, `dynamicConfig`.
+//! Builds the configuration of OpsTree's servers. `dynamicConfig` overrides the file of `additionalRedisConfig`, which
+//! overrides `maxMemoryPercentOfLimit`.
 
 use serde_json::{Value, json};
 
@@ -20,7 +21,7 @@ const VOLUMES: &str = "/spec/storage/volumeMount/volume";
 const FOLDER: &str = "/etc/redis/external.conf.d";
 const FILE: &str = "redis-additional.conf";
 
-/// The operator's feature gate [`GATE`], which the resource does not show.
+/// The state of the operator's feature gate `GenerateConfigInInitContainer`, which the resource does not show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gate {
     On,
@@ -28,20 +29,21 @@ pub(super) enum Gate {
 }
 
 impl Gate {
-    /// Reads the gate from the first of these children that can be seen.
+    /// Detects the gate from the init containers of the first child StatefulSet that was found; `None` if none was
+    /// found.
     pub(super) fn of_children(resource: &Resource, sets: &[Set]) -> Option<Self> {
         let child = sets.iter().find_map(|set| resource.child(&set.name))?;
         let mut init = list(child, "/spec/template/spec/initContainers").iter();
         Some(if init.any(|container| text(container, "/name") == "init-config") { Self::On } else { Self::Off })
     }
 
-    /// True if the gate may change what a server of this resource reads.
+    /// Returns true if the feature gate may change the configuration of this resource's servers.
     pub(super) fn matters(resource: &Resource) -> bool {
         resource.has(PERCENT) || find_own_mount(resource).is_some()
     }
 }
 
-/// Adds the server's command, files and data volume.
+/// Adds the server's command, configuration files and data volume.
 pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Vec<Note>) {
     let resource = draft.resource;
     draft.set(&format!("{CONTAINER}/command"), json!(["redis-server", "/operator/redis.conf"]));
@@ -50,16 +52,16 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     let mut lines = vec![Line::fixed("protected-mode no"), Line::fixed("tcp-keepalive 60"), Line::fixed("dir /data")];
     match set.setup {
         "cluster" => lines.extend(configure_cluster(draft, set)),
-        // The operator chooses the master later.
+        // The operator chooses the master at runtime, so the model uses Pod 0.
         "replication" => lines.push(Line::fixed(format!("replicaof {}-0 6379", set.name))),
         _ => {}
     }
     if is_persistent(resource, set) {
         let saves = ["save 900 1", "save 300 10", "save 60 10000", "appendonly yes"];
         lines.extend(saves.map(|line| Line::from_field(line, CLAIM)));
-        let at = draft.push("/spec/volumeClaimTemplates", json!({}));
-        draft.copy(&at, CLAIM);
-        draft.set(&format!("{at}/metadata/name"), set.name.as_str());
+        let pointer = draft.push("/spec/volumeClaimTemplates", json!({}));
+        draft.copy(&pointer, CLAIM);
+        draft.set(&format!("{pointer}/metadata/name"), set.name.as_str());
         draft.mount(&set.name, "/data", "/spec/storage");
     } else if set.setup != "cluster" || resource.is_true(PERSISTENCE) {
         draft.lacks(Feature::Claim, CLAIM, "a claim template");
@@ -72,7 +74,7 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     lines.extend(include_additional_file(draft, set, notes));
     add_own_volumes(draft);
     draft.append(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
-    // With the gate on, an init container looks for the file, and it lacks the user's mounts.
+    // With the gate on, an init container looks for the additional file, and that container lacks the user's mounts.
     if let Some(index) = find_own_mount(resource).filter(|_| gate == Gate::Off) {
         lines.push(Line::from_field(format!("include {FOLDER}/{FILE}"), &format!("{MOUNTS}/{index}")));
     }
@@ -84,7 +86,7 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     apply_dynamic_config(draft, notes);
 }
 
-/// Returns the lines of a Cluster node, and notes whether its `nodes.conf` ends with the Pod.
+/// Returns the configuration lines of a Cluster node, and records if its `nodes.conf` is lost with the Pod.
 fn configure_cluster(draft: &mut Draft, set: &Set) -> [Line; 3] {
     const SWITCH: &str = "/spec/storage/nodeConfVolume";
     let resource = draft.resource;
@@ -97,7 +99,7 @@ fn configure_cluster(draft: &mut Draft, set: &Set) -> [Line; 3] {
     [Line::fixed("cluster-enabled yes"), Line::fixed("cluster-require-full-coverage no"), port]
 }
 
-/// Gives a server or Sentinel the resource's password.
+/// Gives a server or Sentinel the password from `redisSecret`, or else from `REDIS_PASSWORD` in `spec.env`.
 pub(super) fn add_password(draft: &mut Draft) {
     let (resource, secret) = (draft.resource, "/spec/kubernetesConfig/redisSecret");
     if resource.has(secret) {
@@ -108,27 +110,28 @@ pub(super) fn add_password(draft: &mut Draft) {
     }
 }
 
-/// The image makes `REDIS_PASSWORD` the server's password, also if it comes from `spec.env`.
+/// Adds the password from `REDIS_PASSWORD` in `spec.env`, since the image makes that variable the server's password.
 fn read_password_variable(draft: &mut Draft) {
     let mut variables = draft.resource.list("/spec/env").iter().enumerate();
     let Some((index, entry)) = variables.rfind(|(_, entry)| text(entry, "/name") == "REDIS_PASSWORD") else { return };
     if text(entry, "/value").is_empty() && !entry["valueFrom"].is_object() {
         return;
     }
-    for word in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
-        draft.push_from(&format!("{CONTAINER}/args"), word, &format!("/spec/env/{index}"));
+    for argument in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
+        draft.push_from(&format!("{CONTAINER}/args"), argument, &format!("/spec/env/{index}"));
     }
 }
 
-/// The model reads the downward API only as a source of a projected volume, which shows the same files.
+/// Adds the user's volumes. A `downwardAPI` volume becomes an equivalent projected volume, the only form that the model
+/// reads.
 fn add_own_volumes(draft: &mut Draft) {
     for (index, volume) in draft.resource.list(VOLUMES).iter().enumerate() {
         let volume = match volume.get("downwardAPI") {
             Some(source) => json!({"name": volume.get("name"), "projected": {"sources": [{"downwardAPI": source}]}}),
             None => volume.clone(),
         };
-        let at = draft.push(&format!("{POD}/volumes"), volume);
-        draft.map(&at, &format!("{VOLUMES}/{index}"));
+        let pointer = draft.push(&format!("{POD}/volumes"), volume);
+        draft.map(&pointer, &format!("{VOLUMES}/{index}"));
     }
 }
 
@@ -136,7 +139,7 @@ fn is_persistent(resource: &Resource, set: &Set) -> bool {
     resource.has(&format!("{CLAIM}/spec")) && (set.setup != "cluster" || resource.is_true(PERSISTENCE))
 }
 
-/// The maxmemory that the percentage gives; `None` without a percentage or a limit.
+/// Returns the maxmemory that `maxMemoryPercentOfLimit` gives; `None` without a percentage or a memory limit.
 pub(super) fn share_of_limit(draft: &Draft) -> Option<u64> {
     let percent = draft.resource.number(PERCENT).filter(|percent| *percent > 0)?;
     let limit = Quantity::parse(&plain(draft.get(&format!("{CONTAINER}/resources/limits/memory"))?)).ok()?.bytes()?;
@@ -146,24 +149,24 @@ pub(super) fn share_of_limit(draft: &Draft) -> Option<u64> {
 /// Mounts the ConfigMap that `additionalRedisConfig` names, and returns the line that includes its file.
 fn include_additional_file(draft: &mut Draft, set: &Set, notes: &mut Vec<Note>) -> Option<Line> {
     let resource = draft.resource;
-    let at = format!("{}/redisConfig/additionalRedisConfig", set.block);
-    let name = Some(resource.text(&at)).filter(|name| !name.is_empty())?;
+    let field = format!("{}/redisConfig/additionalRedisConfig", set.block);
+    let name = Some(resource.text(&field)).filter(|name| !name.is_empty())?;
     let volume = json!({"name": "external-config", "configMap": {"name": name}});
-    draft.push_from(&format!("{POD}/volumes"), volume, &at);
-    draft.mount("external-config", FOLDER, &at);
+    draft.push_from(&format!("{POD}/volumes"), volume, &field);
+    draft.mount("external-config", FOLDER, &field);
     let file = additional_file(resource);
     let key = file.strip_prefix(FOLDER).and_then(|key| key.strip_prefix('/'));
-    if let (Some(key), Seen::Found(found)) = (key, resource.inventory.config_map(&resource.name.namespace, name))
-        && !has_key(found, key)
+    if let (Some(key), Seen::Found(config_map)) = (key, resource.inventory.config_map(&resource.name.namespace, name))
+        && !has_key(config_map, key)
     {
-        let why = format!("has no effect: ConfigMap {name} has no key {key}, and the server reads no other");
-        notes.push(Note::ignored(&at, &why, &format!("rename the key in ConfigMap {name} to {key}")));
+        let explanation = format!("has no effect: ConfigMap {name} has no key {key}, and the server reads no other");
+        notes.push(Note::ignored(&field, &explanation, &format!("rename the key in ConfigMap {name} to {key}")));
         return None;
     }
-    Some(Line::from_field(format!("include {file}"), &at))
+    Some(Line::from_field(format!("include {file}"), &field))
 }
 
-/// The path of the additional file, which a variable can change.
+/// Returns the path of the additional configuration file, which the variable `EXTERNAL_CONFIG_FILE` can override.
 fn additional_file(resource: &Resource) -> String {
     let variable = resource.list("/spec/env").iter().rfind(|entry| text(entry, "/name") == "EXTERNAL_CONFIG_FILE");
     let path = variable.map(|entry| text(entry, "/value"));
@@ -175,7 +178,7 @@ fn has_key(config_map: &Value, key: &str) -> bool {
     field(config_map, "/data", key).or_else(|| field(config_map, "/binaryData", key)).is_some()
 }
 
-/// The index of the user's own mount that may show the additional file.
+/// Returns the index of the user's own volume mount that may provide the additional configuration file.
 fn find_own_mount(resource: &Resource) -> Option<usize> {
     resource.list(MOUNTS).iter().position(|mount| {
         let path = text(mount, "/mountPath").trim_end_matches('/');
@@ -197,9 +200,11 @@ fn may_show_file(resource: &Resource, volume: &Value) -> bool {
     }
     match text(volume, "/configMap/name") {
         "" => volume.get("secret").or_else(|| volume.get("projected")).is_some(),
-        name => {
-            resource.inventory.config_map(&resource.name.namespace, name).found().is_none_or(|it| has_key(it, FILE))
-        }
+        name => resource
+            .inventory
+            .config_map(&resource.name.namespace, name)
+            .found()
+            .is_none_or(|config_map| has_key(config_map, FILE)),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Fields that OpsTree's definitions accept and its operator never reads.
+//! Finds the fields that OpsTree's CRDs accept but its operator ignores.
 
 use super::config::{GATE, Gate, PERCENT};
 use super::set::CLAIM;
@@ -6,10 +6,10 @@ use crate::kubernetes::plain;
 use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 
-/// Finds the dead fields of a `RedisCluster`.
+/// Finds the fields of a `RedisCluster` that are set but have no effect.
 pub(super) fn in_cluster(resource: &Resource) -> Vec<Note> {
     const WHY: &str = "has no effect in a RedisCluster";
-    let mut dead = vec![
+    let mut ignored_fields = vec![
         ("/spec/resources".to_owned(), "move it to spec.kubernetesConfig.resources"),
         (
             "/spec/redisConfig/additionalRedisConfig".to_owned(),
@@ -18,13 +18,13 @@ pub(super) fn in_cluster(resource: &Resource) -> Vec<Note> {
     ];
     for role in ["redisLeader", "redisFollower"] {
         for key in ["maxMemoryPercentOfLimit", "dynamicConfig"] {
-            dead.push((
+            ignored_fields.push((
                 format!("/spec/{role}/redisConfig/{key}"),
                 "move it to spec.redisConfig, which serves both roles",
             ));
         }
     }
-    let set = dead.iter().filter(|(field, _)| resource.has(field));
+    let set = ignored_fields.iter().filter(|(field, _)| resource.has(field));
     let mut notes: Vec<Note> = set.map(|(field, advice)| Note::ignored(field, WHY, advice)).collect();
     if resource.has(&format!("{CLAIM}/spec")) && !resource.is_true("/spec/persistenceEnabled") {
         let why = "has no effect without spec.persistenceEnabled: the data is on no volume";
@@ -33,11 +33,12 @@ pub(super) fn in_cluster(resource: &Resource) -> Vec<Note> {
     notes
 }
 
-/// Checks the percentage. `has_limit` is true if any server has a memory limit in the resource.
-pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_limit: bool) -> Option<Note> {
+/// Returns a note if `maxMemoryPercentOfLimit` is set but may have no effect. `has_memory_limit` is true if the
+/// resource gives any server a memory limit.
+pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_memory_limit: bool) -> Option<Note> {
     const ADVICE: &str = "set maxmemory in spec.redisConfig.dynamicConfig, or in the file of additionalRedisConfig";
     resource.number(PERCENT)?;
-    if !has_limit {
+    if !has_memory_limit {
         let why = "has no effect without a memory limit in the resource";
         return Some(Note::ignored(PERCENT, why, "set a memory limit, and run the operator with its feature gate"));
     }
@@ -53,7 +54,7 @@ pub(super) fn percentage(resource: &Resource, gate: Option<Gate>, has_limit: boo
     }
 }
 
-/// Checks the TLS of a `RedisReplication` that has Sentinels inside.
+/// Returns a note if a `RedisReplication` with embedded Sentinels sets `spec.TLS`, which those Sentinels ignore.
 pub(super) fn embedded_tls(resource: &Resource) -> Option<Note> {
     const TLS: &str = "/spec/TLS";
     let why = "has no effect on the Sentinels of spec.sentinel: they call the TLS-only servers in plain text, and never fail over";
@@ -61,12 +62,13 @@ pub(super) fn embedded_tls(resource: &Resource) -> Option<Note> {
     resource.has(TLS).then(|| Note::ignored(TLS, why, advice))
 }
 
-/// Checks the quorum of the Sentinels inside a `RedisReplication`.
-pub(super) fn embedded_quorum(resource: &Resource, real: u64) -> Option<Note> {
+/// Returns a note if `spec.sentinel.quorum` differs from the quorum that the operator really gives the embedded
+/// Sentinels.
+pub(super) fn embedded_quorum(resource: &Resource, effective_quorum: u64) -> Option<Note> {
     const QUORUM: &str = "/spec/sentinel/quorum";
     let given = plain(resource.get(QUORUM)?).parse::<u64>().ok()?;
-    // The definition fills in 2, so in a stored resource that value says nothing of its writer.
+    // The CRD defaults the quorum to 2, so in a stored resource that value may not come from the user.
     let is_default = given == 2 && resource.has("/metadata/uid");
-    let why = format!("has no effect: the operator uses size/2+1, which is {real}");
-    (given != real && !is_default).then(|| Note::ignored(QUORUM, &why, "remove the field"))
+    let why = format!("has no effect: the operator uses size/2+1, which is {effective_quorum}");
+    (given != effective_quorum && !is_default).then(|| Note::ignored(QUORUM, &why, "remove the field"))
 }

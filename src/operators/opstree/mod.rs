@@ -1,4 +1,5 @@
-//! OpsTree's redis-operator (5dd04e1, just after v0.26.0): `Redis`, `RedisReplication`, `RedisCluster`, `RedisSentinel`.
+//! Supports OpsTree's redis-operator (5dd04e1, just after v0.26.0): `Redis`, `RedisReplication`, `RedisCluster` and
+//! `RedisSentinel`.
 
 mod config;
 mod ignored;

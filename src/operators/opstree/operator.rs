@@ -1,4 +1,4 @@
-//! The fields of OpsTree's `Redis`, `RedisReplication`, `RedisSentinel` and `RedisCluster`.
+//! Implements `ResourceOperator` for OpsTree's `Redis`, `RedisReplication`, `RedisSentinel` and `RedisCluster`.
 
 use serde_json::{Value, json};
 
@@ -10,20 +10,20 @@ use crate::operators::operator::{Operator, pick};
 use crate::operators::resource::Resource;
 
 const IGNORED: &str = "/spec/kubernetesConfig/ignoreAnnotations";
-/// Annotations that the operator never copies.
+/// The annotations that the operator never copies into a Pod template.
 const NEVER_COPIED: [&str; 2] = ["kubectl.kubernetes.io/last-applied-configuration", "banzaicloud.com/last-applied"];
-/// Inputs of the Pod template that a cluster has for each role, and embedded Sentinels for themselves.
+/// The Pod template fields that are set separately for each role of a `RedisCluster` and for embedded Sentinels.
 const PLACEMENT: [&str; 4] = ["affinity", "tolerations", "nodeSelector", "securityContext"];
-/// Inputs that all servers of a resource share.
+/// The Pod template fields that all servers of a resource share.
 const SHARED: [&str; 6] = ["env", "sidecars", "priorityClassName", "podSecurityContext", "TLS", "acl"];
 
 pub(in crate::operators) struct OpsTree;
 
 /// The part of a resource that a component is made from.
 enum Part {
-    /// The spec itself.
+    /// The top level of the resource's `spec`.
     Whole,
-    /// The block of a cluster's role.
+    /// The block of one role of a `RedisCluster`: `redisLeader` or `redisFollower`.
     Role(&'static str),
     /// The Sentinels that are embedded in a `RedisReplication`.
     Sentinels,
@@ -64,7 +64,8 @@ impl Operator for OpsTree {
         let is_probe = split_probe(path).is_some_and(|(probe, _)| probe != "startupProbe");
         let block = match (Part::of(resource, component), is_amount(path)) {
             (Part::Sentinels, true) => "spec.sentinel".to_owned(),
-            // A role's block replaces the shared one whole, so it is never created.
+            // A role's `resources` replaces the shared `resources` entirely, so Plimsoll writes it only if it already
+            // exists.
             (Part::Role(role), true) if has_resources(resource, role) => format!("spec.{role}"),
             (_, true) => "spec.kubernetesConfig".to_owned(),
             (Part::Role(role), false) if is_probe => format!("spec.{role}"),
@@ -120,7 +121,8 @@ impl Operator for OpsTree {
         Some("the role's additionalRedisConfig")
     }
 
-    /// It adds its finalizer by an update of the whole resource, which gains empty blocks such as `updateStrategy: {}`.
+    /// The operator adds its finalizer by updating the whole resource, which adds empty blocks such as `updateStrategy:
+    /// {}`.
     fn raises_generation(&self) -> bool {
         true
     }

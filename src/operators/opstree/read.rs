@@ -22,7 +22,7 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     }
     let sets = server_sets(resource);
     let mut notes = if resource.name.kind == "RedisCluster" { ignored::in_cluster(resource) } else { Vec::new() };
-    // Children are looked up only where the gate matters.
+    // The child StatefulSets are looked up only if the feature gate can affect the configuration.
     let gate = if Gate::matters(resource) { Gate::of_children(resource, &sets) } else { Some(Gate::Off) };
     let sentinels = embedded_sentinels(resource, &mut notes);
     let mut components = Vec::new();
@@ -38,9 +38,9 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     }
     components.extend(sentinels);
     notes.extend(ignored::percentage(resource, gate, has_limit));
-    // Both roles of a cluster read one `dynamicConfig`.
-    notes.sort_by(|one, other| one.subject.cmp(&other.subject));
-    notes.dedup_by(|one, other| one.subject == other.subject);
+    // Both roles of a `RedisCluster` read the same `dynamicConfig`, so remove the duplicate notes.
+    notes.sort_by(|first, second| first.subject.cmp(&second.subject));
+    notes.dedup_by(|first, second| first.subject == second.subject);
     Expansion::new(components, notes)
 }
 
@@ -66,7 +66,7 @@ fn cluster_role(resource: &Resource, role: &'static str, block: &'static str) ->
 fn servers<'a>(resource: &'a Resource<'a>, set: &Set, gate: Gate, notes: &mut Vec<Note>) -> Draft<'a> {
     let mut draft = set.start(resource);
     set.add_shared(&mut draft);
-    // A role's block replaces the shared one whole.
+    // A role's `resources` replaces the shared `resources` entirely.
     let own = format!("{}/resources", set.block);
     if set.setup == "cluster" && resource.get(&own).is_some() {
         draft.copy(&format!("{CONTAINER}/resources"), &own);
@@ -75,7 +75,7 @@ fn servers<'a>(resource: &'a Resource<'a>, set: &Set, gate: Gate, notes: &mut Ve
     draft
 }
 
-/// Makes unknown the directives that the gate would change.
+/// Marks `maxmemory` and `maxmemory-policy` as unknown if their values depend on the operator's feature gate.
 fn leave_open(draft: &mut Draft, set: &Set) {
     let resource = draft.resource;
     let [off, on] = [Gate::Off, Gate::On].map(|gate| {
@@ -95,7 +95,7 @@ fn leave_open(draft: &mut Draft, set: &Set) {
     }
 }
 
-/// The Sentinels of a `RedisSentinel`.
+/// Builds the component for the Sentinels of a `RedisSentinel`.
 fn sentinels(resource: &Resource) -> Component {
     const CONFIG: &str = "/spec/redisSentinelConfig";
     let name = format!("{}-sentinel", resource.name.name);
@@ -110,7 +110,8 @@ fn sentinels(resource: &Resource) -> Component {
     draft.finish()
 }
 
-/// The Sentinels inside a `RedisReplication`. They have no probes and no budget.
+/// Builds the component for the Sentinels embedded in a `RedisReplication`, which have no probes and no
+/// PodDisruptionBudget.
 fn embedded_sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Option<Component> {
     const EMBEDDED_SIZE: &str = "/spec/sentinel/size";
     if resource.name.kind != "RedisReplication" || resource.get(EMBEDDED_SIZE)?.as_i64().is_some_and(|size| size <= 0) {
@@ -132,11 +133,12 @@ fn embedded_sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Option<Comp
     Some(draft.finish())
 }
 
-/// Has the Sentinels watch the master of a replication. Without a quorum, the model leaves it unknown.
-fn monitor(draft: &mut Draft, replication: &str, block: &str, quorum: Option<(u64, &str)>) {
+/// Configures the Sentinels to monitor a replication's master. If `quorum_and_field` is `None`, no `sentinel monitor`
+/// line is written.
+fn monitor(draft: &mut Draft, replication_name: &str, block_pointer: &str, quorum_and_field: Option<(u64, &str)>) {
     let mut lines = Vec::new();
-    if let Some((quorum, field)) = quorum {
-        let host = replication.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+    if let Some((quorum, field)) = quorum_and_field {
+        let host = replication_name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         lines.push(Line::fixed("sentinel resolve-hostnames yes"));
         lines
             .push(Line::from_field(format!("sentinel monitor mymaster {host}-0.{host}-headless 6379 {quorum}"), field));
@@ -145,7 +147,7 @@ fn monitor(draft: &mut Draft, replication: &str, block: &str, quorum: Option<(u6
             ("failover-timeout", "failoverTimeout", 10_000),
             ("parallel-syncs", "parallelSyncs", 1),
         ] {
-            let field = format!("{block}/{key}");
+            let field = format!("{block_pointer}/{key}");
             let value = draft.resource.get(&field).and_then(|value| plain(value).parse().ok()).unwrap_or(default);
             lines.push(Line::from_field(format!("sentinel {directive} mymaster {value}"), &field));
         }

@@ -19,16 +19,17 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const SCHEDULING: [&str; 5] =
     ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "terminationGracePeriodSeconds"];
 
-/// One StatefulSet of a resource.
+/// The name, labels and source fields of one StatefulSet that OpsTree's operator makes from a resource.
 pub(super) struct Set {
     pub(super) name: String,
-    /// The label `redis_setup_type`.
+    /// The value of the label `redis_setup_type`, such as `standalone` or `cluster`.
     pub(super) setup: &'static str,
-    /// The label `role`.
+    /// The value of the label `role`, such as `leader`.
     pub(super) role: &'static str,
-    /// The block that holds its probes, budget and scheduling: `/spec`, or a role of a cluster.
+    /// The resource's block with the probe, PodDisruptionBudget and scheduling settings, such as `/spec` or
+    /// `/spec/redisLeader`.
     pub(super) block: &'static str,
-    /// The field that gives the number of Pods, and the number if it is unset.
+    /// The resource field with the number of Pods, and the default number if that field is unset.
     pub(super) size: (Option<String>, u64),
 }
 
@@ -47,7 +48,8 @@ impl Set {
         draft
     }
 
-    /// Adds what the resource's top level says. The Sentinels inside a `RedisReplication` get none of it.
+    /// Adds the settings from the top level of the resource's `spec`. The Sentinels embedded in a `RedisReplication`
+    /// don't get them.
     pub(super) fn add_shared(&self, draft: &mut Draft) {
         let resource = draft.resource;
         draft.govern(&format!("{}-headless", self.name));
@@ -62,17 +64,18 @@ impl Set {
             add_probe(draft, &format!("{CONTAINER}/{probe}"), &format!("{}/{probe}", self.block));
         }
         if resource.is_true("/spec/redisExporter/enabled") {
-            let at = draft.push(&format!("{POD}/containers"), json!({"name": "redis-exporter"}));
-            draft.map(&at, "/spec/redisExporter");
-            draft.copy_each(&at, "/spec/redisExporter", &["image", "resources", "env"]);
+            let pointer = draft.push(&format!("{POD}/containers"), json!({"name": "redis-exporter"}));
+            draft.map(&pointer, "/spec/redisExporter");
+            draft.copy_each(&pointer, "/spec/redisExporter", &["image", "resources", "env"]);
         } else {
             draft.lacks(Feature::Exporter, "/spec/redisExporter/enabled", "true, and give its image");
         }
         for index in 0..resource.list("/spec/sidecars").len() {
-            let (at, field) = (draft.push(&format!("{POD}/containers"), json!({})), format!("/spec/sidecars/{index}"));
-            draft.map(&at, &field);
-            draft.copy_each(&at, &field, &["name", "image", "resources", "env", "command", "securityContext"]);
-            draft.copy(&format!("{at}/volumeMounts"), &format!("{field}/mountPath"));
+            let (pointer, field) =
+                (draft.push(&format!("{POD}/containers"), json!({})), format!("/spec/sidecars/{index}"));
+            draft.map(&pointer, &field);
+            draft.copy_each(&pointer, &field, &["name", "image", "resources", "env", "command", "securityContext"]);
+            draft.copy(&format!("{pointer}/volumeMounts"), &format!("{field}/mountPath"));
         }
         self.add_budget(draft);
         self.add_external_service(draft);
@@ -82,7 +85,7 @@ impl Set {
         }
     }
 
-    /// Returns the port of its servers or Sentinels. Only a `RedisCluster` can choose it.
+    /// Returns the port of the servers or Sentinels. Only a `RedisCluster` can override the default port.
     pub(super) fn port(&self, resource: &Resource) -> u16 {
         match self.setup {
             "sentinel" => 26379,
@@ -91,15 +94,16 @@ impl Set {
         }
     }
 
-    /// Makes the Service `NAME-additional`, if it has an address outside the cluster.
+    /// Generates the Service `NAME-additional` if its type is `LoadBalancer` or `NodePort`.
     fn add_external_service(&self, draft: &mut Draft) {
         const TYPE: &str = "/spec/kubernetesConfig/service/serviceType";
         let resource = draft.resource;
         let kind = resource.text(TYPE);
         let is_off = resource.get("/spec/kubernetesConfig/service/additional/enabled") == Some(&Value::Bool(false));
-        // Replications and Sentinels ignore the switch, and a cluster has a NodePort for each Pod besides.
-        let obeys = self.setup == "standalone" || (self.setup == "cluster" && kind == "LoadBalancer");
-        if !matches!(kind, "LoadBalancer" | "NodePort") || (is_off && obeys) {
+        // `RedisReplication` and `RedisSentinel` ignore `additional.enabled`, and a `RedisCluster` also gets a NodePort
+        // for each Pod.
+        let can_be_disabled = self.setup == "standalone" || (self.setup == "cluster" && kind == "LoadBalancer");
+        if !matches!(kind, "LoadBalancer" | "NodePort") || (is_off && can_be_disabled) {
             return;
         }
         let mut annotations = Map::new();
@@ -132,7 +136,7 @@ impl Set {
     }
 }
 
-/// The operator copies the resource's annotations into the Pod template, except those in `ignoreAnnotations`.
+/// Copies the resource's annotations into the Pod template as the operator does, except those in `ignoreAnnotations`.
 fn copy_annotations(draft: &mut Draft) {
     const AT: &str = "/spec/template/metadata/annotations";
     let resource = draft.resource;
@@ -147,10 +151,10 @@ fn copy_annotations(draft: &mut Draft) {
     }
 }
 
-/// Timings alone suffice: the operator adds its handler.
-fn add_probe(draft: &mut Draft, at: &str, field: &str) {
+/// Adds a probe from the resource. If the resource sets only timings, the operator supplies its own handler.
+fn add_probe(draft: &mut Draft, workload_pointer: &str, field_pointer: &str) {
     let mut probe = ping_probe(&[]);
-    if let Some(given) = draft.resource.get(field).and_then(Value::as_object) {
+    if let Some(given) = draft.resource.get(field_pointer).and_then(Value::as_object) {
         if HANDLERS.iter().any(|handler| json::get(given, handler).is_some_and(Value::is_object)) {
             probe = Value::Object(given.clone());
         } else if let Some(probe) = probe.as_object_mut() {
@@ -159,6 +163,6 @@ fn add_probe(draft: &mut Draft, at: &str, field: &str) {
             );
         }
     }
-    draft.map(at, field);
-    draft.set(at, probe);
+    draft.map(workload_pointer, field_pointer);
+    draft.set(workload_pointer, probe);
 }

@@ -1,4 +1,4 @@
-//! Freshworks' ceiling for a maxmemory in `customConfig`.
+//! Checks the upper limit that Freshworks' operator puts on a maxmemory in `customConfig`.
 
 use serde_json::Value;
 
@@ -8,21 +8,22 @@ use crate::operators::note::Note;
 use crate::operators::resource::{Resource, has_content};
 use crate::redis::Bytes;
 
-/// The label by which Freshworks' operator picks its resources.
+/// The label by which Freshworks' operator selects its resources.
 const GROUP_LABEL: &str = "redis-failover.freshworks.com/operator-group";
 pub(super) const RESERVED: &str = "/spec/redis/reservedPodMemoryPercent";
 /// The share of the memory request that is kept free by default, in percent.
 pub(super) const DEFAULT_RESERVED: u64 = 10;
 
-/// True if the resource has a label or a field that only Freshworks' operator knows.
+/// Returns true if the resource has a label or a field that only Freshworks' operator supports.
 pub(super) fn is_freshworks(resource: &Value) -> bool {
     field(resource, "/metadata/labels", GROUP_LABEL).is_some()
         || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"]
             .iter()
-            .any(|at| json::at(resource, at).is_some_and(has_content))
+            .any(|pointer| json::at(resource, pointer).is_some_and(has_content))
 }
 
-/// Returns a note if this line sets a maxmemory above the ceiling: the memory request, else the limit, less the reserve.
+/// Returns a note if `line` sets a maxmemory above the ceiling, which is the memory request (or else the limit) minus
+/// the reserved share.
 pub(super) fn check(resource: &Resource, line: &LiveLine) -> Option<Note> {
     if line.name != "maxmemory" {
         return None;

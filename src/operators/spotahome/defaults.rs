@@ -1,4 +1,4 @@
-//! The operator whose default images a `RedisFailover` gets.
+//! Guesses which operator runs a `RedisFailover`, since that decides the default images.
 
 use serde_json::Value;
 
@@ -14,7 +14,7 @@ pub(super) fn is_valkey(resource: &Resource) -> bool {
     resource.text("/spec/engine").eq_ignore_ascii_case("valkey")
 }
 
-/// Returns the operator's name in the table of default images.
+/// Returns the name under which the resource's likely operator appears in the table of default images.
 pub(super) fn guess_operator(resource: &Resource) -> &'static str {
     if is_valkey(resource) {
         "freshworks-valkey"
@@ -25,7 +25,8 @@ pub(super) fn guess_operator(resource: &Resource) -> &'static str {
     }
 }
 
-/// Returns true if only the fork's default image takes a setting. Either operator may serve the resource, so that is no refusal.
+/// Returns true if the resource sets no image and has a directive that only Freshworks' newer default image accepts.
+/// Either operator may run the resource, so such a directive is not reported as refused.
 fn needs_newer_default(resource: &Resource) -> bool {
     if !resource.text("/spec/redis/image").is_empty() {
         return false;

@@ -1,4 +1,5 @@
-//! Spotahome's redis-operator (632aa3d) and its fork by Freshworks (7bf309b): `RedisFailover`.
+//! Supports the `RedisFailover` resource of Spotahome's redis-operator (632aa3d) and of its fork by Freshworks
+//! (7bf309b).
 
 mod ceiling;
 mod defaults;

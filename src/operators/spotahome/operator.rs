@@ -1,4 +1,4 @@
-//! The fields of the `RedisFailover` of Spotahome and of its fork by Freshworks.
+//! Implements `ResourceOperator` for the `RedisFailover` of Spotahome's operator and of its fork by Freshworks.
 
 use serde_json::{Value, json};
 
@@ -44,14 +44,14 @@ impl Operator for Spotahome {
     }
 
     fn value_fields(&self, resource: &Value, component: &str, path: &str) -> Vec<Field> {
-        let part = part_of(component);
-        let block = format!("spec.{part}");
+        let spec_key = part_of(component);
+        let block = format!("spec.{spec_key}");
         if is_amount(path) {
             return vec![Field::new(&block, Form::Plain, path)];
         }
         let Some((custom, rest)) = split_custom_probe(path) else { return Vec::new() };
-        // Timings without a handler are accepted, and then every update of the child fails.
-        let probe = json::at(resource, &format!("/spec/{part}/{custom}"));
+        // The CRD accepts probe timings without a handler, but then every update of the child workload fails.
+        let probe = json::at(resource, &format!("/spec/{spec_key}/{custom}"));
         let has_handler = probe.is_some_and(|probe| HANDLERS.iter().any(|handler| probe[handler].is_object()));
         let field = Field::new(&block, Form::Plain, &format!("{custom}.{rest}"));
         Vec::from_iter((has_handler && (is_timing(path) || field.get(resource).is_some())).then_some(field))
@@ -66,16 +66,16 @@ impl Operator for Spotahome {
         let program = program.as_deref().and_then(|program| program.rsplit('/').next());
         match program {
             None | Some("redis-server" | "valkey-server") => vec![Field::new("spec.redis", Form::Options, name), live],
-            Some(_) => vec![live], // A shell would not hand the options on.
+            Some(_) => vec![live], // A shell would not pass the options on to the server.
         }
     }
 
     fn template_inputs(&self, resource: &Value, component: &str) -> Value {
-        let part = part_of(component);
-        let block = json::at(resource, &format!("/spec/{part}"));
+        let spec_key = part_of(component);
+        let block = json::at(resource, &format!("/spec/{spec_key}"));
         let exporter = block.map(|block| &block["exporter"]).filter(|exporter| exporter["enabled"] == true);
         let command = block.map(|block| &block["command"]).filter(|command| command.get(0).is_some());
-        let default = self.default_command(resource).filter(|_| part == "redis");
+        let default = self.default_command(resource).filter(|_| spec_key == "redis");
         json!({
             "command": command.or(default.as_ref()),
             "inputs": pick(block, &INPUTS),
@@ -93,7 +93,7 @@ impl Operator for Spotahome {
         Some(format!("write spec.{}.{custom} whole, with its handler", part_of(component)))
     }
 
-    /// A resource does not always show which of the two operators serves it, so Freshworks' ceiling holds for both.
+    /// Applies Freshworks' ceiling to both operators, since a resource does not always show which of them runs it.
     fn ceiling(&self, resource: &Value, field: &Field) -> Option<Ceiling> {
         let amounts =
             ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
@@ -108,12 +108,13 @@ impl Operator for Spotahome {
     }
 }
 
-fn part_of(component: &str) -> &'static str {
-    if component.starts_with("rfs-") { "sentinel" } else { "redis" }
+fn part_of(component_name: &str) -> &'static str {
+    if component_name.starts_with("rfs-") { "sentinel" } else { "redis" }
 }
 
-/// Splits a container path into the resource's name for the probe and the path within it.
-fn split_custom_probe(path: &str) -> Option<(&'static str, &str)> {
-    let (probe, rest) = split_probe(path)?;
+/// Splits a container path into the resource's field for that probe, such as `customLivenessProbe`, and the path within
+/// the probe.
+fn split_custom_probe(container_path: &str) -> Option<(&'static str, &str)> {
+    let (probe, rest) = split_probe(container_path)?;
     PROBES.iter().find(|(name, _)| *name == probe).map(|(_, custom)| (*custom, rest))
 }

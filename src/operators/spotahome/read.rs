@@ -23,7 +23,7 @@ const BOOTSTRAP: &str = "/spec/bootstrapNode";
 const MAX_NAME: usize = 48;
 const DEFAULT_REPLICAS: u64 = 3;
 
-/// Fields of `redis` and `sentinel` that go into the Pod under their own names.
+/// The fields of `spec.redis` and `spec.sentinel` that are copied into the Pod spec under the same names.
 const POD_FIELDS: [&str; 9] = [
     "affinity",
     "tolerations",
@@ -44,7 +44,8 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
         let above: Vec<Note> = lines.iter().filter_map(|line| ceiling::check(resource, line)).collect();
         if !above.is_empty() {
             is_served &= resource.child(&format!("rfr-{}", resource.name.name)).is_some();
-            // Running Pods never get the line. Without Pods it stays, for when the request is raised.
+            // Running Pods never get a maxmemory above the ceiling. Without Pods the line is kept, since it applies
+            // once the memory request is raised.
             lines.retain(|line| !is_served || above.iter().all(|note| note.at.as_str() != line.field));
         }
         notes.extend(above.into_iter().take(1));
@@ -66,7 +67,7 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     Expansion { is_served, ..Expansion::new(components, notes) }
 }
 
-/// The operator's own validation, which runs only after the API server has accepted the resource.
+/// Repeats the operator's own validation, which runs only after the API server has accepted the resource.
 fn find_invalid(resource: &Resource) -> Vec<Note> {
     let mut notes = Vec::new();
     if resource.name.name.len() > MAX_NAME {
@@ -80,16 +81,17 @@ fn find_invalid(resource: &Resource) -> Vec<Note> {
     notes
 }
 
-/// The lines of a `customConfig` up to the first without a value, and that one. The servers' lose exact repetitions.
-fn read_custom_config(resource: &Resource, block: &str) -> (Vec<LiveLine>, Option<Refusal>) {
+/// Returns the lines of a `customConfig` before the first line without a value, and a refusal for that line. For
+/// servers, exact duplicates are dropped.
+fn read_custom_config(resource: &Resource, block_pointer: &str) -> (Vec<LiveLine>, Option<Refusal>) {
     let mut earlier = BTreeSet::new();
     let mut lines = Vec::new();
-    for (index, item) in resource.list(&format!("{block}/customConfig")).iter().take(MAX_LINES).enumerate() {
-        let (line, field) = (plain(item), format!("{block}/customConfig/{index}"));
+    for (index, item) in resource.list(&format!("{block_pointer}/customConfig")).iter().take(MAX_LINES).enumerate() {
+        let (line, field) = (plain(item), format!("{block_pointer}/customConfig/{index}"));
         let Some((name, value)) = line.split_once(' ') else {
             return (lines, Some(Refusal { field, reason: "it has no value" }));
         };
-        if !name.is_empty() && (earlier.insert(line.clone()) || block == SENTINEL) {
+        if !name.is_empty() && (earlier.insert(line.clone()) || block_pointer == SENTINEL) {
             let value = if value == "\"\"" { "" } else { value };
             lines.push(LiveLine { name: name.to_owned(), value: value.to_owned(), field });
         }
@@ -127,12 +129,12 @@ fn servers<'a>(resource: &'a Resource<'a>, notes: &mut Vec<Note>) -> Draft<'a> {
     draft
 }
 
-fn server_file(resource: &Resource, name: &str) -> Vec<Line> {
+fn server_file(resource: &Resource, statefulset_name: &str) -> Vec<Line> {
     let port = resource.number("/spec/redis/port").filter(|port| *port > 0).unwrap_or(6379);
-    // The real file names 127.0.0.1 until the operator has chosen a master.
+    // The real redis.conf names 127.0.0.1 as the master until the operator has chosen one, so the model uses Pod 0.
     let master = match resource.text("/spec/bootstrapNode/host") {
         host if host.is_empty() || host.contains(char::is_whitespace) => {
-            Line::fixed(format!("replicaof {name}-0 {port}"))
+            Line::fixed(format!("replicaof {statefulset_name}-0 {port}"))
         }
         host => Line::from_field(format!("replicaof {host} {port}"), BOOTSTRAP),
     };
@@ -150,16 +152,16 @@ fn add_storage(draft: &mut Draft) {
     const STORAGE: &str = "/spec/redis/storage";
     let resource = draft.resource;
     if let Some(claim) = resource.get(CLAIM) {
-        let at = draft.push("/spec/volumeClaimTemplates", claim.clone());
-        draft.map(&at, CLAIM);
+        let pointer = draft.push("/spec/volumeClaimTemplates", claim.clone());
+        draft.map(&pointer, CLAIM);
         let name = resource.text_or("/spec/redis/storage/persistentVolumeClaim/metadata/name", "redis-data");
-        draft.set(&format!("{at}/metadata/name"), name);
+        draft.set(&format!("{pointer}/metadata/name"), name);
         draft.mount(name, "/data", STORAGE);
     } else {
-        let at = draft.push(&format!("{POD}/volumes"), json!({"name": "redis-data", "emptyDir": {}}));
-        draft.derive(&at, STORAGE);
+        let pointer = draft.push(&format!("{POD}/volumes"), json!({"name": "redis-data", "emptyDir": {}}));
+        draft.derive(&pointer, STORAGE);
         draft.lacks(Feature::Claim, CLAIM, "a claim template");
-        draft.copy(&format!("{at}/emptyDir"), "/spec/redis/storage/emptyDir");
+        draft.copy(&format!("{pointer}/emptyDir"), "/spec/redis/storage/emptyDir");
         draft.mount("redis-data", "/data", STORAGE);
     }
 }
@@ -197,9 +199,9 @@ fn sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Component {
     draft.finish()
 }
 
-/// The number of Pods; `None` if something fills it in later.
-fn replicas(resource: &Resource, block: &str) -> Option<u64> {
-    match resource.get(&format!("{block}/replicas")) {
+/// Returns the number of Pods; `None` if `replicas` is not a number, such as a placeholder that is filled in later.
+fn replicas(resource: &Resource, block_pointer: &str) -> Option<u64> {
+    match resource.get(&format!("{block_pointer}/replicas")) {
         Some(Value::Number(number)) => Some(number.as_u64().filter(|count| *count > 0).unwrap_or(DEFAULT_REPLICAS)),
         Some(_) => None,
         None => Some(DEFAULT_REPLICAS),
@@ -210,7 +212,7 @@ fn default_probe() -> Value {
     ping_probe(&[("initialDelaySeconds", 30), ("timeoutSeconds", 5)])
 }
 
-/// Adds what servers and Sentinels have in common. `arguments` follow the program in the default command.
+/// Adds the settings that servers and Sentinels have in common. `arguments` follow the program in the default command.
 fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[&str], notes: &mut Vec<Note>) {
     let resource = draft.resource;
     let field = |name: &str| format!("{block}/{name}");
@@ -238,22 +240,22 @@ fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[
     if resource.is_true(&field("disablePodDisruptionBudget")) {
         draft.lacks(Feature::DisruptionBudget, &field("disablePodDisruptionBudget"), "false");
     } else {
-        // The Sentinels' budget follows the number of servers too.
+        // The PodDisruptionBudget of the Sentinels also depends on the number of servers, not of Sentinels.
         let available = if replicas(resource, REDIS).is_some_and(|servers| servers <= 2) { 1 } else { 2 };
         let name = draft.name().to_owned();
         draft.protect(&name, json!({"minAvailable": available}), &field("replicas"));
     }
 }
 
-/// A custom probe replaces the default whole.
-fn add_custom_probes(draft: &mut Draft, block: &str, notes: &mut Vec<Note>) {
+/// Adds the resource's custom probes. A custom probe replaces the default probe entirely.
+fn add_custom_probes(draft: &mut Draft, block_pointer: &str, notes: &mut Vec<Note>) {
     for (probe, custom) in PROBES {
-        let (at, field) = (format!("{CONTAINER}/{probe}"), format!("{block}/{custom}"));
+        let (pointer, field) = (format!("{CONTAINER}/{probe}"), format!("{block_pointer}/{custom}"));
         if draft.resource.get(&field).is_none() {
-            draft.derive(&at, &field);
+            draft.derive(&pointer, &field);
             continue;
         }
-        draft.copy(&at, &field);
+        draft.copy(&pointer, &field);
         if HANDLERS.iter().all(|handler| draft.resource.get(&format!("{field}/{handler}")).is_none()) {
             let why = format!(
                 "has no handler and replaces the default probe whole: Kubernetes refuses {} each time that the operator \
@@ -265,7 +267,7 @@ fn add_custom_probes(draft: &mut Draft, block: &str, notes: &mut Vec<Note>) {
     }
 }
 
-fn add_pod(draft: &mut Draft, block: &str) {
+fn add_pod(draft: &mut Draft, block_pointer: &str) {
     let user = json!({"runAsUser": 1000, "runAsGroup": 1000, "runAsNonRoot": true});
     let (pod_context, context) = (format!("{POD}/securityContext"), format!("{CONTAINER}/securityContext"));
     draft.set(&pod_context, user.clone());
@@ -274,26 +276,26 @@ fn add_pod(draft: &mut Draft, block: &str) {
     draft.set(&format!("{context}/readOnlyRootFilesystem"), true);
     draft.set(&format!("{context}/allowPrivilegeEscalation"), false);
     draft.set(&format!("{context}/capabilities/drop"), json!(["ALL"]));
-    draft.copy(&context, &format!("{block}/containerSecurityContext"));
+    draft.copy(&context, &format!("{block_pointer}/containerSecurityContext"));
     let term = json!({"labelSelector": draft.get("/spec/selector"), "topologyKey": "kubernetes.io/hostname"});
     let preferred = format!("{POD}/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution");
     draft.push(&preferred, json!({"weight": 100, "podAffinityTerm": term}));
-    draft.copy_each(POD, block, &POD_FIELDS);
-    draft.copy("/spec/template/metadata/annotations", &format!("{block}/podAnnotations"));
-    if draft.resource.is_true(&format!("{block}/exporter/enabled")) {
+    draft.copy_each(POD, block_pointer, &POD_FIELDS);
+    draft.copy("/spec/template/metadata/annotations", &format!("{block_pointer}/podAnnotations"));
+    if draft.resource.is_true(&format!("{block_pointer}/exporter/enabled")) {
         let resources =
             json!({"requests": {"cpu": "10m", "memory": "50Mi"}, "limits": {"cpu": "1", "memory": "100Mi"}});
         let image = DATED_FACTS.default_exporter(defaults::guess_operator(draft.resource));
-        let name = if block == REDIS { "redis-exporter" } else { "sentinel-exporter" };
-        let at =
+        let name = if block_pointer == REDIS { "redis-exporter" } else { "sentinel-exporter" };
+        let pointer =
             draft.push(&format!("{POD}/containers"), json!({"name": name, "image": image, "resources": resources}));
-        draft.derive(&at, &format!("{block}/exporter"));
-        draft.copy_each(&at, &format!("{block}/exporter"), &["image", "resources", "args", "env"]);
+        draft.derive(&pointer, &format!("{block_pointer}/exporter"));
+        draft.copy_each(&pointer, &format!("{block_pointer}/exporter"), &["image", "resources", "args", "env"]);
     } else {
-        draft.lacks(Feature::Exporter, &format!("{block}/exporter/enabled"), "true");
+        draft.lacks(Feature::Exporter, &format!("{block_pointer}/exporter/enabled"), "true");
     }
-    draft.append(&format!("{POD}/containers"), &format!("{block}/extraContainers"));
-    draft.append(&format!("{POD}/initContainers"), &format!("{block}/initContainers"));
-    draft.append(&format!("{POD}/volumes"), &format!("{block}/extraVolumes"));
-    draft.append(&format!("{CONTAINER}/volumeMounts"), &format!("{block}/extraVolumeMounts"));
+    draft.append(&format!("{POD}/containers"), &format!("{block_pointer}/extraContainers"));
+    draft.append(&format!("{POD}/initContainers"), &format!("{block_pointer}/initContainers"));
+    draft.append(&format!("{POD}/volumes"), &format!("{block_pointer}/extraVolumes"));
+    draft.append(&format!("{CONTAINER}/volumeMounts"), &format!("{block_pointer}/extraVolumeMounts"));
 }

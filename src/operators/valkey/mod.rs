@@ -1,4 +1,4 @@
-//! The Valkey project's valkey-operator (c33988f): `ValkeyCluster`.
+//! Supports the `ValkeyCluster` resource of the Valkey project's valkey-operator (c33988f).
 
 mod operator;
 mod read;

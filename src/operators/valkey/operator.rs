@@ -1,4 +1,4 @@
-//! The fields of valkey-operator's `ValkeyCluster`. All nodes are made from the same fields.
+//! Implements `ResourceOperator` for valkey-operator's `ValkeyCluster`. All nodes are made from the same fields.
 
 use serde_json::{Value, json};
 
@@ -25,7 +25,7 @@ impl Operator for Valkey {
         read::expand(resource)
     }
 
-    /// A workload's owner is a `ValkeyNode`, and its label names the cluster.
+    /// A workload is owned by a `ValkeyNode`, so the name of the `ValkeyCluster` is read from the workload's label.
     fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
         let owner = controller(child).filter(|owner| owner.group() == self.group())?;
         if owner.kind != "ValkeyNode" {

@@ -1,4 +1,4 @@
-//! Expands a `ValkeyCluster`. Its nodes differ in name only, so the first stands for all.
+//! Expands a `ValkeyCluster`. Its nodes differ only in name, so the first node represents all of them.
 
 use std::collections::BTreeMap;
 
@@ -15,15 +15,15 @@ use crate::operators::switch::Feature;
 use crate::redis::DATED_FACTS;
 
 pub(super) const CLUSTER_LABEL: &str = "valkey.io/cluster";
-/// Its name in the table of default images.
+/// The operator's name in the table of default images.
 const OPERATOR: &str = "valkey-operator";
-/// Nodes that are named. A cluster is not meant to have more.
+/// The maximum number of nodes that are listed. A cluster is not meant to have more.
 const MAX_NODES: usize = 1000;
-/// The memory for the copies of one resource in its nodes, in bytes. It bounds the nodes that are built.
+/// The memory budget in bytes for the per-node copies of one resource. It limits the number of nodes that are built.
 const MAX_COPIED_BYTES: usize = 16 << 20;
 const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
 
-/// The operator's own directives. They end the file, and so win.
+/// The directives that the operator appends to valkey.conf. They come last, and so override the user's directives.
 const OWN_DIRECTIVES: [(&str, &str); 9] = [
     ("aclfile", "/config/users/users.acl"),
     ("cluster-allow-replica-migration", "no"),
@@ -55,8 +55,13 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     Expansion::new(components, notes)
 }
 
-fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64), notes: &mut Vec<Note>) -> Draft<'a> {
-    let name = format!("{cluster}-{shard}-{index}");
+fn node<'a>(
+    resource: &'a Resource<'a>,
+    cluster_name: &str,
+    (shard, index): (u64, u64),
+    notes: &mut Vec<Note>,
+) -> Draft<'a> {
+    let name = format!("{cluster_name}-{shard}-{index}");
     let kind = if resource.text("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
     let mut draft = Draft::new(resource, (kind, &name), "/spec");
     draft.directives = Some("/spec/config");
@@ -77,7 +82,7 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
             ("failureThreshold", failures),
         ])
     };
-    // Its liveness script accepts a server that loads or has lost its master.
+    // The operator's liveness script also accepts a server that is loading or has lost its master.
     let mut liveness = probe(5, 5);
     let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
     json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
@@ -99,13 +104,13 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
     if resource.number("/spec/replicas").is_some_and(|replicas| replicas > 0) && !spreads_shards(resource) {
         draft.lacks(Feature::ShardSpread, "/spec/scheduling/node/spread/shard/mode", "Preferred or Required");
     }
-    draft.mount_file(cluster, ("/config", "valkey.conf"), &config_file(resource, notes));
+    draft.mount_file(cluster_name, ("/config", "valkey.conf"), &config_file(resource, notes));
     add_storage(&mut draft);
     if resource.get("/spec/exporter").is_none() || resource.is_true("/spec/exporter/enabled") {
         let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter(OPERATOR)});
-        let at = draft.push(&format!("{POD}/containers"), exporter);
-        draft.derive(&at, "/spec/exporter");
-        draft.copy_each(&at, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
+        let pointer = draft.push(&format!("{POD}/containers"), exporter);
+        draft.derive(&pointer, "/spec/exporter");
+        draft.copy_each(&pointer, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
     } else {
         draft.lacks(Feature::Exporter, "/spec/exporter/enabled", "true");
     }
@@ -113,24 +118,24 @@ fn node<'a>(resource: &'a Resource<'a>, cluster: &str, (shard, index): (u64, u64
     apply_live_keys(&mut draft);
     if resource.text("/spec/podDisruptionBudget/mode") != "Disabled" {
         let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
-        draft.protect(cluster, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
+        draft.protect(cluster_name, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
     }
     draft
 }
 
-/// The user's directives in the order of their names, then the operator's.
+/// Builds valkey.conf: the user's directives sorted by name, followed by the operator's own directives.
 fn config_file(resource: &Resource, notes: &mut Vec<Note>) -> Vec<Line> {
     let config = resource.get("/spec/config").and_then(Value::as_object);
     let sorted: BTreeMap<&String, &Value> = config.into_iter().flatten().collect();
     let mut lines = Vec::new();
     for (name, value) in sorted {
-        let (at, value) = (Pointer::new("/spec/config").key(name), plain(value));
+        let (pointer, value) = (Pointer::new("/spec/config").key(name), plain(value));
         if let Some((_, own)) = OWN_DIRECTIVES.iter().find(|(own_name, own)| own_name == name && *own != value) {
             let why = format!("has no effect: the operator sets it to {own} after it");
-            notes.push(Note::ignored(at.as_str(), &why, "remove the entry"));
+            notes.push(Note::ignored(pointer.as_str(), &why, "remove the entry"));
         }
         if is_modelled(resource, name) {
-            lines.push(Line::from_field(format!("{name} {value}"), at.as_str()));
+            lines.push(Line::from_field(format!("{name} {value}"), pointer.as_str()));
         }
     }
     let own = OWN_DIRECTIVES.iter().filter(|(name, _)| is_modelled(resource, name));
@@ -138,18 +143,20 @@ fn config_file(resource: &Resource, notes: &mut Vec<Note>) -> Vec<Line> {
     lines
 }
 
-/// Returns false for a directive that the model is better without.
+/// Returns false for a directive that would make the model misleading.
 fn is_modelled(resource: &Resource, directive: &str) -> bool {
     match directive {
-        // Its file is in a Secret, and would hide that anybody may log in.
+        // The ACL file is in a Secret, so modelling `aclfile` would hide that the user `default` needs no password.
         "aclfile" => !is_default_user_open(resource),
-        // Valkey 8 refuses the operator's value, but runs under older versions of the operator.
+        // Valkey 8 refuses the operator's value for this directive, yet Valkey 8 does run under older operator
+        // versions.
         "shutdown-on-sigterm" => false,
         _ => true,
     }
 }
 
-/// The operator's ACL file holds the user `default` only if `users` does.
+/// Returns true if the user `default` needs no password. The operator's ACL file defines that user only if `spec.users`
+/// does.
 fn is_default_user_open(resource: &Resource) -> bool {
     match resource.list("/spec/users").iter().find(|user| text(user, "/name") == "default") {
         Some(user) => user["nopass"] == true && user["enabled"] != false,
@@ -183,7 +190,7 @@ fn add_storage(draft: &mut Draft) {
             "resources": {"requests": {"storage": resource.get("/spec/persistence/size")}},
         },
     });
-    // A claim that exists may hold data, which its age and phase tell.
+    // An existing claim may contain data, so copy its metadata and status, which give its age and phase.
     if let Some(stored) = resource.inventory.object(&ObjectRef::of(&claim)).found()
         && let Some(claim) = claim.as_object_mut()
     {
@@ -194,7 +201,8 @@ fn add_storage(draft: &mut Draft) {
     draft.make(claim, "/spec/persistence/size");
 }
 
-/// The operator also sends three keys by `CONFIG SET`, so they win over a command line that `containers` changes.
+/// Applies the three directives that the operator also sends with `CONFIG SET`, so that they override a command line
+/// from `spec.containers`.
 fn apply_live_keys(draft: &mut Draft) {
     let resource = draft.resource;
     let mut servers = resource.list("/spec/containers").iter().filter(|entry| text(entry, "/name") == "server");
@@ -209,7 +217,8 @@ fn apply_live_keys(draft: &mut Draft) {
     }
 }
 
-/// An entry of `containers` is merged over the operator's container of its name; any other is added.
+/// Merges each entry of `spec.containers` into the operator's container of the same name, or adds it as a new
+/// container.
 fn merge_containers(draft: &mut Draft) {
     let containers = format!("{POD}/containers");
     let own: Vec<String> =
@@ -217,31 +226,32 @@ fn merge_containers(draft: &mut Draft) {
     for (index, entry) in draft.resource.list("/spec/containers").iter().enumerate() {
         let field = Pointer::new("/spec/containers").key(index);
         let Some(position) = own.iter().position(|name| name == text(entry, "/name")) else {
-            let at = draft.push(&containers, entry.clone());
-            draft.map(&at, field.as_str());
+            let workload_pointer = draft.push(&containers, entry.clone());
+            draft.map(&workload_pointer, field.as_str());
             continue;
         };
-        let at = Pointer::new(&containers).key(position);
+        let workload_pointer = Pointer::new(&containers).key(position);
         for probe in PROBES {
-            draft.map(at.key(probe).as_str(), field.key(probe).as_str());
+            draft.map(workload_pointer.key(probe).as_str(), field.key(probe).as_str());
         }
-        merge(draft, &at, &field, entry);
+        merge(draft, &workload_pointer, &field, entry);
     }
 }
 
-/// Merges maps key by key. Lists that Kubernetes merges by a key are appended; other values replace.
-fn merge(draft: &mut Draft, at: &Pointer, field: &Pointer, patch: &Value) {
+/// Merges `patch` into the workload key by key. The lists `env`, `volumeMounts` and `ports` are appended to, and other
+/// values are replaced.
+fn merge(draft: &mut Draft, workload_pointer: &Pointer, field_pointer: &Pointer, patch: &Value) {
     for (key, value) in patch.as_object().into_iter().flatten() {
-        let (at, field) = (at.key(key), field.key(key));
+        let (workload_pointer, field_pointer) = (workload_pointer.key(key), field_pointer.key(key));
         match value {
-            Value::Object(_) => merge(draft, &at, &field, value),
+            Value::Object(_) => merge(draft, &workload_pointer, &field_pointer, value),
             Value::Array(_) if ["env", "volumeMounts", "ports"].contains(&key.as_str()) => {
-                draft.append(at.as_str(), field.as_str());
+                draft.append(workload_pointer.as_str(), field_pointer.as_str());
             }
-            // The operator's types drop a zero, so it overrides nothing.
+            // The operator's Go types omit a zero, so a timing of 0 overrides nothing.
             Value::Number(number) if number.as_u64() == Some(0) && key.ends_with("Seconds") => {}
             Value::Null => {}
-            _ => draft.copy(at.as_str(), field.as_str()),
+            _ => draft.copy(workload_pointer.as_str(), field_pointer.as_str()),
         }
     }
 }
