@@ -50,16 +50,16 @@ pub(crate) enum PurposeSource {
     Client,
 }
 
-/// The evidence on one workload that only a repository's files give.
+/// The evidence on a workload's purpose that is available only from a repository's files.
 #[derive(Debug)]
 pub(crate) struct RepositoryEvidence {
-    /// The strictest declaration of plimsoll.toml and of the workload's release.
+    /// The strictest purpose that plimsoll.toml or the workload's release declares.
     pub(crate) declared: Option<KnownPurpose>,
-    /// The summaries of the clients that name the workload's Services.
+    /// The summaries of the client workloads that refer to the workload's Services.
     pub(crate) clients: Vec<Arc<Value>>,
-    /// The purposes that the clients of its proxies show.
+    /// The purposes that are inferred from the clients of the workload's proxies.
     pub(crate) through_proxies: Vec<KnownPurpose>,
-    /// For a rendered workload, the NetworkPolicies of its namespace in plain files beside its source.
+    /// For a rendered workload, the NetworkPolicies of its namespace that are in plain files next to its source.
     pub(crate) network_policies: Vec<Arc<Value>>,
 }
 
@@ -86,12 +86,13 @@ impl KnownPurpose {
         }
     }
 
-    /// Returns the strictest purpose, and of equal ones the first.
+    /// Returns the strictest of `purposes`, or the first if several are equally strict.
     pub(crate) fn strictest(purposes: impl IntoIterator<Item = Self>) -> Option<Self> {
         purposes.into_iter().reduce(|first, second| {
             let (mut strictest, other) = if second.value > first.value { (second, first) } else { (first, second) };
             strictest.only_copy_of = strictest.only_copy_of.or(other.only_copy_of);
-            // One application's choice does not hold for another's keys.
+            // One application's default eviction policy is not valid for the keys of another queue or store on the same
+            // server.
             if other.keeps_keys() && other.shipped_policy != strictest.shipped_policy {
                 strictest.shipped_policy = None;
             }
@@ -99,8 +100,8 @@ impl KnownPurpose {
         })
     }
 
-    pub(crate) fn ships(&self, policy: &str) -> bool {
-        self.shipped_policy.is_some_and(|shipped| shipped.eq_ignore_ascii_case(policy))
+    pub(crate) fn ships(&self, maxmemory_policy: &str) -> bool {
+        self.shipped_policy.is_some_and(|shipped| shipped.eq_ignore_ascii_case(maxmemory_policy))
     }
 
     pub(crate) fn is_declared(&self) -> bool {
@@ -111,17 +112,17 @@ impl KnownPurpose {
         self.value == Purpose::Queue && self.is_declared()
     }
 
-    /// Returns true for a declared cache and a known cache's own server. A client proves too little: there may be others.
+    /// Returns true for a cache that is declared, or inferred from the server's own labels. One client is not enough
+    /// evidence, since the server may have other clients.
     pub(crate) fn may_lose_keys(&self) -> bool {
         self.value == Purpose::Cache && self.source != PurposeSource::Client
     }
 
-    /// Returns true for a queue or a store.
     pub(crate) fn keeps_keys(&self) -> bool {
         self.value != Purpose::Cache
     }
 
-    /// Names the server in a message: `this queue`, followed by the sign if the purpose is inferred.
+    /// Names the server in a message, such as `this queue`, followed by the evidence if the purpose is inferred.
     pub(crate) fn name_server(&self) -> String {
         match &self.sign {
             Some(sign) => format!("this {} (inferred from {sign})", self.value),

@@ -1,6 +1,8 @@
-//! The purpose of a server: a cache, a queue or a store. Users declare it, or it is inferred from a table of signs.
+//! The purpose of a server: a cache, a queue or a store. Users declare it, or it is inferred from a table of known
+//! applications.
 //!
-//! This module compares texts and knows no objects. `rules/scene/purpose.rs` puts the evidence on one workload together.
+//! This module only compares strings and reads no Kubernetes objects. `rules/scene/purpose.rs` collects the evidence
+//! for one workload.
 
 mod known;
 mod signs;

@@ -1,6 +1,6 @@
-//! Matches labels, images, commands and settings against the table of signs, `signs.toml`.
+//! Matches labels, images, commands and settings against the table of known applications, `signs.toml`.
 //!
-//! A sign holds only words of the table, so it never repeats the text of an object.
+//! The evidence contains only strings from that table, so it never repeats the text of a user's object.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -11,11 +11,11 @@ use super::known::{KnownPurpose, PurposeSource};
 use super::value::Purpose;
 
 const TEXT: &str = include_str!("signs.toml");
-/// The applications by name. A test proves that the text parses.
+/// The known applications by name. A test checks that `signs.toml` parses.
 static APPLICATIONS: LazyLock<BTreeMap<String, Application>> =
     LazyLock::new(|| toml::from_str(TEXT).unwrap_or_default());
 
-/// The labels that say which application a server belongs to.
+/// The labels that may name the application that a server belongs to.
 const NAMING_LABELS: [&str; 8] = [
     "app.kubernetes.io/part-of",
     "app.kubernetes.io/name",
@@ -27,7 +27,7 @@ const NAMING_LABELS: [&str; 8] = [
     "chart",
 ];
 
-/// One entry of the table, whose head explains the fields.
+/// One application in `signs.toml`. The comment at the top of that file explains the fields.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 struct Application {
@@ -51,31 +51,32 @@ struct Application {
     only_copy_of: Option<String>,
 }
 
-/// Evidence that an application of the table uses a server.
+/// A piece of evidence that a known application, such as Sidekiq, uses a server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sign {
     pub(crate) purpose: Purpose,
     application: String,
-    /// Such as `the command sidekiq`.
+    /// A description of the evidence, such as `the command sidekiq`.
     evidence: String,
 }
 
-/// The meaning of a setting's name for the server that its value names.
+/// The hint that the name of a client's setting gives about the purpose of the server in its value.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) enum SettingUse {
-    /// The name tells nothing, so the signs of the whole client count.
+    /// The setting's name gives no hint, so the evidence from the whole client applies.
     #[default]
     General,
-    /// The name has the word "cache". That proves no cache, but the client's jobs may be elsewhere.
+    /// The setting's name contains "cache". That does not prove a cache, but the client's jobs may be on another
+    /// server.
     Caching,
     Known(Box<Sign>),
 }
 
-/// The signs that hold for a whole client.
+/// The evidence on the applications that one client workload runs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct ClientSigns {
     signs: Vec<Sign>,
-    /// The applications whose address is written out. Their other signs say nothing of further servers.
+    /// The applications whose server address is set explicitly. Their other evidence does not apply to further servers.
     addressed: Vec<String>,
 }
 
@@ -84,15 +85,15 @@ impl Sign {
         Self { purpose: application.purpose, application: name.to_owned(), evidence }
     }
 
-    /// Returns true if a name has the application's name in it.
+    /// Returns true if `name` contains one of the application's names as a hyphen-delimited word.
     pub(crate) fn is_named_in(&self, name: &str) -> bool {
         let application = APPLICATIONS.get(&self.application);
         application.is_some_and(|application| application.names.iter().any(|word| has_word(name, word)))
     }
 
-    /// Returns the purpose that this sign gives the server of a client.
-    pub(crate) fn to_purpose(&self, client: &str) -> KnownPurpose {
-        let sign = Some(format!("{} of {client}", self.evidence));
+    /// Returns the purpose that this evidence implies for the server that the named client uses.
+    pub(crate) fn to_purpose(&self, client_name: &str) -> KnownPurpose {
+        let sign = Some(format!("{} of {client_name}", self.evidence));
         let only_copy_of =
             APPLICATIONS.get(&self.application).and_then(|application| application.only_copy_of.as_deref());
         KnownPurpose {
@@ -122,7 +123,7 @@ impl ClientSigns {
         self.signs.is_empty() && self.addressed.is_empty()
     }
 
-    /// Adds the signs in a container's image and in its command line, which is in lower case. Returns true if it has any.
+    /// Adds the evidence in a container's image and lower-case command line. Returns true if there is any.
     pub(crate) fn read_container(&mut self, image: &str, command_line: &str) -> bool {
         let mut is_known = false;
         let path = image_path(image);
@@ -140,18 +141,19 @@ impl ClientSigns {
         is_known
     }
 
-    /// Adds the sign in the name of a release's chart.
-    pub(crate) fn read_chart(&mut self, chart: &str) {
+    /// Adds the evidence in the name of a release's Helm chart.
+    pub(crate) fn read_chart(&mut self, chart_name: &str) {
         for (name, application) in APPLICATIONS.iter() {
             if let Some(known) =
-                application.names.iter().chain(&application.charts).find(|known| has_word(chart, known))
+                application.names.iter().chain(&application.charts).find(|known| has_word(chart_name, known))
             {
                 self.add(Sign::new(name, application, format!("the chart {known}")));
             }
         }
     }
 
-    /// Reads a line such as `NAME=value` or `name: value`, in lower case. Returns its meaning for the servers that it names.
+    /// Adds the evidence in a lower-case line such as `name=value` or `name: value`. Returns the hint that the
+    /// setting's name gives about the servers in its value.
     pub(crate) fn read_setting(&mut self, line: &str) -> SettingUse {
         const PADDING: [char; 5] = [' ', '\t', '"', '\'', ','];
         let Some((key, value)) = line.split_once(['=', ':']) else { return SettingUse::General };
@@ -170,7 +172,7 @@ impl ClientSigns {
             let sign = Sign::new(name, application, format!("the setting {known}"));
             let host = value.rsplit('@').next().unwrap_or_default();
             if host.contains('$') && value.starts_with("redis") {
-                self.add(sign.clone()); // Another setting holds the host.
+                self.add(sign.clone()); // The host comes from another setting.
             } else if !value.is_empty() && !value.starts_with('$') && !self.addressed.contains(name) {
                 self.addressed.push(name.clone());
             }
@@ -179,15 +181,16 @@ impl ClientSigns {
         usage
     }
 
-    /// Returns the strictest sign for a server that the client names in a setting.
+    /// Returns the evidence with the strictest purpose for a server that the client names in a setting.
     pub(crate) fn sign_for<'a>(&'a self, usage: &'a SettingUse) -> Option<&'a Sign> {
         match usage {
             SettingUse::Known(sign) => Some(sign),
             SettingUse::Caching => None,
             SettingUse::General => {
-                let open = self.signs.iter().filter(|sign| !self.addressed.contains(&sign.application));
-                // An application says more than the framework that it is built on.
-                open.max_by_key(|sign| (sign.purpose, sign.shipped_policy()))
+                let candidates = self.signs.iter().filter(|sign| !self.addressed.contains(&sign.application));
+                // For equal purposes, prefer an application with its own eviction policy to the framework that it is
+                // built on.
+                candidates.max_by_key(|sign| (sign.purpose, sign.shipped_policy()))
             }
         }
     }
@@ -199,7 +202,8 @@ impl ClientSigns {
     }
 }
 
-/// Infers the purpose of a server that is bundled with an application. `label` returns the value of one of its labels.
+/// Infers the purpose of a server that is bundled with an application. `label` returns the value of a label of the
+/// server.
 pub(crate) fn find_label_sign<'a>(server_name: &str, label: impl Fn(&str) -> Option<&'a str>) -> Option<KnownPurpose> {
     let naming: Vec<(&str, &str)> = NAMING_LABELS.iter().filter_map(|key| Some((*key, label(key)?))).collect();
     // An application with a queue may have a second server for its cache.
@@ -229,7 +233,7 @@ pub(crate) fn find_label_sign<'a>(server_name: &str, label: impl Fn(&str) -> Opt
     KnownPurpose::strictest(purposes)
 }
 
-/// Returns an image without its tag and digest. A registry's port stays.
+/// Returns an image reference without its tag and digest. A registry's port is kept.
 fn image_path(image: &str) -> &str {
     let named = image.split('@').next().unwrap_or_default();
     match named.rsplit_once(':') {
@@ -238,27 +242,28 @@ fn image_path(image: &str) -> &str {
     }
 }
 
-fn is_image(path: &str, known: &str) -> bool {
-    match known.strip_suffix('*') {
-        Some(start) => path.rsplit('/').next().is_some_and(|name| name.starts_with(start)),
-        None => ends_with_part(path, known, '/'),
+fn is_image(image_path: &str, pattern: &str) -> bool {
+    match pattern.strip_suffix('*') {
+        Some(start) => image_path.rsplit('/').next().is_some_and(|name| name.starts_with(start)),
+        None => ends_with_part(image_path, pattern, '/'),
     }
 }
 
-/// Returns true if a text is `part`, or ends with a separator and `part`.
-fn ends_with_part(text: &str, part: &str, separator: char) -> bool {
-    text.strip_suffix(part).is_some_and(|before| before.is_empty() || before.ends_with(separator))
+/// Returns true if `text` equals `suffix`, or ends with `separator` followed by `suffix`.
+fn ends_with_part(text: &str, suffix: &str, separator: char) -> bool {
+    text.strip_suffix(suffix).is_some_and(|before| before.is_empty() || before.ends_with(separator))
 }
 
-/// Returns true if a name has a word between its hyphens. The word may have hyphens itself.
+/// Returns true if `name` contains `word`, delimited by hyphens or by the ends of `name`. `word` may contain hyphens
+/// itself.
 fn has_word(name: &str, word: &str) -> bool {
     let mut ends = name.match_indices('-').map(|(index, _)| index).chain([name.len()]);
     ends.any(|end| name.get(..end).is_some_and(|start| ends_with_part(start, word, '-')))
 }
 
-fn has_in_order(words: &[&str], wanted: &str) -> bool {
+fn has_in_order(words: &[&str], wanted_words: &str) -> bool {
     let mut rest = words.iter();
-    wanted.split(' ').all(|wanted| rest.any(|word| *word == wanted))
+    wanted_words.split(' ').all(|wanted| rest.any(|word| *word == wanted))
 }
 
 #[cfg(test)]
@@ -266,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_is_written_in_the_case_in_which_it_is_compared() {
+    fn table_entries_have_the_letter_case_that_matching_expects() {
         let table: BTreeMap<String, Application> = toml::from_str(TEXT).unwrap();
         for (name, application) in &table {
             for word in application.names.iter().chain(&application.images).chain(&application.commands) {

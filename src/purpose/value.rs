@@ -21,7 +21,7 @@ pub(crate) enum Purpose {
     Queue,
 }
 
-/// A word that names no purpose.
+/// The error for a string that is not `cache`, `queue` or `store`.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("write cache, queue or store")]
 pub(crate) struct UnknownPurpose;
@@ -35,7 +35,7 @@ impl Purpose {
         }
     }
 
-    /// Returns the maxmemory-policy that fits.
+    /// Returns the `maxmemory-policy` that suits this purpose.
     pub(crate) fn eviction_policy(self) -> &'static str {
         match self {
             Self::Cache => "allkeys-lru",
