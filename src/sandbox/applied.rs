@@ -1,4 +1,4 @@
-//! What became of an object that was applied.
+//! The result of applying one object to the simulated cluster.
 
 use std::sync::Arc;
 
@@ -6,30 +6,30 @@ use serde_json::Value;
 
 use crate::kubernetes::ObjectRef;
 
-/// What became of one object.
+/// The result of applying one object: the webhook's patch, warnings and denial.
 pub(crate) struct AppliedObject {
     pub(crate) object: ObjectRef,
-    /// As stored before; nothing where it is new.
+    /// The object as it was stored before; `None` if it is new.
     pub(crate) old: Option<Arc<Value>>,
-    /// As the webhook received it.
+    /// The object as the webhook received it.
     pub(crate) received: Value,
-    /// As it is after the webhook's patch.
+    /// The object after the webhook's patch.
     pub(crate) patched: Value,
     pub(crate) warnings: Vec<String>,
     /// True if the patch fixes a finding.
     pub(crate) is_fixed: bool,
-    /// Why it is refused; nothing where it is stored.
+    /// The webhook's denial; `None` if the object was stored.
     pub(crate) refusal: Option<Refusal>,
-    /// Why no webhook is called for it; it is stored as it is.
+    /// The reason why no webhook was called for the object, which is then stored unchanged.
     pub(crate) kept_away: Option<String>,
-    /// Which conditions could not be evaluated.
+    /// One message for each webhook call at which a match condition could not be evaluated.
     pub(crate) notes: Vec<String>,
 }
 
-/// A refusal.
+/// A webhook's denial of an object.
 #[derive(Debug, Clone)]
 pub(crate) struct Refusal {
-    /// The webhook that refuses, as the API server calls it.
+    /// The name under which the denying webhook is registered with the API server.
     pub(crate) webhook: String,
     pub(crate) message: String,
 }

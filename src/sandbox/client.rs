@@ -1,4 +1,5 @@
-//! The API server's side of the line: one HTTP/2 connection over TLS that trusts nobody but the webhook's own authority.
+//! The client with which the simulated API server calls the webhook: one HTTP/2 connection over TLS that trusts only
+//! the webhook's own CA.
 
 use std::io;
 use std::net::SocketAddr;
@@ -17,7 +18,7 @@ use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-/// Why the webhook could not be asked.
+/// An error in calling the webhook.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ClientError {
     #[error("the webhook's authority can't be read: {0}")]
@@ -41,16 +42,16 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Connects to `address`, whose certificate `authority` (PEM) must have signed.
-    pub(crate) async fn connect(address: SocketAddr, authority: &str) -> Result<Self, ClientError> {
+    /// Connects to the webhook at `address`, whose certificate must be signed by the CA in `ca_pem`.
+    pub(crate) async fn connect(address: SocketAddr, ca_pem: &str) -> Result<Self, ClientError> {
         let mut roots = RootCertStore::empty();
-        roots.add(CertificateDer::from_pem_slice(authority.as_bytes())?)?;
+        roots.add(CertificateDer::from_pem_slice(ca_pem.as_bytes())?)?;
         let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
         let mut config = builder.with_root_certificates(roots).with_no_client_auth();
         config.alpn_protocols = vec![b"h2".to_vec()];
         let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?; // As the API server does: else each review waits for an acknowledgement.
+        stream.set_nodelay(true)?; // As the API server does. Otherwise each review waits for a TCP ACK.
         let name = ServerName::from(address.ip());
         let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
         let (sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream)).await?;
@@ -58,7 +59,7 @@ impl Client {
         Ok(Self { sender, address })
     }
 
-    /// Posts a review to `/mutate` or `/validate`; the answer is the whole `AdmissionReview`.
+    /// Posts a review to `/mutate` or `/validate`, and returns the whole `AdmissionReview` of the response.
     pub(crate) async fn post(&mut self, path: &str, review: &Value) -> Result<Value, ClientError> {
         let request = Request::post(format!("https://{}{path}?timeout=3s", self.address))
             .header(HOST, self.address.to_string())

@@ -1,5 +1,5 @@
-//! A stand-in for the API server: it asks the real webhook about each object, mutation first, then validation, and
-//! keeps what is admitted, so that later objects see earlier ones. It fills in no defaults and checks no schema.
+//! A stand-in for the API server. It sends each object to the real mutating and then the validating webhook, and stores
+//! the admitted objects so that later reviews see them. It fills in no defaults and checks no schema.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,10 +19,10 @@ use crate::engine::{FIXED_RULES_ANNOTATION, usual_user};
 use crate::kubernetes::{Lookup, Lookups as _, MemoryLookups, ObjectRef};
 use crate::policy::{Labels, Policies};
 
-/// One webhook, and the objects that were admitted.
+/// A simulated API server with a running webhook and the objects that were admitted.
 pub(crate) struct Cluster {
     stored: Arc<MemoryLookups>,
-    /// The manifest of each object as it was applied last.
+    /// The last applied manifest of each object.
     manifests: BTreeMap<ObjectRef, Value>,
     client: Client,
     handle: Handle,
@@ -32,7 +32,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// An empty one with these namespaces, whose webhook follows these policies.
+    /// Starts an empty cluster with these namespaces, and a webhook that enforces `policies`.
     pub(crate) async fn start(policies: Policies, namespaces: BTreeMap<String, Labels>) -> Result<Self, SandboxError> {
         let policies = policies.with_namespaces(namespaces.clone());
         let hooks = Hooks::shipped(namespaces)?;
@@ -51,34 +51,35 @@ impl Cluster {
         Ok(Self { stored, manifests: BTreeMap::new(), client, handle, hooks, reviews: 0, took: Duration::ZERO })
     }
 
-    /// Where the webhook listens.
+    /// Returns the URL at which the webhook listens.
     pub(crate) fn address(&self) -> String {
         format!("https://{}", self.handle.addr())
     }
 
-    /// How many reviews were sent.
+    /// Returns the number of reviews that were sent to the webhook.
     pub(crate) fn reviews(&self) -> usize {
         self.reviews
     }
 
-    /// How long their answers took.
+    /// Returns the total time that the webhook took to answer all reviews.
     pub(crate) fn took(&self) -> Duration {
         self.took
     }
 
-    /// Keeps an object that no webhook is called for. Secrets are never kept.
+    /// Stores an object without calling a webhook. Secrets are never stored.
     pub(crate) fn keep(&self, object: Value) {
         if object.get("kind").and_then(Value::as_str) != Some("Secret") {
             self.stored.put(Arc::new(object));
         }
     }
 
-    /// Whether a webhook is registered for its kind.
+    /// Returns true if a webhook is registered for the kind of `object`.
     pub(crate) fn asks_about(&self, object: &ObjectRef) -> bool {
         self.hooks.are_for(object)
     }
 
-    /// Applies an object.
+    /// Applies a manifest as `kubectl apply` does: merges it over the stored object, calls the webhooks, and stores the
+    /// result if it is admitted.
     pub(crate) async fn apply(&mut self, manifest: &Value) -> Result<AppliedObject, SandboxError> {
         let object = ObjectRef::of(manifest);
         let found = self.stored.look(Lookup::Object(object.clone())).await.found();
@@ -115,20 +116,21 @@ impl Cluster {
         Ok(applied)
     }
 
-    /// Asks the webhook of one stage, where it is called, and notes what it says.
-    async fn call_webhook(&mut self, stage: Stage, applied: &mut AppliedObject) -> Result<Option<Value>, SandboxError> {
+    /// Calls the webhook of `phase` if its registration matches the object, and records the warnings and any denial in
+    /// `applied`.
+    async fn call_webhook(&mut self, phase: Stage, applied: &mut AppliedObject) -> Result<Option<Value>, SandboxError> {
         let (object, old) = (applied.object.clone(), applied.old.clone());
-        let asking = Asking { object: &object, new: &applied.patched, old: old.as_deref() };
-        let (webhook, note) = match self.hooks.called(stage, &asking) {
+        let request = Asking { object: &object, new: &applied.patched, old: old.as_deref() };
+        let (webhook, note) = match self.hooks.called(phase, &request) {
             Called::Yes { webhook, note } => (webhook, note),
-            Called::KeptAway(why) => {
-                applied.kept_away = applied.kept_away.take().or(Some(why));
+            Called::KeptAway(reason) => {
+                applied.kept_away = applied.kept_away.take().or(Some(reason));
                 return Ok(None);
             }
             Called::Never => return Ok(None),
         };
         applied.notes.extend(note);
-        let answer = self.review(stage, &asking).await?;
+        let answer = self.review(phase, &request).await?;
         applied.warnings.extend(list_warnings(&answer));
         applied.is_fixed |= answer["auditAnnotations"].get(FIXED_RULES_ANNOTATION).is_some();
         let refusal = denial_message(&answer).map(|message| Refusal { webhook, message });
@@ -136,10 +138,10 @@ impl Cluster {
         Ok(Some(answer))
     }
 
-    /// The `response` to one review.
-    async fn review(&mut self, stage: Stage, asking: &Asking<'_>) -> Result<Value, SandboxError> {
-        let Asking { object, new, old } = asking;
-        let path = match stage {
+    /// Sends one `AdmissionReview` to the webhook, and returns its `response`.
+    async fn review(&mut self, phase: Stage, request: &Asking<'_>) -> Result<Value, SandboxError> {
+        let Asking { object, new, old } = request;
+        let path = match phase {
             Stage::Mutate => "/mutate",
             Stage::Validate => "/validate",
         };
@@ -170,8 +172,8 @@ impl Cluster {
         let mut answer = self.client.post(path, &review).await?;
         self.took += began.elapsed();
         let response = answer.get_mut("response").map(Value::take).ok_or(SandboxError::Answer("response"))?;
-        let repeated = response.get("uid").and_then(Value::as_str) == Some(uid.as_str());
-        if repeated { Ok(response) } else { Err(SandboxError::Answer("uid of the review")) }
+        let has_same_uid = response.get("uid").and_then(Value::as_str) == Some(uid.as_str());
+        if has_same_uid { Ok(response) } else { Err(SandboxError::Answer("uid of the review")) }
     }
 }
 

@@ -1,4 +1,5 @@
-//! Laws of the shipped match conditions. The API has no variables, so several conditions repeat the same text.
+//! Checks the invariants of the shipped `matchConditions`. The API has no variables, so several conditions repeat the
+//! same text.
 
 use std::collections::BTreeMap;
 
@@ -14,10 +15,10 @@ use crate::kubernetes::{list, text};
 
 const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 const HAS_PLAN: &str = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
-/// The end of the test for a Dragonfly, with which an open webhook's expression begins.
+/// The end of the Dragonfly check with which the expression of a fail-open webhook begins.
 const AFTER_DRAGONFLY: &str = "p.containerPort == 6379)) || ";
 
-/// Returns the conditions of each webhook as the terms that all have to hold.
+/// Returns the match conditions of each webhook, split into terms that must all be true.
 fn terms_by_webhook() -> BTreeMap<String, Vec<String>> {
     let configurations: Vec<Value> = serde_saphyr::from_multiple(MANIFEST).unwrap();
     let mut webhooks = BTreeMap::new();
@@ -46,13 +47,14 @@ fn split_terms(expression: &str) -> Vec<String> {
         return vec![expression.to_owned()];
     }
     terms.push(&expression[start..]);
-    let bare = terms.into_iter().map(|term| term.strip_prefix('(').and_then(|it| it.strip_suffix(')')).unwrap_or(term));
+    let bare =
+        terms.into_iter().map(|term| term.strip_prefix('(').and_then(|inner| inner.strip_suffix(')')).unwrap_or(term));
     bare.map(str::to_owned).collect()
 }
 
-/// Otherwise a request would be judged twice, or not at all.
+/// Unless the fail-open and fail-closed webhooks complement each other, a request would be judged twice or not at all.
 #[test]
-fn an_open_webhook_gets_exactly_what_the_closed_one_leaves() {
+fn fail_open_and_fail_closed_webhooks_have_complementary_conditions() {
     let webhooks = terms_by_webhook();
     let mut pairs = 0;
     for (name, open) in webhooks.iter().filter(|(name, _)| name.ends_with("-open")) {
@@ -71,7 +73,7 @@ fn an_open_webhook_gets_exactly_what_the_closed_one_leaves() {
 #[test]
 fn webhooks_for_the_same_objects_have_the_same_terms() {
     let webhooks = terms_by_webhook();
-    for (one, other, own_terms) in [
+    for (webhook_name, other, own_terms) in [
         ("workloads.mutate", "workloads.validate", 1),
         ("workloads.retry", "workloads.validate", 2),
         ("workloads.validate", "controllers.validate", 0),
@@ -82,29 +84,30 @@ fn webhooks_for_the_same_objects_have_the_same_terms() {
         ("pods.mutate", "pods.validate", 1),
         ("resize.validate", "pods.validate", 0),
     ] {
-        let terms = webhooks[one].iter().map(|term| term.trim_start_matches(HAS_PLAN));
+        let terms = webhooks[webhook_name].iter().map(|term| term.trim_start_matches(HAS_PLAN));
         let own: Vec<&str> = terms.filter(|term| webhooks[other].iter().all(|other| other != term)).collect();
-        assert_eq!(own.len(), own_terms, "{one} and {other}: {own:#?}");
+        assert_eq!(own.len(), own_terms, "{webhook_name} and {other}: {own:#?}");
     }
 }
 
-/// Mostly harmless texts. The others are words of the search itself, so a word that it gains has to be in the guard too.
-fn texts(search: &str) -> impl Strategy<Value = String> + Clone + use<> {
+/// Generates mostly harmless strings. The rest are words from the `search` expression, so a word that is added to
+/// `search` must also be added to the cheaper guard condition.
+fn string_strategy(search: &str) -> impl Strategy<Value = String> + Clone + use<> {
     let words = Regex::new("[a-z]{4,}").unwrap();
-    let mut telling: Vec<String> = Vec::new();
+    let mut search_words: Vec<String> = Vec::new();
     for literal in search.split('\'').skip(1).step_by(2) {
-        telling.extend(words.find_iter(literal).map(|word| word.as_str().to_owned()));
+        search_words.extend(words.find_iter(literal).map(|word| word.as_str().to_owned()));
     }
     let endings = select(vec!["", "-server", ".conf", "/start.sh", "_ARGS"]);
-    let telling = (select(telling), endings).prop_map(|(word, ending)| match ending {
+    let search_words = (select(search_words), endings).prop_map(|(word, ending)| match ending {
         "_ARGS" => word.to_uppercase() + ending,
         _ => word + ending,
     });
-    prop_oneof![40 => Just("web".to_owned()), 4 => telling, 1 => Just("-se".repeat(90))]
+    prop_oneof![40 => Just("web".to_owned()), 4 => search_words, 1 => Just("-se".repeat(90))]
 }
 
-fn containers(search: &str) -> impl Strategy<Value = Value> + Clone + use<> {
-    let (text, port) = (texts(search), prop_oneof![30 => Just(80), 1 => Just(6379), 1 => Just(26379)]);
+fn container_strategy(search: &str) -> impl Strategy<Value = Value> + Clone + use<> {
+    let (text, port) = (string_strategy(search), prop_oneof![30 => Just(80), 1 => Just(6379), 1 => Just(26379)]);
     let lists = (vec(text.clone(), 0..2), vec(text.clone(), 0..3), vec(text.clone(), 0..3), vec(port, 0..2));
     (text.clone(), text, lists, any::<bool>()).prop_map(|(name, image, (command, args, env, ports), is_sidecar)| {
         let env: Vec<Value> = env.iter().map(|name| json!({"name": name})).collect();
@@ -123,7 +126,7 @@ fn workload(label: &str, containers: &[Value], init: &[Value]) -> Value {
     json!({"metadata": {"labels": {"app": label}}, "spec": {"template": {"spec": spec}}})
 }
 
-/// Returns the guard and the search of the mutating and of the validating webhook.
+/// Returns the cheap guard condition and the full search condition of the mutating and of the validating webhook.
 fn guarded_searches() -> [[String; 2]; 2] {
     let webhooks = terms_by_webhook();
     ["workloads.mutate", "workloads.validate"].map(|name| [webhooks[name][1].clone(), webhooks[name][2].clone()])
@@ -137,7 +140,7 @@ fn holds(condition: &CompiledCondition, object: &Value) -> bool {
 fn the_guard_holds_whenever_the_search_does() {
     for expressions in guarded_searches() {
         let text = &expressions[1];
-        let objects = (texts(text), vec(containers(text), 1..3), vec(containers(text), 0..2));
+        let objects = (string_strategy(text), vec(container_strategy(text), 1..3), vec(container_strategy(text), 0..2));
         let [guard, search] = [0, 1].map(|index| CompiledCondition::parse("term", &expressions[index]).unwrap());
         let config = Config { cases: 300, rng_seed: RngSeed::Fixed(7), failure_persistence: None, ..Config::default() };
         let law = TestRunner::new(config).run(&objects, |(label, containers, init)| {
@@ -150,7 +153,7 @@ fn the_guard_holds_whenever_the_search_does() {
 }
 
 #[test]
-fn the_largest_objects_that_the_guard_keeps_away_are_within_the_bounds_of_the_search() {
+fn largest_objects_that_the_guard_skips_are_within_the_limits_of_the_search() {
     let (env, ports) = (vec![json!({"name": "A".repeat(30)}); 150], vec![json!({"containerPort": 80}); 25]);
     let args = vec![format!("-se{}", "x".repeat(215)); 75];
     let full = json!({"name": "web", "image": "w".repeat(256), "args": args, "env": env, "ports": ports});

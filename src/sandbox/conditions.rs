@@ -1,5 +1,5 @@
-//! The match conditions of a webhook, evaluated as the API server does: on the object under review, the stored one and
-//! the request, and nothing else.
+//! Evaluates a webhook's `matchConditions` as the API server does, with only the variables `object`, `oldObject` and
+//! `request`.
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -19,23 +19,23 @@ pub(crate) struct CompiledCondition {
     program: Program,
 }
 
-/// What a condition is asked about.
+/// The CEL variables that a match condition can read: `object`, `oldObject` and `request`.
 pub(crate) struct MatchVariables {
     variables: [(&'static str, cel::Value); 3],
 }
 
 impl CompiledCondition {
-    /// Nothing where the expression is not valid CEL.
+    /// Compiles a match condition; `None` if `expression` is not valid CEL.
     pub(crate) fn parse(name: &str, expression: &str) -> Option<Self> {
         let program = ENV.compile(expression).ok()?;
         Some(Self { name: name.to_owned(), program })
     }
 
-    /// Whether it is met. The error says why that is unknown.
-    pub(crate) fn holds(&self, subject: &MatchVariables) -> Result<bool, EvalError> {
+    /// Returns true if the condition is met, or an error if the condition can't be evaluated.
+    pub(crate) fn holds(&self, variables: &MatchVariables) -> Result<bool, EvalError> {
         let mut context = Context::with_env(Arc::clone(&ENV));
         context.add_function("sum", sum).map_err(|_| EvalError::Undeclared("sum".to_owned()))?;
-        for (name, value) in &subject.variables {
+        for (name, value) in &variables.variables {
             context.add_variable_from_value(*name, value.clone());
         }
         match self.program.execute(&context) {
@@ -53,7 +53,7 @@ impl MatchVariables {
     }
 }
 
-/// Kubernetes' `sum()`, for lists of integers.
+/// Implements Kubernetes' CEL function `sum()` for lists of integers.
 fn sum(This(list): This<cel::Value>) -> Result<cel::Value, ExecutionError> {
     let cel::Value::List(items) = list else { return Err(ExecutionError::function_error("sum", "not a list")) };
     let mut total = 0_i64;
@@ -64,7 +64,7 @@ fn sum(This(list): This<cel::Value>) -> Result<cel::Value, ExecutionError> {
     Ok(cel::Value::Int(total))
 }
 
-/// JSON as CEL sees it. A field that is null is one that is not there: the API server drops it when it reads the object.
+/// Converts JSON to a CEL value. Null fields are dropped, as the API server drops them when it reads an object.
 fn to_cel(json: &Value) -> cel::Value {
     match json {
         Value::Null => cel::Value::Null,
@@ -84,7 +84,8 @@ fn to_cel(json: &Value) -> cel::Value {
     }
 }
 
-/// Uses Plimsoll's own wording, because an interpreter error may quote what it read.
+/// Converts an interpreter error to Plimsoll's own error, because the interpreter's message may quote values of the
+/// object.
 fn describe_error(error: &ExecutionError) -> EvalError {
     match error {
         ExecutionError::NoSuchKey(field) => EvalError::MissingField(field.to_string()),
@@ -105,9 +106,9 @@ mod tests {
         CompiledCondition::parse("some", expression).expect("it is CEL").holds(&subject)
     }
 
-    /// What the shipped conditions are made of, with the answers that CEL's specification gives.
+    /// Checks the CEL features that the shipped conditions use against the results that CEL's specification gives.
     #[test]
-    fn optional_fields_patterns_and_lists_are_those_of_cel() {
+    fn evaluates_optional_fields_patterns_and_lists_as_cel_specifies() {
         let object = json!({
             "metadata": {"labels": {"app": "my-redis-7"}, "deletionTimestamp": null},
             "spec": {"ports": [{"port": 80, "targetPort": "http"}, {"port": 6379}], "none": []},
@@ -121,7 +122,7 @@ mod tests {
             ("object.metadata.?labels.orValue({}).exists(k, object.metadata.labels[k].matches('^redis'))", false),
             ("object.metadata.?annotations.orValue({}).exists(k, k == 'a')", false),
             ("object.?data.orValue({}).exists(k, true)", false),
-            // A list of numbers never contains a string; that is not an error.
+            // A list of numbers never contains a string, and testing for one is not an error.
             ("object.spec.?ports.orValue([]).exists(p, p.?targetPort.orValue(0) in [6379, 26379])", false),
             ("object.spec.?ports.orValue([]).exists(p, p.port in [6379, 26379])", true),
             ("(object.spec.none + object.spec.?other.orValue([])).exists(c, true)", false),
@@ -129,7 +130,7 @@ mod tests {
                 "(object.spec.ports + object.spec.?other.orValue([]).filter(c, c.?a.orValue('') == 'b')).exists(c, c.port == 80)",
                 true,
             ),
-            // An error on one side does not matter where the other decides.
+            // An error in one operand of `||` is ignored if the other operand is true.
             ("object.spec.absent.exists(c, true) || object.metadata.labels['app'].contains('redis')", true),
             ("object.spec.ports.exists(p, p.targetPort == 'http')", true),
             ("'x.conf'.matches('[.]conf$')", true),
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_is_reported_without_what_was_read() {
+    fn errors_do_not_quote_values_of_the_object() {
         let object = json!({"metadata": {"labels": {"app": 5, "pass": "hunter2"}}});
         assert_eq!(holds("object.spec.replicas == 1", &object).unwrap_err().to_string(), "the object has no `spec`");
         assert!(holds("authorizer.allowed()", &object).is_err());

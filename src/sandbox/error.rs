@@ -1,9 +1,9 @@
-//! Why an object gets no verdict.
+//! The errors of the simulated cluster.
 
 use super::client::ClientError;
 use crate::admission::StartError;
 
-/// Why there is no verdict.
+/// An error that prevents the simulated cluster from getting a verdict on an object.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SandboxError {
     #[error(transparent)]

@@ -1,11 +1,11 @@
-//! In which order objects are applied, and how kubectl calls them.
+//! The order in which Helm applies objects, and the names and default namespace that kubectl gives them.
 
 use serde_json::Value;
 
 use crate::kubernetes::ObjectRef;
 
-/// The order in which Helm installs kinds; any other kind comes last. Kinds that have nothing to do with the webhook
-/// are here too: an object is judged by what was applied before it.
+/// The order in which Helm installs kinds; any other kind comes last. Kinds without a webhook are listed too, because
+/// an object is judged against the objects that were applied before it.
 const HELM: [&str; 35] = [
     "PriorityClass",
     "Namespace",
@@ -58,19 +58,19 @@ const CLUSTER_SCOPED: [&str; 10] = [
     "APIService",
 ];
 
-/// The position of a kind in Helm's order.
+/// Returns the position of `kind` in Helm's install order.
 pub(crate) fn rank(kind: &str) -> usize {
     HELM.iter().position(|other| *other == kind).unwrap_or(HELM.len())
 }
 
-/// The object as kubectl names it, such as `statefulset.apps/cart`.
+/// Formats an object's name as kubectl prints it, such as `statefulset.apps/cart`.
 pub(crate) fn kubectl_name(object: &ObjectRef) -> String {
     let kind = object.kind.to_lowercase();
     let group = object.group();
     if group.is_empty() { format!("{kind}/{}", object.name) } else { format!("{kind}.{group}/{}", object.name) }
 }
 
-/// Sets the namespace that kubectl would: `default`, where a namespaced object names none.
+/// Sets the namespace `default` on a namespaced object that has no namespace, as kubectl does.
 pub(crate) fn set_default_namespace(object: &mut Value) {
     let name = ObjectRef::of(object);
     if !name.namespace.is_empty() || CLUSTER_SCOPED.contains(&name.kind.as_str()) {
@@ -87,7 +87,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn objects_precede_those_that_name_them() {
+    fn installs_referenced_kinds_before_workloads() {
         let order = ["NetworkPolicy", "PodDisruptionBudget", "Secret", "ConfigMap", "PersistentVolumeClaim", "Service"];
         let rest = ["DaemonSet", "Deployment", "StatefulSet", "Job", "CronJob", "ServiceMonitor"];
         let ranks: Vec<usize> = order.iter().chain(&rest).map(|kind| rank(kind)).collect();

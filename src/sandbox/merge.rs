@@ -1,39 +1,40 @@
-//! What an apply makes of a stored object.
+//! Merges a manifest into a stored object, as `kubectl apply` does.
 
 use serde_json::Value;
 
-/// A manifest applied over the stored object, as `kubectl apply` and a Helm upgrade do it: what the manifest names it sets,
-/// what `last` named and it names no more is removed, and the rest stays. Lists whose elements have names are merged by
-/// name; any other list is the manifest's.
-pub(crate) fn apply_over(stored: &Value, manifest: &Value, last: &Value) -> Value {
+/// Merges `manifest` into `stored`, as `kubectl apply` and a Helm upgrade do. Fields in `manifest` are set, fields that
+/// only `last_applied` has are removed, and all other fields are kept. Lists whose items have names are merged by name;
+/// any other list is replaced.
+pub(crate) fn apply_over(stored: &Value, manifest: &Value, last_applied: &Value) -> Value {
     match (stored, manifest) {
         (Value::Object(stored), Value::Object(manifest)) => {
-            let mut whole = stored.clone();
-            whole.retain(|key, _| manifest.contains_key(key) || last.get(key).is_none());
+            let mut merged = stored.clone();
+            merged.retain(|key, _| manifest.contains_key(key) || last_applied.get(key).is_none());
             for (key, value) in manifest {
-                let last = last.get(key).unwrap_or(&Value::Null);
-                let value = stored.get(key).map_or_else(|| value.clone(), |before| apply_over(before, value, last));
-                whole.insert(key.clone(), value);
+                let last_applied = last_applied.get(key).unwrap_or(&Value::Null);
+                let value =
+                    stored.get(key).map_or_else(|| value.clone(), |before| apply_over(before, value, last_applied));
+                merged.insert(key.clone(), value);
             }
-            Value::Object(whole)
+            Value::Object(merged)
         }
         (Value::Array(stored), Value::Array(manifest)) if are_named(manifest) => {
-            let last: &[Value] = last.as_array().map_or(&[], Vec::as_slice);
-            let mut whole = Vec::new();
+            let last_applied: &[Value] = last_applied.as_array().map_or(&[], Vec::as_slice);
+            let mut merged = Vec::new();
             for item in manifest {
-                let named = find_named(last, item).unwrap_or(&Value::Null);
+                let named = find_named(last_applied, item).unwrap_or(&Value::Null);
                 let before = find_named(stored, item);
-                whole.push(before.map_or_else(|| item.clone(), |before| apply_over(before, item, named)));
+                merged.push(before.map_or_else(|| item.clone(), |before| apply_over(before, item, named)));
             }
             let not_in_manifest = stored.iter().filter(|item| find_named(manifest, item).is_none());
-            whole.extend(not_in_manifest.filter(|item| find_named(last, item).is_none()).cloned());
-            Value::Array(whole)
+            merged.extend(not_in_manifest.filter(|item| find_named(last_applied, item).is_none()).cloned());
+            Value::Array(merged)
         }
         _ => manifest.clone(),
     }
 }
 
-/// The element of a list that has the name of another one.
+/// Returns the item of `list` that has the same merge key as `wanted`.
 fn find_named<'a>(list: &'a [Value], wanted: &Value) -> Option<&'a Value> {
     list.iter().find(|item| read_name(item) == read_name(wanted))
 }
@@ -42,7 +43,7 @@ fn are_named(list: &[Value]) -> bool {
     !list.is_empty() && list.iter().all(|item| read_name(item).is_some())
 }
 
-/// The key by which an element of a list is merged. A mount is known by its path, not by its name.
+/// Returns the key by which a list item is merged: `mountPath` for a volume mount, and otherwise `name`.
 fn read_name(item: &Value) -> Option<&str> {
     item.get("mountPath").or_else(|| item.get("name")).and_then(Value::as_str)
 }

@@ -1,5 +1,5 @@
-//! What the API server would ask the webhook about: the registrations that a cluster gets, read from the manifest that
-//! installs them. `matchPolicy` is left out: none of these resources has a second version.
+//! Decides which webhook the API server would call for an object, from the webhook configurations that Plimsoll ships.
+//! `matchPolicy` is ignored, since none of these resources has a second version.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -16,14 +16,14 @@ use crate::policy::Labels;
 
 const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 
-/// Before an object is stored, the API server asks twice.
+/// The two phases in which the API server calls webhooks before it stores an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {
     Mutate,
     Validate,
 }
 
-/// All registrations.
+/// All mutating and validating webhooks that Plimsoll registers.
 pub(crate) struct Hooks {
     mutating: &'static [Hook],
     validating: &'static [Hook],
@@ -31,7 +31,7 @@ pub(crate) struct Hooks {
     namespaces: BTreeMap<String, Labels>,
 }
 
-/// One webhook of a configuration.
+/// One webhook of a webhook configuration, with its compiled match conditions.
 struct Hook {
     registration: Registration,
     conditions: Vec<CompiledCondition>,
@@ -58,7 +58,8 @@ struct Rule {
     operations: Vec<String>,
 }
 
-/// Labels with exact values are not part of the shipped selectors: a manifest that has them is refused, not misread.
+/// A `namespaceSelector`. The shipped selectors have no `matchLabels`, so that field is rejected and not silently
+/// ignored.
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 struct Selector {
@@ -79,33 +80,35 @@ struct MatchCondition {
     expression: String,
 }
 
-/// One request, as the registrations see it.
+/// The parts of a create or update request that decide which webhook is called.
 pub(crate) struct Asking<'a> {
     pub(crate) object: &'a ObjectRef,
     pub(crate) new: &'a Value,
     pub(crate) old: Option<&'a Value>,
 }
 
-/// Whether a webhook is called, and which.
+/// The result of matching a request against the registered webhooks.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Called {
-    /// It is, by this name. The note tells of a condition that could not be evaluated.
+    /// The named webhook is called. `note` describes a match condition that could not be evaluated.
     Yes { webhook: String, note: Option<String> },
-    /// One is registered for the kind, but this keeps the object away.
+    /// A webhook is registered for the kind, but a selector or match condition excludes the object. The string is the
+    /// reason.
     KeptAway(String),
-    /// None is registered for what is asked.
+    /// No webhook is registered for this kind and operation.
     Never,
 }
 
-/// The resource of a kind that we know.
+/// Returns the plural resource name of the object's kind, such as `statefulsets`; `None` for an unknown kind.
 pub(crate) fn resource(object: &ObjectRef) -> Option<&'static str> {
     Kind::of(object).map(|kind| kind.plural)
 }
 
 impl Hooks {
-    /// The shipped ones, in a cluster with these namespaces.
+    /// Loads the webhooks that Plimsoll ships, for a cluster with these namespaces.
     pub(crate) fn shipped(namespaces: BTreeMap<String, Labels>) -> Result<Self, SandboxError> {
-        // `try` starts a cluster for each rendering, and compiling the conditions is most of that.
+        // The webhooks are cached: `try` starts a cluster for each rendering, and compiling the conditions is most of
+        // that cost.
         static SHIPPED: LazyLock<[Option<Vec<Hook>>; 2]> = LazyLock::new(|| {
             let documents = Manifests::parse("webhooks.yaml", MANIFEST).documents;
             ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"].map(|kind| read_hooks(&documents, kind))
@@ -116,36 +119,39 @@ impl Hooks {
         Ok(Self { mutating, validating, namespaces })
     }
 
-    /// Whether any webhook is registered for the kind of an object.
+    /// Returns true if any webhook is registered for the kind of `object`.
     pub(crate) fn are_for(&self, object: &ObjectRef) -> bool {
         let mut rules = self.mutating.iter().chain(self.validating).flat_map(|hook| &hook.registration.rules);
         rules.any(|rule| rule.names(object))
     }
 
-    /// Returns the first webhook that is called, or why the first one for the kind is not.
-    pub(crate) fn called(&self, stage: Stage, asking: &Asking) -> Called {
-        let hooks = match stage {
+    /// Returns the first webhook that matches `request`, or else the reason why the first webhook for its kind is
+    /// skipped.
+    pub(crate) fn called(&self, phase: Stage, request: &Asking) -> Called {
+        let hooks = match phase {
             Stage::Mutate => self.mutating,
             Stage::Validate => self.validating,
         };
-        let operation = if asking.old.is_some() { "UPDATE" } else { "CREATE" };
-        let mut kept_away = None;
+        let operation = if request.old.is_some() { "UPDATE" } else { "CREATE" };
+        let mut first_skipped = None;
         for hook in hooks {
             let mut rules = hook.registration.rules.iter();
-            if rules.any(|rule| rule.names(asking.object) && lists(&rule.operations, operation)) {
-                match hook.called(asking, operation, &self.namespaces) {
+            if rules.any(|rule| rule.names(request.object) && lists(&rule.operations, operation)) {
+                match hook.called(request, operation, &self.namespaces) {
                     called @ Called::Yes { .. } => return called,
-                    other => kept_away = kept_away.or(Some(other)),
+                    other => first_skipped = first_skipped.or(Some(other)),
                 }
             }
         }
-        kept_away.unwrap_or(Called::Never)
+        first_skipped.unwrap_or(Called::Never)
     }
 }
 
-/// The webhooks of the configuration of a kind; nothing where it can't be read.
+/// Reads the webhooks of the configuration object of `kind`; `None` if it is missing or invalid.
 fn read_hooks(documents: &[Document], kind: &str) -> Option<Vec<Hook>> {
-    let configuration = documents.iter().find(|document| document.value().get("kind").is_some_and(|it| it == kind))?;
+    let configuration = documents
+        .iter()
+        .find(|document| document.value().get("kind").is_some_and(|document_kind| document_kind == kind))?;
     let hooks = configuration.value().get("webhooks")?.clone();
     let registrations: Vec<Registration> = serde_json::from_value(hooks).ok()?;
     registrations.into_iter().map(Hook::parse).collect()
@@ -158,8 +164,8 @@ impl Hook {
         Some(Self { conditions: conditions.collect::<Option<_>>()?, registration })
     }
 
-    fn called(&self, asking: &Asking, operation: &str, namespaces: &BTreeMap<String, Labels>) -> Called {
-        let namespace = &asking.object.namespace;
+    fn called(&self, webhook_request: &Asking, operation: &str, namespaces: &BTreeMap<String, Labels>) -> Called {
+        let namespace = &webhook_request.object.namespace;
         if !namespace.is_empty() {
             let unknown = crate::manifests::with_name_label(namespace, Labels::new());
             let labels = namespaces.get(namespace).unwrap_or(&unknown);
@@ -169,36 +175,36 @@ impl Hook {
             }
         }
         let request = json!({
-            "operation": operation, "name": asking.object.name, "namespace": namespace, "dryRun": false,
-            "kind": {"group": asking.object.group(), "kind": asking.object.kind},
-            "resource": {"group": asking.object.group(), "resource": resource(asking.object)},
+            "operation": operation, "name": webhook_request.object.name, "namespace": namespace, "dryRun": false,
+            "kind": {"group": webhook_request.object.group(), "kind": webhook_request.object.kind},
+            "resource": {"group": webhook_request.object.group(), "resource": resource(webhook_request.object)},
         });
-        let subject = MatchVariables::new(asking.new, asking.old, &request);
+        let variables = MatchVariables::new(webhook_request.new, webhook_request.old, &request);
         let mut note = None;
-        // One that does not hold decides, whatever else fails.
+        // A false condition skips the webhook, even if another condition fails to evaluate.
         for condition in &self.conditions {
-            match condition.holds(&subject) {
+            match condition.holds(&variables) {
                 Ok(true) => {}
                 Ok(false) => return Called::KeptAway(format!("the match condition {} does not hold", condition.name)),
-                Err(why) => note = note.or_else(|| Some(self.note(condition, &why))),
+                Err(error) => note = note.or_else(|| Some(self.note(condition, &error))),
             }
         }
         Called::Yes { webhook: self.registration.name.clone(), note }
     }
 
-    fn note(&self, condition: &CompiledCondition, why: &EvalError) -> String {
+    fn note(&self, condition: &CompiledCondition, error: &EvalError) -> String {
         let Registration { name, failure_policy, .. } = &self.registration;
-        let then = if failure_policy == "Fail" { "refuse the object" } else { "leave the webhook out" };
+        let consequence = if failure_policy == "Fail" { "refuse the object" } else { "leave the webhook out" };
         let condition = &condition.name;
         format!(
-            "(the match condition {condition} of {name} can't be evaluated: {why}; an API server would {then}, here it is \
+            "(the match condition {condition} of {name} can't be evaluated: {error}; an API server would {consequence}, here it is \
              asked all the same)"
         )
     }
 }
 
 impl Rule {
-    /// Whether it is for the kind, whatever is done with the object.
+    /// Returns true if the rule covers the kind of `object`, for any operation.
     fn names(&self, object: &ObjectRef) -> bool {
         let version = object.api_version.rsplit('/').next().unwrap_or_default();
         lists(&self.api_groups, object.group())
@@ -207,9 +213,9 @@ impl Rule {
     }
 }
 
-/// Whether a list of a rule holds a word, or all of them.
+/// Returns true if `list` contains `wanted` or the wildcard `*`.
 fn lists(list: &[String], wanted: &str) -> bool {
-    list.iter().any(|word| word == wanted || word == "*")
+    list.iter().any(|entry| entry == wanted || entry == "*")
 }
 
 impl Requirement {
@@ -217,7 +223,7 @@ impl Requirement {
         self.operator.holds(labels.get(&self.key).map(String::as_str), &self.values)
     }
 
-    /// Why the webhooks are not called for a namespace.
+    /// Explains why this requirement of the `namespaceSelector` excludes `namespace`.
     fn reason(&self, namespace: &str, labels: &Labels) -> String {
         match labels.get(&self.key) {
             Some(value) if value == namespace => format!("namespace {namespace} is left out by its name"),
@@ -248,7 +254,7 @@ mod tests {
         json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": "shop"}, "spec": spec})
     }
 
-    fn yes(webhook: &str) -> Called {
+    fn matched(webhook: &str) -> Called {
         Called::Yes { webhook: webhook.to_owned(), note: None }
     }
 
@@ -262,12 +268,12 @@ mod tests {
             ("Pod", "pods"),
         ] {
             let of = |stage| called(stage, &object(kind, "redis"), false, &[]);
-            assert_eq!(of(Stage::Mutate), yes(&format!("{hook}.mutate.plimsoll.dev")), "{kind}");
-            assert_eq!(of(Stage::Validate), yes(&format!("{hook}.validate.plimsoll.dev")), "{kind}");
+            assert_eq!(of(Stage::Mutate), matched(&format!("{hook}.mutate.plimsoll.dev")), "{kind}");
+            assert_eq!(of(Stage::Validate), matched(&format!("{hook}.validate.plimsoll.dev")), "{kind}");
         }
         let update = |stage| called(stage, &object("Service", "redis"), true, &[]);
         assert_eq!(update(Stage::Mutate), Called::Never, "a Service is fixed when it is made, and never later");
-        assert_eq!(update(Stage::Validate), yes("services.validate.plimsoll.dev"));
+        assert_eq!(update(Stage::Validate), matched("services.validate.plimsoll.dev"));
         assert_eq!(called(Stage::Validate, &object("Secret", "redis"), false, &[]), Called::Never);
     }
 
@@ -279,13 +285,13 @@ mod tests {
             if kind.name == "Dragonfly" {
                 resource["spec"] = serde_json::json!({});
                 assert_eq!(called(Stage::Mutate, &resource, false, &[]), Called::Never);
-                assert_eq!(called(Stage::Validate, &resource, false, &[]), yes("dragonfly.validate.plimsoll.dev"));
+                assert_eq!(called(Stage::Validate, &resource, false, &[]), matched("dragonfly.validate.plimsoll.dev"));
                 continue;
             }
             for (is_unchanged, open) in [(false, ""), (true, "-open")] {
                 for (stage, verb) in [(Stage::Mutate, "mutate"), (Stage::Validate, "validate")] {
                     let webhook = format!("resources.{verb}{open}.plimsoll.dev");
-                    assert_eq!(called(stage, &resource, is_unchanged, &[]), yes(&webhook));
+                    assert_eq!(called(stage, &resource, is_unchanged, &[]), matched(&webhook));
                 }
             }
         }
@@ -297,11 +303,11 @@ mod tests {
         workload["apiVersion"] = "apps/v1".into();
         workload["spec"]["template"]["spec"]["containers"][0]["image"] = "ghcr.io/dragonflydb/dragonfly:v1.40.1".into();
         assert!(matches!(called(Stage::Mutate, &workload, false, &[]), Called::KeptAway(_)));
-        assert_eq!(called(Stage::Validate, &workload, false, &[]), yes("workloads.validate-open.plimsoll.dev"));
+        assert_eq!(called(Stage::Validate, &workload, false, &[]), matched("workloads.validate-open.plimsoll.dev"));
     }
 
     #[test]
-    fn what_cannot_be_redis_is_kept_away() {
+    fn skips_objects_that_cannot_be_redis_or_are_being_deleted() {
         let away = Called::KeptAway("the match condition may-be-redis does not hold".to_owned());
         for kind in ["StatefulSet", "ConfigMap", "Service", "Pod"] {
             for stage in [Stage::Mutate, Stage::Validate] {
@@ -315,27 +321,30 @@ mod tests {
     }
 
     #[test]
-    fn a_new_pod_with_a_plan_is_mutated_whatever_it_runs() {
+    fn mutates_a_new_pod_with_a_plan_regardless_of_its_image() {
         let mut pod = object("Pod", "web");
         pod["metadata"]["annotations"] = json!({"plimsoll.dev/plan": "{}"});
-        assert_eq!(called(Stage::Mutate, &pod, false, &[]), yes("pods.mutate.plimsoll.dev"));
+        assert_eq!(called(Stage::Mutate, &pod, false, &[]), matched("pods.mutate.plimsoll.dev"));
         assert!(matches!(called(Stage::Mutate, &pod, true, &[]), Called::KeptAway(_)));
         assert!(matches!(called(Stage::Validate, &pod, false, &[]), Called::KeptAway(_)));
     }
 
     #[test]
-    fn a_configuration_of_another_server_is_kept_away() {
+    fn skips_a_config_map_of_another_server() {
         let mut map =
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}});
         for (text, is_asked) in [("http { server { listen 80; } }", false), ("port 6379", true)] {
             map["data"] = json!({"default.conf": text});
-            assert_eq!(called(Stage::Validate, &map, false, &[]) == yes("configmaps.validate.plimsoll.dev"), is_asked);
+            assert_eq!(
+                called(Stage::Validate, &map, false, &[]) == matched("configmaps.validate.plimsoll.dev"),
+                is_asked
+            );
         }
     }
 
-    /// The API server gives up a condition that takes too long, and then leaves the webhook out or refuses the object.
+    /// The API server aborts a match condition that takes too long, and then skips the webhook or refuses the object.
     #[test]
-    fn what_has_too_much_of_something_is_asked_about() {
+    fn calls_the_webhook_for_objects_too_large_to_search() {
         let many = json!(vec!["a"; 2001]);
         for kind in ["StatefulSet", "ReplicaSet", "Pod"] {
             for at in ["/spec/template/spec/containers/0", "/spec/containers/0"] {
@@ -348,11 +357,11 @@ mod tests {
         }
         let mut map = object("ConfigMap", "web");
         map["data"] = (0..1001).map(|key| (format!("k{key}"), json!(""))).collect::<serde_json::Map<_, _>>().into();
-        assert_eq!(called(Stage::Mutate, &map, false, &[]), yes("configmaps.mutate.plimsoll.dev"));
+        assert_eq!(called(Stage::Mutate, &map, false, &[]), matched("configmaps.mutate.plimsoll.dev"));
     }
 
     #[test]
-    fn whatever_names_a_server_is_asked_about() {
+    fn calls_the_webhook_if_a_command_names_a_redis_server() {
         let mut pod = object("Pod", "web");
         for (words, is_asked) in [(["sh", "exec redis-server"], true), (["redis-cli", "ping"], false)] {
             pod["spec"]["containers"][0]["command"] = json!(words);
@@ -362,16 +371,16 @@ mod tests {
         let mut set = object("ReplicaSet", "web");
         let words = [format!("{} /conf/redis.conf", "x".repeat(2000))];
         set["spec"]["template"]["spec"]["containers"][0]["args"] = json!(words);
-        assert_eq!(called(Stage::Validate, &set, false, &[]), yes("controllers.validate.plimsoll.dev"));
+        assert_eq!(called(Stage::Validate, &set, false, &[]), matched("controllers.validate.plimsoll.dev"));
         set["metadata"]["ownerReferences"] = json!([{"apiVersion": "v1", "kind": "ConfigMap", "controller": true}]);
-        assert_eq!(called(Stage::Validate, &set, false, &[]), yes("controllers.validate.plimsoll.dev"));
+        assert_eq!(called(Stage::Validate, &set, false, &[]), matched("controllers.validate.plimsoll.dev"));
         set["metadata"]["ownerReferences"] = json!([{"kind": "Deployment", "name": "web", "controller": true}]);
         let away = Called::KeptAway("the match condition belongs-to-nobody does not hold".to_owned());
         assert_eq!(called(Stage::Validate, &set, false, &[]), away);
     }
 
     #[test]
-    fn a_namespace_may_be_left_out() {
+    fn skips_excluded_namespaces() {
         let off = called(Stage::Validate, &object("StatefulSet", "redis"), false, &[("plimsoll.dev/mode", "off")]);
         assert_eq!(off, Called::KeptAway("namespace shop is labelled plimsoll.dev/mode: off".to_owned()));
         let mut system = object("StatefulSet", "redis");
