@@ -54,8 +54,11 @@ fn list_references<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
 }
 
 fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Rollout> {
+    if !workload.is_first() {
+        return None;
+    }
     let stored = workload.resource();
-    let restarted = Arc::new(with_pod_restart_change(stored).filter(|_| workload.is_first())?);
+    let restarted = Arc::new(with_pod_restart_change(stored)?);
     if reach.why_excluded(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });

@@ -81,7 +81,9 @@ impl OwnLogin {
 
 fn list_variables(container: &Value, is_sentinel: bool) -> Vec<String> {
     let mut variables = find_password_variables(container);
-    variables.extend(SENTINEL_VARIABLES.iter().filter(|_| is_sentinel).map(|name| (*name).to_owned()));
+    if is_sentinel {
+        variables.extend(SENTINEL_VARIABLES.map(str::to_owned));
+    }
     variables.extend(VARIABLES.map(str::to_owned));
     variables
 }
@@ -192,7 +194,9 @@ fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
     // A later `envFrom` source overrides an earlier source, so the list is searched backwards.
     for source in list(container, "/envFrom").iter().rev() {
         let secret = text(source, "/secretRef/name");
-        if let Some(key) = variable_name.strip_prefix(text(source, "/prefix")).filter(|_| !secret.is_empty()) {
+        if !secret.is_empty()
+            && let Some(key) = variable_name.strip_prefix(text(source, "/prefix"))
+        {
             keys.push(SecretKey {
                 secret: secret.to_owned(),
                 key: key.to_owned(),

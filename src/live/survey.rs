@@ -142,7 +142,10 @@ impl Survey {
             }
             targets.push(target);
         }
-        for pod in pods.iter().filter(|_| self.forwards) {
+        if !self.forwards {
+            return targets;
+        }
+        for pod in pods {
             for container in &query.containers {
                 let (port, secrets) = (self.port_of(container), self.secrets_of(pod, container));
                 let route = Route::Pod { namespace: pod.name.namespace.clone(), name: pod.name.name.clone(), port };

@@ -166,10 +166,14 @@ impl<'a> Draft<'a> {
         let name = ObjectRef::new("v1", "ConfigMap", &self.resource.name.namespace, config_map_name);
         let mut text = String::new();
         let mut number = 0;
-        for line in lines.iter().flat_map(|line| line.text.split('\n').map(move |part| (part, &line.field))) {
+        for (line_text, source_field) in
+            lines.iter().flat_map(|line| line.text.split('\n').map(move |part| (part, &line.field)))
+        {
             number += 1;
-            text.extend([line.0, "\n"]);
-            if let Some(field) = line.1.as_ref().filter(|_| number <= MAX_MAPPED_LINES) {
+            text.extend([line_text, "\n"]);
+            if number <= MAX_MAPPED_LINES
+                && let Some(field) = source_field
+            {
                 self.fields.add_made(name.clone(), Some(number), field);
             }
         }

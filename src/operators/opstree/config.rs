@@ -68,14 +68,18 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
     } else {
         draft.lacks(Feature::Claim, PERSISTENCE, "true, with a claim template in spec.storage.volumeClaimTemplate");
     }
-    if let Some(bytes) = share_of_limit(draft).filter(|_| gate == Gate::On) {
+    if gate == Gate::On
+        && let Some(bytes) = share_of_limit(draft)
+    {
         lines.push(Line::from_field(format!("maxmemory {bytes}"), PERCENT));
     }
     lines.extend(include_additional_file(draft, set, notes));
     add_own_volumes(draft);
     draft.append(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
     // With the gate on, an init container looks for the additional file, and that container lacks the user's mounts.
-    if let Some(index) = find_own_mount(resource).filter(|_| gate == Gate::Off) {
+    if let Some(index) = find_own_mount(resource)
+        && gate == Gate::Off
+    {
         lines.push(Line::from_field(format!("include {FOLDER}/{FILE}"), &format!("{MOUNTS}/{index}")));
     }
     if resource.has("/spec/acl/secret") || resource.has("/spec/acl/persistentVolumeClaim") {

@@ -46,21 +46,30 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
 
 fn server_sets(resource: &Resource) -> Vec<Set> {
     let name = &resource.name.name;
-    let single = |setup, size| vec![Set { name: name.clone(), setup, role: setup, block: "/spec", size }];
+    let single = |setup, size_field| {
+        vec![Set { name: name.clone(), setup, role: setup, block: "/spec", size_field, default_size: 1 }]
+    };
     match resource.name.kind.as_str() {
         "RedisCluster" => vec![
             cluster_role(resource, "leader", "/spec/redisLeader"),
             cluster_role(resource, "follower", "/spec/redisFollower"),
         ],
-        "RedisReplication" => single("replication", (Some(SIZE.to_owned()), 1)),
-        _ => single("standalone", (None, 1)),
+        "RedisReplication" => single("replication", Some(SIZE.to_owned())),
+        _ => single("standalone", None),
     }
 }
 
 fn cluster_role(resource: &Resource, role: &'static str, block: &'static str) -> Set {
     let own = format!("{block}/replicas");
     let size = if resource.get(&own).is_some() { own } else { SIZE.to_owned() };
-    Set { name: format!("{}-{role}", resource.name.name), setup: "cluster", role, block, size: (Some(size), 3) }
+    Set {
+        name: format!("{}-{role}", resource.name.name),
+        setup: "cluster",
+        role,
+        block,
+        size_field: Some(size),
+        default_size: 3,
+    }
 }
 
 fn servers<'a>(resource: &'a Resource<'a>, set: &Set, gate: Gate, notes: &mut Vec<Note>) -> Draft<'a> {
@@ -99,7 +108,14 @@ fn leave_open(draft: &mut Draft, set: &Set) {
 fn sentinels(resource: &Resource) -> Component {
     const CONFIG: &str = "/spec/redisSentinelConfig";
     let name = format!("{}-sentinel", resource.name.name);
-    let set = Set { name, setup: "sentinel", role: "sentinel", block: "/spec", size: (Some(SIZE.to_owned()), 3) };
+    let set = Set {
+        name,
+        setup: "sentinel",
+        role: "sentinel",
+        block: "/spec",
+        size_field: Some(SIZE.to_owned()),
+        default_size: 3,
+    };
     let mut draft = set.start(resource);
     set.add_shared(&mut draft);
     config::add_password(&mut draft);
@@ -118,8 +134,8 @@ fn embedded_sentinels(resource: &Resource, notes: &mut Vec<Note>) -> Option<Comp
         return None;
     }
     let name = format!("{}-s", resource.name.name);
-    let size = (Some(EMBEDDED_SIZE.to_owned()), 0);
-    let set = Set { name, setup: "sentinel", role: "sentinel", block: EMBEDDED, size };
+    let size_field = Some(EMBEDDED_SIZE.to_owned());
+    let set = Set { name, setup: "sentinel", role: "sentinel", block: EMBEDDED, size_field, default_size: 0 };
     let mut draft = set.start(resource);
     draft.govern(&format!("{}-hl", set.name));
     draft.set(&format!("{CONTAINER}/name"), "sentinel");

@@ -29,16 +29,18 @@ pub(super) struct Set {
     /// The resource's block with the probe, PodDisruptionBudget and scheduling settings, such as `/spec` or
     /// `/spec/redisLeader`.
     pub(super) block: &'static str,
-    /// The resource field with the number of Pods, and the default number if that field is unset.
-    pub(super) size: (Option<String>, u64),
+    /// The resource field with the number of Pods; `None` if the number is fixed.
+    pub(super) size_field: Option<String>,
+    /// The number of Pods if `size_field` is `None` or unset in the resource.
+    pub(super) default_size: u64,
 }
 
 impl Set {
     /// Starts the StatefulSet with its name, size, labels and scheduling.
     pub(super) fn start<'a>(&self, resource: &'a Resource<'a>) -> Draft<'a> {
         let mut draft = Draft::new(resource, ("StatefulSet", &self.name), self.block);
-        draft.set("/spec/replicas", self.size.1);
-        if let Some(field) = &self.size.0 {
+        draft.set("/spec/replicas", self.default_size);
+        if let Some(field) = &self.size_field {
             draft.copy("/spec/replicas", field);
         }
         draft.select(&json!({"app": self.name, "redis_setup_type": self.setup, "role": self.role}));
@@ -130,7 +132,7 @@ impl Set {
         let given = ["maxUnavailable", "minAvailable"]
             .into_iter()
             .find_map(|key| Some(json!({key: resource.get(&format!("{pdb}/{key}"))?})));
-        let majority = resource.number("/spec/clusterSize").unwrap_or(self.size.1) / 2 + 1;
+        let majority = resource.number("/spec/clusterSize").unwrap_or(self.default_size) / 2 + 1;
         let name = format!("{}-{}", resource.name.name, self.role);
         draft.protect(&name, given.unwrap_or_else(|| json!({"minAvailable": majority})), &pdb);
     }
