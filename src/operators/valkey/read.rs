@@ -106,6 +106,18 @@ fn node<'a>(
     }
     draft.mount_file(cluster_name, ("/config", "valkey.conf"), &config_file(resource, notes));
     add_storage(&mut draft);
+    add_exporter_if_enabled(&mut draft);
+    merge_containers(&mut draft);
+    apply_live_keys(&mut draft);
+    if resource.text("/spec/podDisruptionBudget/mode") != "Disabled" {
+        let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
+        draft.protect(cluster_name, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
+    }
+    draft
+}
+
+fn add_exporter_if_enabled(draft: &mut Draft) {
+    let resource = draft.resource;
     if resource.get("/spec/exporter").is_none() || resource.is_true("/spec/exporter/enabled") {
         let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter(OPERATOR)});
         let pointer = draft.push(&format!("{POD}/containers"), exporter);
@@ -114,13 +126,6 @@ fn node<'a>(
     } else {
         draft.lacks(Feature::Exporter, "/spec/exporter/enabled", "true");
     }
-    merge_containers(&mut draft);
-    apply_live_keys(&mut draft);
-    if resource.text("/spec/podDisruptionBudget/mode") != "Disabled" {
-        let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
-        draft.protect(cluster_name, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
-    }
-    draft
 }
 
 /// Builds valkey.conf: the user's directives sorted by name, followed by the operator's own directives.
