@@ -1,4 +1,5 @@
-//! The values of a new release: its sizes, and all else that it needs to pass `check`, such as a password and probes.
+//! Builds the Helm values of a new release: the sizes, and everything else that the release needs to pass `check`, such
+//! as a password and probes.
 
 use serde_json::{Value, json};
 
@@ -12,7 +13,7 @@ use crate::workload::{Chart, Mode, Section, Topology, ValueEdit, ValueSetting};
 
 const PROBE_SECONDS: i64 = 5;
 
-/// Why a chart can't take the sizes.
+/// The reason why no Helm values can be built for a chart.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ChartError {
     #[error("there is no chart `{name}`; write one of {}", .ids.join(", "))]
@@ -21,17 +22,17 @@ pub(crate) enum ChartError {
     Topology { chart: String, makes: Vec<&'static str> },
 }
 
-pub(crate) fn chart_values(sizes: &Sizes, name: &str, release: &str) -> Result<Document, ChartError> {
-    let Some(chart) = Chart::list().into_iter().find(|chart| chart.id == name) else {
+pub(crate) fn chart_values(sizes: &Sizes, chart_id: &str, release_name: &str) -> Result<Document, ChartError> {
+    let Some(chart) = Chart::list().into_iter().find(|chart| chart.id == chart_id) else {
         let ids = Chart::list().iter().map(|chart| chart.id).collect();
-        return Err(ChartError::Unknown { name: name.to_owned(), ids });
+        return Err(ChartError::Unknown { name: chart_id.to_owned(), ids });
     };
     let Some(mode) = chart.modes.iter().find(|mode| mode.topology.name() == name_of(&sizes.load.topology)) else {
         let makes = chart.modes.iter().map(|mode| mode.topology.name()).collect();
-        return Err(ChartError::Topology { chart: name.to_owned(), makes });
+        return Err(ChartError::Topology { chart: chart_id.to_owned(), makes });
     };
-    let remarks = vec![format!("Values of chart {name}.")];
-    Ok(NewRelease { chart, mode, sizes, values: json!({}), remarks }.write(release))
+    let remarks = vec![format!("Values of chart {chart_id}.")];
+    Ok(NewRelease { chart, mode, sizes, values: json!({}), remarks }.write(release_name))
 }
 
 struct NewRelease<'a> {
@@ -43,8 +44,8 @@ struct NewRelease<'a> {
 }
 
 impl NewRelease<'_> {
-    /// Returns the values for a release of this name, with the remarks on them.
-    fn write(mut self, name: &str) -> Document {
+    /// Returns the Helm values for a release named `release_name`, with explanatory comments.
+    fn write(mut self, release_name: &str) -> Document {
         let Self { chart, mode, sizes, .. } = self;
         let servers: Vec<&Section> = chart.sections_of(mode.topology).collect();
         let sentinel = chart.sentinel.as_ref().filter(|_| mode.topology == Topology::Sentinel);
@@ -64,17 +65,17 @@ impl NewRelease<'_> {
         }
         self.set_all(mode.extras);
         self.remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
-        // These keys are the same for all servers.
+        // The following chart keys are shared by all servers, so they are set once.
         if let Some(server) = servers.first() {
             self.take(server, &Step::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null });
             self.spread(server);
             self.restrict_clients(&servers);
             self.use_legacy_images();
-            self.add_password(server, format!("{name}-password"));
+            self.add_password(server, format!("{release_name}-password"));
         }
-        if let Some(better) = mode.better_chart {
+        if let Some(better_chart) = mode.better_chart {
             self.remark(format!(
-                "WARNING: `check` fails for this chart in this topology; it passes with --chart {better}."
+                "WARNING: `check` fails for this chart in this topology; it passes with --chart {better_chart}."
             ));
         }
         let saves_at_stop = matches!(sizes.load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
@@ -100,15 +101,15 @@ impl NewRelease<'_> {
     }
 
     fn add_directives(&mut self, server: &Section) {
-        let (taken, refused): (Vec<_>, Vec<_>) =
+        let (supported, unsupported): (Vec<_>, Vec<_>) =
             self.sizes.directives().into_iter().partition(|(name, _)| server.find_directives(name).is_some());
         if let Some(keys) = server.directives {
-            for (key, value) in keys.set_all(&taken, server.lines_replaced_by(&keys.key(""))) {
+            for (key, value) in keys.set_all(&supported, server.lines_replaced_by(&keys.key(""))) {
                 self.set(key, value);
             }
         }
-        if !refused.is_empty() {
-            let quoted: Vec<String> = refused.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
+        if !unsupported.is_empty() {
+            let quoted: Vec<String> = unsupported.iter().map(|(name, value)| format!("`{name} {value}`")).collect();
             self.remark(format!("The chart has no value for {}.", quoted.join(", ")));
         }
     }
@@ -116,10 +117,11 @@ impl NewRelease<'_> {
     fn add_sizes(&mut self, server: &'static Section) {
         self.set(server.resources, self.sizes.resources());
         match self.sizes.claim.map(quantity) {
-            // Two Pods of a Deployment must not overlap on one claim.
+            // The `Recreate` strategy keeps two Pods of a Deployment from using one claim at the same time.
             Some(size) if self.take(server, &Step::Claim(size.clone())) => _ = self.take(server, &Step::Recreate),
             Some(size) => self.remark(format!("The chart has no value for a claim of {size}.")),
-            // An application's switch may also be that of its other volumes.
+            // In an application's chart, the persistence switch may also control other volumes, so it is not turned
+            // off.
             None if server.directives.is_none() => {}
             None => server.persistence.into_iter().flatten().for_each(|switch| self.set(*switch, false)),
         }
@@ -146,7 +148,7 @@ impl NewRelease<'_> {
         }
     }
 
-    /// Gives a server the time to save, and lets a drain stop only one Pod at a time.
+    /// Gives a server enough time to save at shutdown, and lets a node drain stop only one Pod at a time.
     fn guard_shutdown(&mut self, server: &'static Section) {
         if self.sizes.grace_seconds > DEFAULT_GRACE_SECONDS {
             self.set(server.grace_period, self.sizes.grace_seconds);
@@ -163,7 +165,7 @@ impl NewRelease<'_> {
         }
     }
 
-    /// Turns the chart's NetworkPolicy on, and says whom that admits.
+    /// Enables the chart's NetworkPolicy, and adds a remark on which Pods may connect.
     fn restrict_clients(&mut self, servers: &[&Section]) {
         if !self.chart.namespace_policy.is_empty() {
             self.set_all(self.chart.namespace_policy);
@@ -188,17 +190,18 @@ impl NewRelease<'_> {
         self.remark("Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.");
     }
 
-    fn add_password(&mut self, server: &'static Section, secret: String) {
-        let request = ask_for_secret(&secret);
-        if self.take(server, &Step::Password(Some(secret))) {
-            self.remarks.extend(request);
+    fn add_password(&mut self, server: &'static Section, secret_name: String) {
+        let instructions = ask_for_secret(&secret_name);
+        if self.take(server, &Step::Password(Some(secret_name))) {
+            self.remarks.extend(instructions);
         } else if let Some(key) = self.chart.password_keys.secret {
-            let keys = self.chart.sentinel_secret.map_or(key.to_owned(), |other| format!("{key} and {other}"));
+            let keys =
+                self.chart.sentinel_secret.map_or(key.to_owned(), |sentinel_key| format!("{key} and {sentinel_key}"));
             self.remark(format!("Give it a password with {keys}, as the chart's README describes."));
         }
     }
 
-    /// Sets the values of a step. Returns false if the chart has none.
+    /// Sets the Helm values that implement `step`. Returns false if the chart has no values for the step.
     fn take(&mut self, section: &'static Section, step: &Step) -> bool {
         let keys = ChartKeys {
             chart: self.chart,
@@ -212,13 +215,13 @@ impl NewRelease<'_> {
             match edit {
                 ValueEdit::Set { value, .. } => self.set(edit.key(), value.clone()),
                 ValueEdit::AtLeast { size, .. } => self.set(edit.key(), size.as_str()),
-                ValueEdit::Directive(_) => return false, // `add_directives` writes them all at once.
+                ValueEdit::Directive(_) => return false, // `set_redis_directives` writes all directives at once.
             }
         }
         true
     }
 
-    /// Merges a value in at a dotted key, if the chart has one.
+    /// Merges `value` into the Helm values at a dotted key such as `image.repository`. Does nothing if `key` is `None`.
     fn set<'k>(&mut self, key: impl Into<Option<&'k str>>, value: impl Into<Value>) {
         let Some(key) = key.into() else { return };
         json_patch::merge(&mut self.values, &key.rsplit('.').fold(value.into(), |inner, name| json!({name: inner})));

@@ -1,4 +1,4 @@
-//! The sizes with their sum, as text and as JSON.
+//! Formats the recommended sizes and the memory calculation behind them, as text and as JSON.
 
 use serde_json::{Value, json};
 
@@ -11,9 +11,9 @@ use crate::rules::maxmemory::headroom::BorneRate;
 use crate::rules::maxmemory::resilient::{Buffer, Forks};
 use crate::rules::maxmemory::size::rounded_up;
 
-/// A master above this forks and syncs slowly.
+/// A master with a larger maxmemory forks and syncs slowly.
 const LARGE_SHARD: u64 = 25 << 30;
-/// One thread may not keep up above this.
+/// The single command thread of Redis may not keep up with more commands per second than this.
 const MANY_COMMANDS: u32 = 50_000;
 
 pub(crate) fn to_text(sizes: &Sizes) -> String {
@@ -82,13 +82,14 @@ pub(super) fn describe_load(load: &Load) -> String {
     format!("{} of data; {topology}, {servers}; persistence {persistence}", rounded_up(load.data_bytes))
 }
 
-/// Shows the sum in one line.
+/// Formats the terms that add up to the peak memory, in one line.
 pub(super) fn describe_sum(sizes: &Sizes) -> String {
     let terms: Vec<String> =
         list_terms(sizes).iter().map(|(name, bytes, _)| format!("{name} {}", rounded_up(*bytes))).collect();
     terms.join(" ")
 }
 
+/// Lists the terms that add up to the peak memory, each as a label, bytes and an explanation.
 fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
     let (load, beside) = (&sizes.load, sizes.beside);
     let share = if load.shards > 1 { "a shard's data" } else { "the data" };
@@ -115,6 +116,7 @@ fn list_terms(sizes: &Sizes) -> Vec<(&'static str, u64, String)> {
     terms
 }
 
+/// Lists the recommended settings of a Pod, each as a name, a value and an explanation.
 fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
     let load = &sizes.load;
     let basis = if Ratio::GUIDE.of(sizes.peak) < sizes.maxmemory {
@@ -152,12 +154,14 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
     settings
 }
 
-/// Names the values of `derive: resilient` for the same maxmemory, where they need a smaller limit.
+/// Returns a note with the memory limit and buffer limits that `derive: resilient` needs for the same maxmemory; `None`
+/// unless that limit is smaller than the recommended limit.
 fn offer_resilient(sizes: &Sizes) -> Option<String> {
     let forks = if sizes.beside.fork > 0 { Forks::Maybe } else { Forks::Never };
     let limit = round_up(u64::try_from(forks.limit_for(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?);
     let buffers = [Buffer::Replica, Buffer::Subscriber].into_iter().filter(|buffer| buffer.is_sized_under(limit));
-    let lines: Vec<String> = buffers.map(|it| format!("`{} {}`", it.directive(), it.value(limit))).collect();
+    let lines: Vec<String> =
+        buffers.map(|buffer| format!("`{} {}`", buffer.directive(), buffer.value(limit))).collect();
     (limit < sizes.limit).then(|| {
         format!(
             "A limit of {} is enough with {}, which the profile resilient writes.",
@@ -170,7 +174,7 @@ fn offer_resilient(sizes: &Sizes) -> Option<String> {
 pub(super) fn list_notes(sizes: &Sizes) -> Vec<String> {
     let load = &sizes.load;
     let mut notes = load.notes.clone();
-    notes.extend(sizes.borne_rate.map(|borne| format!("At these sizes {borne} on each server.")));
+    notes.extend(sizes.borne_rate.map(|write_rate| format!("At these sizes {write_rate} on each server.")));
     if load.profile().is_resilient() {
         notes.push(format!("These sizes need `client-output-buffer-limit {}`.", sizes.buffer_limits()));
     } else {

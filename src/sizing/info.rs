@@ -1,4 +1,4 @@
-//! The load of a running server, from its `INFO`.
+//! Estimates the load of a running Redis server from its `INFO` output.
 
 use super::load::{Given, PersistenceKind, TopologyKind};
 use crate::rules::maxmemory::disk::Speed;
@@ -6,7 +6,7 @@ use crate::rules::maxmemory::headroom::{floor_of_use, measure_write_rate};
 use crate::rules::maxmemory::size::rounded_up;
 use crate::workload::{Answers, Fields};
 
-/// Why answers say nothing of a data set.
+/// The reason why an `INFO` output can't be used to measure a data set.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum InfoError {
     #[error("this is a Sentinel, which holds no data; ask the master")]
@@ -19,20 +19,20 @@ pub(crate) enum InfoError {
     Several,
 }
 
-/// Refuses the output of several calls of `redis-cli info`, of which only the last would count.
-pub(crate) fn check_one_server(text: &str) -> Result<(), InfoError> {
-    let servers = text.lines().filter(|line| line.trim().starts_with("used_memory:")).count();
+/// Returns an error if `output` is from several calls of `redis-cli info`, because only the last would count.
+pub(crate) fn check_one_server(output: &str) -> Result<(), InfoError> {
+    let servers = output.lines().filter(|line| line.trim().starts_with("used_memory:")).count();
     if servers > 1 { Err(InfoError::Several) } else { Ok(()) }
 }
 
-/// Reads the output of `redis-cli info`.
-pub(crate) fn parse_info(text: &str) -> Answers {
-    let pairs = text.lines().filter_map(|line| line.trim().split_once(':'));
+/// Parses the output of `redis-cli info`.
+pub(crate) fn parse_info(output: &str) -> Answers {
+    let pairs = output.lines().filter_map(|line| line.trim().split_once(':'));
     Answers { info: pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(), ..Answers::default() }
 }
 
-/// Returns the load of a server. `shards` replaces the size of a cluster that the answers don't tell.
-pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Given, InfoError> {
+/// Estimates the load of a server. `fallback_shards` is used if the replies don't include the size of the cluster.
+pub(crate) fn read_server(answers: &Answers, fallback_shards: Option<u16>) -> Result<Given, InfoError> {
     let info = &answers.info;
     if [info.text("redis_mode"), info.text("server_mode")].contains(&Some("sentinel")) {
         return Err(InfoError::Sentinel);
@@ -41,7 +41,7 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
         return Err(InfoError::Loading);
     }
     let used = info.number("used_memory").ok_or(InfoError::NoMemory)?;
-    // Buffers of replicas and of the append-only file lie outside maxmemory.
+    // The buffers of replicas and of the append-only file don't count against maxmemory.
     let data = used.saturating_sub(info.number("mem_not_counted_for_evict").unwrap_or(0));
     let replicas =
         info.number("connected_slaves").and_then(|count| u16::try_from(count).ok()).filter(|count| *count > 0);
@@ -50,10 +50,10 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
         _ if replicas.is_some() || info.text("role") == Some("slave") => TopologyKind::Replication,
         _ => TopologyKind::Standalone,
     };
-    let told =
+    let reported_shards =
         answers.cluster.number("cluster_size").and_then(|size| u16::try_from(size).ok()).filter(|size| *size > 0);
-    let masters = if topology == TopologyKind::Cluster { told.or(shards).unwrap_or(3) } else { 1 };
-    let over_all = |rate: u64| u32::try_from(rate.saturating_mul(masters.into())).unwrap_or(u32::MAX);
+    let masters = if topology == TopologyKind::Cluster { reported_shards.or(fallback_shards).unwrap_or(3) } else { 1 };
+    let total_over_masters = |rate: u64| u32::try_from(rate.saturating_mul(masters.into())).unwrap_or(u32::MAX);
     let mut notes = list_doubts(info, data);
     if masters > 1 {
         notes.push(format!("Each of the {masters} masters is taken to be as large and as busy as this node."));
@@ -63,9 +63,9 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
         growth_percent: None,
         purpose: None,
         profile: None,
-        writes_per_second: measure_write_rate(info).map(over_all),
-        commands_per_second: command_rate(info).map(over_all),
-        // A snapshot that was faster than the estimate says little about the next disk.
+        writes_per_second: measure_write_rate(info).map(total_over_masters),
+        commands_per_second: command_rate(info).map(total_over_masters),
+        // A measured snapshot time is used only if it is over twice the estimate, because the next disk may be slower.
         snapshot_seconds: info
             .number("rdb_last_bgsave_time_sec")
             .and_then(|seconds| u32::try_from(seconds).ok())
@@ -79,13 +79,14 @@ pub(crate) fn read_server(answers: &Answers, shards: Option<u16>) -> Result<Give
     })
 }
 
-/// Returns the commands a second now or on average, whichever is more.
+/// Returns the current or the average commands per second, whichever is higher.
 fn command_rate(info: &Fields) -> Option<u64> {
     let totals = info.number("total_commands_processed").zip(info.number("uptime_in_seconds"));
     totals.map(|(commands, seconds)| commands / seconds.max(1)).max(info.number("instantaneous_ops_per_sec"))
 }
 
-/// Without an answer to `CONFIG GET save`, a server without an append-only file is taken to have its default save points.
+/// Detects the persistence. Without a reply to `CONFIG GET save`, a server without an append-only file is assumed to
+/// have the default save points.
 fn read_persistence(answers: &Answers) -> PersistenceKind {
     let has_aof = answers.info.number("aof_enabled") == Some(1);
     let has_saved = answers.info.number("rdb_saves").is_some_and(|saves| saves > 0);
@@ -97,12 +98,13 @@ fn read_persistence(answers: &Answers) -> PersistenceKind {
     }
 }
 
-/// The name goes into manifests, so it must be nothing else.
+/// Returns true if `name` has the form of a `maxmemory-policy`. The name is copied into manifests, so any other text is
+/// rejected.
 fn is_policy_name(name: &str) -> bool {
     (1..=20).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-')
 }
 
-fn list_doubts(info: &Fields, data: u64) -> Vec<String> {
+fn list_doubts(info: &Fields, data_bytes: u64) -> Vec<String> {
     let mut notes =
         vec!["The server's write rate is an average since its last snapshot; give the peak with --writes.".to_owned()];
     if info.number("evicted_keys").is_some_and(|keys| keys > 0) {
@@ -110,7 +112,7 @@ fn list_doubts(info: &Fields, data: u64) -> Vec<String> {
             .push("The server has evicted keys, so its data would be larger without its present maxmemory.".to_owned());
     }
     let resident = info.number("used_memory_rss").unwrap_or(0);
-    if resident > floor_of_use(data).saturating_add(data / 4).saturating_add(32 << 20) {
+    if resident > floor_of_use(data_bytes).saturating_add(data_bytes / 4).saturating_add(32 << 20) {
         notes.push(format!(
             "The server holds {} now, far more than its data: this sum does not cover such fragmentation.",
             rounded_up(resident)
@@ -124,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_node_stands_for_each_master() {
+    fn scales_the_load_of_a_cluster_node_to_all_masters() {
         let info = "used_memory:1100\r\nmem_not_counted_for_evict:100\r\ncluster_enabled:1\r\nconnected_slaves:2\r\naof_enabled:1\r\n\
                     rdb_changes_since_last_save:5000\r\nrdb_last_save_time:90\r\nserver_time_usec:100000000\r\nmaxmemory_policy:a: b";
         let given = read_server(&parse_info(info), Some(4)).unwrap();
@@ -134,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_without_a_data_set_are_refused() {
+    fn rejects_info_output_without_a_data_set() {
         for (info, error) in [
             ("redis_mode:sentinel", InfoError::Sentinel),
             ("NOAUTH Authentication required.", InfoError::NoMemory),

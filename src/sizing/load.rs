@@ -1,4 +1,4 @@
-//! The load that a Redis is sized for, from what is given of it.
+//! The load that a Redis is sized for: data size, write rate, persistence and topology, with defaults and validation.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -9,7 +9,7 @@ use crate::rules::Writes;
 
 const MIB: u64 = 1 << 20;
 const LARGEST_DATA_SET: u64 = 64 << 40;
-/// With 25% on top, today's data is at 80% of maxmemory, where the memory alert begins.
+/// With 25% added for growth, today's data fills 80% of maxmemory, which is the threshold of the memory alert.
 const DEFAULT_GROWTH_PERCENT: u16 = 25;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
@@ -59,15 +59,15 @@ impl Profile {
     }
 }
 
-/// Returns the name of a choice as the command line takes it.
+/// Returns the name of an enum value as it is written on the command line.
 pub(super) fn name_of(choice: &impl ValueEnum) -> String {
     choice.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
 }
 
-/// The numbers that a user or a server has given. `None` takes the default.
+/// The load as given on the command line or measured on a server. A field that is `None` gets its default.
 #[derive(Debug, Default)]
 pub(crate) struct Given {
-    /// Over all shards, in bytes.
+    /// The size of the data set over all shards, in bytes.
     pub(crate) data_bytes: Option<u64>,
     pub(crate) purpose: Option<Purpose>,
     pub(crate) profile: Option<Profile>,
@@ -78,15 +78,16 @@ pub(crate) struct Given {
     pub(crate) persistence: Option<PersistenceKind>,
     pub(crate) topology: Option<TopologyKind>,
     pub(crate) shards: Option<u16>,
-    /// Of each master.
+    /// The number of replicas of each master.
     pub(crate) replicas: Option<u16>,
     pub(crate) policy: Option<String>,
-    /// Remarks on where the numbers come from.
+    /// Notes for the user on how the numbers were obtained.
     pub(crate) notes: Vec<String>,
 }
 
 impl Given {
-    /// Fills the gaps with what a server says. Its shards and replicas count only for its own topology.
+    /// Fills the unset fields from the load measured on a server. The measured shards and replicas are used only if the
+    /// topology stays the same.
     pub(crate) fn or(self, mut measured: Self) -> Self {
         if let Some(purpose) = self.purpose_or_default() {
             measured.policy.take_if(|policy| !fits_policy(purpose, policy));
@@ -118,8 +119,8 @@ impl Given {
     }
 }
 
-fn fits_policy(purpose: Purpose, policy: &str) -> bool {
-    (purpose == Purpose::Cache) != (policy == "noeviction")
+fn fits_policy(purpose: Purpose, eviction_policy: &str) -> bool {
+    (purpose == Purpose::Cache) != (eviction_policy == "noeviction")
 }
 
 fn fits_persistence(purpose: Purpose, persistence: PersistenceKind) -> bool {
@@ -132,17 +133,17 @@ impl PersistenceKind {
     }
 }
 
-/// A complete and consistent load.
+/// The load that a Redis is sized for, validated and with all defaults filled in.
 #[derive(Debug)]
 pub(crate) struct Load {
-    /// Over all shards, in bytes.
+    /// The size of the data set over all shards, in bytes.
     pub(super) data_bytes: u64,
     pub(super) purpose: Option<Purpose>,
     profile: Option<Profile>,
     pub(super) growth_percent: u16,
-    /// Of one master.
+    /// The write rate of one master.
     pub(super) writes: Writes,
-    /// Of one master.
+    /// The command rate of one master.
     pub(super) commands_per_second: u32,
     pub(super) persistence: PersistenceKind,
     pub(super) topology: TopologyKind,
@@ -152,7 +153,7 @@ pub(crate) struct Load {
     pub(super) notes: Vec<String>,
 }
 
-/// Why the given numbers describe no Redis that can work.
+/// The reason why the given load does not describe a Redis that can work.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LoadError {
     #[error("give the size of the data set with --data, or a server with --live-address or --info")]
@@ -176,21 +177,22 @@ pub(crate) enum LoadError {
 }
 
 impl Load {
-    pub(crate) fn new(given: Given) -> Result<Self, LoadError> {
-        let data_bytes = given.data_bytes.ok_or(LoadError::NoData)?;
+    pub(crate) fn new(input: Given) -> Result<Self, LoadError> {
+        let data_bytes = input.data_bytes.ok_or(LoadError::NoData)?;
         if data_bytes > LARGEST_DATA_SET {
             return Err(LoadError::TooLarge);
         }
-        let topology = given.topology.unwrap_or(TopologyKind::Standalone);
-        let (shards, replicas) = count_servers(&given, topology)?;
-        let persistence = choose_persistence(&given, topology)?;
-        let per_second = given.writes_per_second.map_or(Writes::ASSUMED.per_second, |all| all.div_ceil(shards.into()));
-        let commands = given.commands_per_second.map_or(0, |all| all.div_ceil(shards.into()));
-        let writes = Writes { per_second, snapshot_seconds: given.snapshot_seconds.unwrap_or(0) };
-        let policy = choose_policy(&given, persistence)?;
+        let topology = input.topology.unwrap_or(TopologyKind::Standalone);
+        let (shards, replicas) = count_servers(&input, topology)?;
+        let persistence = choose_persistence(&input, topology)?;
+        let per_second =
+            input.writes_per_second.map_or(Writes::ASSUMED.per_second, |total| total.div_ceil(shards.into()));
+        let commands = input.commands_per_second.map_or(0, |total| total.div_ceil(shards.into()));
+        let writes = Writes { per_second, snapshot_seconds: input.snapshot_seconds.unwrap_or(0) };
+        let policy = choose_policy(&input, persistence)?;
         Ok(Self {
             data_bytes,
-            growth_percent: given.growth_percent.unwrap_or(DEFAULT_GROWTH_PERCENT),
+            growth_percent: input.growth_percent.unwrap_or(DEFAULT_GROWTH_PERCENT),
             writes,
             commands_per_second: commands.max(per_second),
             persistence,
@@ -198,9 +200,9 @@ impl Load {
             shards,
             replicas,
             policy,
-            purpose: given.purpose,
-            profile: given.profile,
-            notes: given.notes,
+            purpose: input.purpose,
+            profile: input.profile,
+            notes: input.notes,
         })
     }
 
@@ -208,7 +210,8 @@ impl Load {
         u64::from(self.shards) * (1 + u64::from(self.replicas))
     }
 
-    /// Returns the profile that was given, or the one that fits: `production` demands persistence, and `cache` eviction.
+    /// Returns the profile that the user gave, or else a profile that the load can pass: `production` requires
+    /// persistence, and `cache` requires eviction.
     pub(super) fn profile(&self) -> Profile {
         self.profile.unwrap_or(match self.persistence {
             PersistenceKind::None if self.policy == "noeviction" => Profile::Baseline,
@@ -218,11 +221,11 @@ impl Load {
     }
 }
 
-fn choose_persistence(given: &Given, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
-    let purpose = given.purpose_or_default();
-    let must_persist = matches!(given.profile, Some(Profile::Production | Profile::Resilient | Profile::Bounded))
+fn choose_persistence(input: &Given, topology: TopologyKind) -> Result<PersistenceKind, LoadError> {
+    let purpose = input.purpose_or_default();
+    let must_persist = matches!(input.profile, Some(Profile::Production | Profile::Resilient | Profile::Bounded))
         && matches!(topology, TopologyKind::Replication | TopologyKind::Sentinel);
-    match (given.persistence, purpose) {
+    match (input.persistence, purpose) {
         (Some(persistence), Some(purpose)) if !fits_persistence(purpose, persistence) => {
             Err(LoadError::UnfitPersistence)
         }
@@ -234,8 +237,8 @@ fn choose_persistence(given: &Given, topology: TopologyKind) -> Result<Persisten
     }
 }
 
-fn choose_policy(given: &Given, persistence: PersistenceKind) -> Result<String, LoadError> {
-    let policy = match (&given.policy, given.purpose_or_default()) {
+fn choose_policy(input: &Given, persistence: PersistenceKind) -> Result<String, LoadError> {
+    let policy = match (&input.policy, input.purpose_or_default()) {
         (Some(policy), Some(purpose)) if !fits_policy(purpose, policy) => return Err(LoadError::UnfitPolicy(purpose)),
         (Some(policy), _) => policy.as_str(),
         (None, Some(purpose)) => purpose.eviction_policy(),
@@ -246,8 +249,8 @@ fn choose_policy(given: &Given, persistence: PersistenceKind) -> Result<String, 
 }
 
 /// Returns the number of masters, and the replicas of each.
-fn count_servers(given: &Given, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
-    let (shards, fewest_replicas) = match (topology, given.shards) {
+fn count_servers(input: &Given, topology: TopologyKind) -> Result<(u16, u16), LoadError> {
+    let (shards, fewest_replicas) = match (topology, input.shards) {
         (TopologyKind::Cluster, Some(..3)) => return Err(LoadError::FewShards),
         (TopologyKind::Cluster, shards) => (shards.unwrap_or(3), 1),
         (_, Some(_)) => return Err(LoadError::ShardsWithoutCluster),
@@ -255,14 +258,14 @@ fn count_servers(given: &Given, topology: TopologyKind) -> Result<(u16, u16), Lo
         (TopologyKind::Replication, None) => (1, 1),
         (TopologyKind::Sentinel, None) => (1, 2),
     };
-    match given.replicas.unwrap_or(fewest_replicas) {
+    match input.replicas.unwrap_or(fewest_replicas) {
         1.. if topology == TopologyKind::Standalone => Err(LoadError::ReplicasOfStandalone),
         replicas if replicas < fewest_replicas => Err(LoadError::FewReplicas(fewest_replicas)),
         replicas => Ok((shards, replicas)),
     }
 }
 
-/// Reads a size in the units of Kubernetes or of Redis: `4Gi`, `1.5gb`, `500M`.
+/// Parses a size in the units of Kubernetes or of Redis (`4Gi`, `1.5gb`, `500M`) into bytes.
 pub(crate) fn parse_data_size(text: &str) -> Result<u64, &'static str> {
     const HINT: &str = "write a size of at least 1Mi with its unit, such as 500Mi, 4Gi or 1.5gb";
     let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
@@ -287,7 +290,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_size_has_the_units_of_kubernetes_or_redis() {
+    fn parses_sizes_in_kubernetes_and_redis_units() {
         for (text, bytes) in [("4Gi", 4 << 30), ("1.5gb", 1536 * MIB), ("512m", 512_000_000), ("2 GiB", 2 << 30)] {
             assert_eq!(parse_data_size(text), Ok(bytes), "{text}");
         }

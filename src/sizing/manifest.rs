@@ -1,4 +1,4 @@
-//! The sizes as a fragment of a StatefulSet.
+//! Builds a fragment of a StatefulSet that has the recommended sizes.
 
 use serde_json::{Value, json};
 
@@ -15,7 +15,7 @@ pub(crate) struct Document {
 }
 
 impl Document {
-    /// Begins the comments with the load and the sum.
+    /// Creates a document whose comments describe the load and the memory calculation, followed by notes and `remarks`.
     pub(super) fn new(sizes: &Sizes, remarks: Vec<String>, body: Value) -> Self {
         let mut comments = vec![describe_load(&sizes.load), describe_sum(sizes)];
         comments.extend(list_notes(sizes).into_iter().chain(remarks));
@@ -51,7 +51,7 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     Document::new(sizes, vec![remark.to_owned(), whole.to_owned()], body)
 }
 
-pub(super) fn ask_for_secret(name: &str) -> [String; 2] {
-    let command = format!("  {}", make_secret_command(name));
+pub(super) fn ask_for_secret(secret_name: &str) -> [String; 2] {
+    let command = format!("  {}", make_secret_command(secret_name));
     ["First create its Secret in the same namespace:".to_owned(), command]
 }

@@ -1,6 +1,6 @@
-//! Computes the memory limit, maxmemory, claim and CPU of a Redis from its data set and its writes.
+//! Computes the memory limit, maxmemory, PersistentVolumeClaim and CPU of a Redis from its data size and write rate.
 //!
-//! The memory is that of [`Demand`](crate::rules::Demand), which the rules and the HTML page use too.
+//! The memory calculation is [`Demand`](crate::rules::Demand), which the rules and the HTML page use too.
 
 mod charts;
 mod explain;

@@ -1,4 +1,4 @@
-//! The sum: from a load to the sizes of one Pod.
+//! Calculates the memory, CPU and storage of one Redis Pod from a load.
 
 use super::load::{Load, PersistenceKind, TopologyKind};
 use crate::kubernetes::Quantity;
@@ -12,24 +12,25 @@ use crate::workload::Persistence;
 
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
-/// The save points of redis-server.
+/// The default `save` points of redis-server.
 const SAVE_POINTS: &str = "3600 1 300 100 60 10000";
-/// Below this, the server's own memory outweighs the data.
+/// With a smaller maxmemory, the server's own memory would be larger than the data.
 const SMALLEST_MAXMEMORY: u64 = 64 * MIB;
 
 /// The usual CPU request for a Sentinel.
 pub(super) const SENTINEL_CPU: &str = "50m";
 
-/// The sizes of each Pod. Amounts are in bytes.
+/// The recommended sizes of each Pod. Amounts of memory and storage are in bytes.
 #[derive(Debug)]
 pub(crate) struct Sizes {
     pub(super) load: Load,
     pub(super) maxmemory: u64,
+    /// The memory that a server needs in addition to maxmemory.
     pub(super) beside: Peak,
     pub(super) peak: u64,
-    /// The length of a snapshot in the sum.
+    /// The duration of a snapshot that the memory calculation assumes.
     pub(super) snapshot_seconds: u64,
-    /// `None` where nothing forks.
+    /// The writes per second above which a snapshot exceeds the memory limit; `None` if the server never forks.
     pub(super) borne_rate: Option<BorneRate>,
     /// The memory request and limit.
     pub(super) limit: u64,
@@ -84,18 +85,18 @@ impl Sizes {
         }
     }
 
-    /// Returns the output buffers in the sum: that of a replica, and that of a subscriber.
+    /// Returns the bytes that the memory calculation reserves for the output buffers of a replica and of a subscriber.
     pub(super) fn buffers(&self) -> [u64; 2] {
         let bytes = self.beside.replica_buffer;
         if self.load.topology == TopologyKind::Standalone { [0, bytes] } else { [bytes, 0] }
     }
 
-    /// Returns maxmemory as redis.conf takes it.
+    /// Formats maxmemory in the syntax of redis.conf.
     pub(super) fn maxmemory_directive(&self) -> String {
         size::directive(self.maxmemory)
     }
 
-    /// Lists the directives of a server, with their values as redis.conf takes them.
+    /// Lists the recommended directives of a server, with their values in the syntax of redis.conf.
     pub(super) fn directives(&self) -> Vec<(&'static str, String)> {
         let persistence = self.load.persistence;
         let has_snapshots = matches!(persistence, PersistenceKind::Rdb | PersistenceKind::Both);
@@ -112,13 +113,13 @@ impl Sizes {
         directives
     }
 
-    /// Returns the same directives as a server's arguments.
+    /// Lists the recommended directives as command-line arguments of redis-server.
     pub(super) fn arguments(&self) -> Vec<String> {
         let directives = self.directives().into_iter();
         directives.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]).collect()
     }
 
-    /// Returns the value of `client-output-buffer-limit` that `resilient` writes; empty under another profile.
+    /// Returns the value of `client-output-buffer-limit` for the profile `resilient`; empty for the usual sizes.
     pub(super) fn buffer_limits(&self) -> String {
         let mut limits = Vec::new();
         for (class, buffer) in [("replica", Buffer::Replica), ("pubsub", Buffer::Subscriber)] {
@@ -147,7 +148,7 @@ pub(super) fn quantity(bytes: u64) -> String {
     Quantity::of_bytes(bytes).to_string()
 }
 
-/// Returns how many copies of the data set the disk holds at worst.
+/// Returns how many copies of the data set are on the disk in the worst case.
 pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
     disk::copies_on_disk(match persistence {
         PersistenceKind::None => Persistence::None,
@@ -157,7 +158,7 @@ pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
     })
 }
 
-/// Rounds a limit up to a number that people would write, by at most a sixteenth.
-pub(super) fn round_up(limit: u64) -> u64 {
-    limit.next_multiple_of((limit.next_power_of_two() / 32).max(MIB))
+/// Rounds a memory limit up to a round number, by at most a sixteenth.
+pub(super) fn round_up(limit_bytes: u64) -> u64 {
+    limit_bytes.next_multiple_of((limit_bytes.next_power_of_two() / 32).max(MIB))
 }

@@ -1,4 +1,4 @@
-//! All objects of one server with these sizes, ready to apply.
+//! Builds all Kubernetes objects of a standalone Redis with the recommended sizes, ready to apply.
 
 use serde_json::{Value, json};
 
@@ -9,10 +9,11 @@ use crate::rules::lines::{list_ingress_rules, make_exporter, refer_to_password};
 
 const IMAGE: &str = "redis:8.2.9";
 
-/// The user `redis` of the image.
+/// The ID of the user `redis` in the official image.
 const USER: u32 = 999;
 
-/// Returns the objects, the first with the comments; `None` for several servers, which need a chart's scripts to join.
+/// Returns the objects of a standalone Redis; only the first has comments. Returns `None` for any other topology,
+/// because several servers need a chart's scripts to join each other.
 pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>> {
     if sizes.load.topology != TopologyKind::Standalone {
         return None;
@@ -22,17 +23,20 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     let secret = format!("{name}-password");
     let password = refer_to_password(&secret);
 
-    let mut set = manifest_fragment(sizes, name).body;
-    let server = complete_server(set.pointer("/spec/template/spec/containers/0")?.clone(), &password)?;
+    let mut stateful_set = manifest_fragment(sizes, name).body;
+    let server = complete_server(stateful_set.pointer("/spec/template/spec/containers/0")?.clone(), &password)?;
     let user = json!({"runAsNonRoot": true, "runAsUser": USER, "runAsGroup": USER, "fsGroup": USER});
     let pod = json!({"securityContext": user, "containers": [server, make_exporter(&password)]});
     let scraping = json!({"prometheus.io/scrape": "true", "prometheus.io/port": "9121"});
     let template = json!({"metadata": {"labels": labels, "annotations": scraping}, "spec": pod});
-    json_patch::merge(&mut set, &json!({"spec": {"serviceName": name, "selector": selector, "template": template}}));
+    json_patch::merge(
+        &mut stateful_set,
+        &json!({"spec": {"serviceName": name, "selector": selector, "template": template}}),
+    );
 
     let mut remarks = vec![format!("Pods of its namespace connect to {name}:6379.")];
     remarks.extend(ask_for_secret(&secret));
-    let mut documents = vec![Document::new(sizes, remarks, set)];
+    let mut documents = vec![Document::new(sizes, remarks, stateful_set)];
     let ports = json!([{"name": "redis", "port": 6379}]);
     let ingress = list_ingress_rules(&[]);
     for (version, kind, spec) in [
@@ -46,16 +50,16 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     Some(documents)
 }
 
-fn complete_server(mut server: Value, password: &Value) -> Option<Value> {
-    server.get_mut("args")?.as_array_mut()?.extend(["--requirepass", "$(REDISCLI_AUTH)"].map(Value::from));
-    // A server that loads its data is alive, but not ready.
+fn complete_server(mut container: Value, password_source: &Value) -> Option<Value> {
+    container.get_mut("args")?.as_array_mut()?.extend(["--requirepass", "$(REDISCLI_AUTH)"].map(Value::from));
+    // While a server loads its data, the liveness probe must pass and the readiness probe must fail.
     let rest = json!({
         "image": IMAGE,
-        "env": [{"name": "REDISCLI_AUTH", "valueFrom": password}],
+        "env": [{"name": "REDISCLI_AUTH", "valueFrom": password_source}],
         "ports": [{"name": "redis", "containerPort": 6379}],
         "livenessProbe": {"exec": {"command": ["redis-cli", "ping"]}, "initialDelaySeconds": 10, "timeoutSeconds": 5},
         "readinessProbe": {"exec": {"command": ["sh", "-c", "redis-cli ping | grep -q PONG"]}, "timeoutSeconds": 5},
     });
-    json_patch::merge(&mut server, &rest);
-    Some(server)
+    json_patch::merge(&mut container, &rest);
+    Some(container)
 }
