@@ -1,7 +1,7 @@
-//! Trees from the events of the parser, with the meaning that kubectl gives them.
+//! Builds JSON values from the events of the YAML parser, with the same semantics as kubectl.
 //!
-//! Of two equal keys the last counts. That holds for merged keys too: unlike the YAML specification, `<<` overrides the keys
-//! before it.
+//! If a key occurs twice, the last value wins. That also applies to merged keys: unlike in the YAML specification, `<<`
+//! overrides the keys before it.
 
 use std::collections::HashMap;
 
@@ -13,31 +13,31 @@ use super::scalar::read_scalar;
 use super::span::Position;
 use super::tree::MAX_DEPTH;
 
-/// The bytes that anchors and aliases may copy, besides `COPIES_PER_BYTE` for each byte of the text.
+/// The bytes that anchors and aliases may copy, in addition to `COPIES_PER_BYTE` for each byte of the text.
 const MAX_COPIED: usize = 16 << 20;
 const COPIES_PER_BYTE: usize = 16;
-/// The anchor id of a node without one.
+/// The anchor ID that the parser gives to a node without an anchor.
 const NO_ANCHOR: usize = 0;
 
-/// The trees of a text.
+/// The JSON values that were parsed from a YAML or JSON text.
 #[derive(Debug, Default)]
 pub(super) struct Built {
-    /// One for each document.
+    /// The root value of each document.
     pub(super) values: Vec<Value>,
     /// True if a key replaced another, by a merge or as a duplicate.
     pub(super) has_replaced_keys: bool,
-    /// Each `<<` that changes the value of a key before it, with that key.
+    /// The position of each merge key (`<<`) that changes the value of an earlier key, with the name of that key.
     pub(super) overrides: Vec<(Position, String)>,
 }
 
-/// Why a text is not YAML that kubectl reads.
+/// The reason why a text is not YAML that kubectl accepts.
 #[derive(Debug)]
 pub(super) struct BuildError {
     pub(super) at: Position,
     pub(super) message: String,
 }
 
-/// Builds the trees of a text.
+/// Parses a YAML text into one JSON value for each document.
 pub(super) fn build(text: &str) -> Result<Built, BuildError> {
     let mut options = Options::default();
     options.emit_comments = false;
@@ -53,8 +53,8 @@ pub(super) fn build(text: &str) -> Result<Built, BuildError> {
         match builder.next()? {
             (Event::StreamEnd, _) => return Ok(builder.built),
             (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
-            placed => {
-                let value = builder.node(placed, 0)?;
+            event => {
+                let value = builder.node(event, 0)?;
                 builder.built.values.push(value);
             }
         }
@@ -71,7 +71,7 @@ struct Builder<'a> {
     built: Built,
 }
 
-/// The cost of copying a tree.
+/// The size and nesting depth of a value, which an alias copies.
 #[derive(Clone, Copy)]
 struct Size {
     bytes: usize,
@@ -81,14 +81,14 @@ struct Size {
 impl<'a> Builder<'a> {
     fn next(&mut self) -> Result<Placed<'a>, BuildError> {
         match self.parser.next() {
-            Some(Ok(placed)) => Ok(placed),
+            Some(Ok(event)) => Ok(event),
             Some(Err(error)) => Err(BuildError::of_parser(&error)),
             None => Err(BuildError { at: Position::START, message: "the document ends early".to_owned() }),
         }
     }
 
-    fn node(&mut self, (event, place): Placed<'a>, depth: usize) -> Result<Value, BuildError> {
-        let at = place.start;
+    fn node(&mut self, (event, span): Placed<'a>, depth: usize) -> Result<Value, BuildError> {
+        let at = span.start;
         let (value, anchor) = match event {
             Event::Scalar(text, style, anchor, tag) => {
                 (read_scalar(text, style, tag.as_deref()).map_err(|message| BuildError::new(at, message))?, anchor)
@@ -107,8 +107,8 @@ impl<'a> Builder<'a> {
         Ok(value)
     }
 
-    fn alias(&mut self, anchor: usize, at: Marker, depth: usize) -> Result<Value, BuildError> {
-        let Some((value, size)) = self.anchors.get(&anchor).cloned() else {
+    fn alias(&mut self, anchor_id: usize, at: Marker, depth: usize) -> Result<Value, BuildError> {
+        let Some((value, size)) = self.anchors.get(&anchor_id).cloned() else {
             return Err(BuildError::new(at, "an alias to the value that contains it"));
         };
         if depth + size.depth > MAX_DEPTH {
@@ -131,7 +131,7 @@ impl<'a> Builder<'a> {
         loop {
             match self.next()? {
                 (Event::SequenceEnd, _) => break,
-                placed => items.push(self.node(placed, depth)?),
+                event => items.push(self.node(event, depth)?),
             }
         }
         items.shrink_to_fit();
@@ -169,9 +169,9 @@ impl<'a> Builder<'a> {
         Ok(Value::Object(map))
     }
 
-    fn key(&mut self, placed: Placed<'a>, depth: usize) -> Result<String, BuildError> {
-        let at = placed.1.start;
-        match self.node(placed, depth)? {
+    fn key(&mut self, event: Placed<'a>, depth: usize) -> Result<String, BuildError> {
+        let at = event.1.start;
+        match self.node(event, depth)? {
             Value::String(key) => Ok(key),
             key @ (Value::Bool(_) | Value::Number(_)) => Ok(key.to_string()),
             Value::Null => Err(BuildError::new(at, "a key is missing or null")),
@@ -179,7 +179,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Reads the value of `<<`. In a list of mappings the first wins.
+    /// Parses the value of a merge key (`<<`). If the value is a list of mappings, the first mapping with a key wins.
     fn merged_fields(&mut self, at: Marker, depth: usize) -> Result<Map<String, Value>, BuildError> {
         let value = self.next()?;
         let sources = match self.node(value, depth)? {
@@ -198,9 +198,10 @@ impl<'a> Builder<'a> {
         Ok(merged)
     }
 
-    fn note_override(&mut self, start: usize, merged: &Map<String, Value>, at: Marker) {
-        let mut before = self.fields.iter().skip(start);
-        if let Some((key, _)) = before.find(|(key, value)| merged.get(key).is_some_and(|other| other != value)) {
+    fn note_override(&mut self, first_field_index: usize, merged: &Map<String, Value>, at: Marker) {
+        let mut earlier_fields = self.fields.iter().skip(first_field_index);
+        if let Some((key, _)) = earlier_fields.find(|(key, value)| merged.get(key).is_some_and(|other| other != value))
+        {
             self.built.overrides.push((position(at), key.clone()));
         }
     }
@@ -228,10 +229,10 @@ fn measure(value: &Value) -> Size {
     let mut size = Size { bytes: size_of::<Value>() + value.as_str().map_or(0, str::len), depth: 0 };
     let items = value.as_array().into_iter().flatten().map(|item| (0, item));
     let fields = value.as_object().into_iter().flatten().map(|(key, value)| (size_of::<String>() + key.len(), value));
-    for (key_bytes, below) in items.chain(fields) {
-        let below = measure(below);
-        size.bytes += key_bytes + below.bytes;
-        size.depth = size.depth.max(below.depth + 1);
+    for (key_bytes, child) in items.chain(fields) {
+        let child = measure(child);
+        size.bytes += key_bytes + child.bytes;
+        size.depth = size.depth.max(child.depth + 1);
     }
     size
 }

@@ -1,4 +1,4 @@
-//! What is wrong with something that a user wrote, and where: the file and the span in it, and the path in the object.
+//! Errors and warnings about a user's input, with their location: the file, the span and the field path.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,42 +6,42 @@ use std::sync::Arc;
 use super::path::Path;
 use super::span::{Location, Span};
 
-/// One thing that is wrong with what a user wrote, or that its author should know.
+/// An error or warning about a user's input, with its location.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Diagnostic {
-    /// The file as it was named; nothing for an object that comes from no file.
+    /// The file name as the user gave it; `None` if the object does not come from a file.
     pub file: Option<Arc<str>>,
-    /// Where in the file, where that is known.
+    /// The position in the file; `None` if it is unknown.
     pub span: Option<Span>,
-    /// Where in the object; the root for what is in no object.
+    /// The field path in the object; the root path if the problem is not inside an object.
     pub path: Path,
-    /// What is wrong, on one line.
+    /// The description of the problem, on one line.
     pub message: String,
-    /// What to do about it.
+    /// Advice on how to correct the problem.
     pub help: Option<String>,
 }
 
 impl Diagnostic {
-    /// What is wrong with a place in an object.
+    /// Creates a diagnostic for the field at `path` in an object.
     #[must_use]
     pub fn new(path: Path, message: impl Into<String>) -> Self {
         Self { path, message: message.into(), ..Self::default() }
     }
 
-    /// What is wrong with a whole file or folder.
+    /// Creates a diagnostic for a whole file or folder.
     #[must_use]
     pub fn of_file(file: &str, message: impl Into<String>) -> Self {
         Self { file: Some(Arc::from(file)), message: message.into(), ..Self::default() }
     }
 
-    /// The same with what to do about it.
+    /// Adds advice on how to correct the problem.
     #[must_use]
     pub fn with_help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
         self
     }
 
-    /// The same with the file and the span in it.
+    /// Sets the file and the span that the diagnostic points to.
     #[must_use]
     pub fn with_location(mut self, file: &Arc<str>, span: Span) -> Self {
         self.file = Some(Arc::clone(file));
@@ -49,14 +49,14 @@ impl Diagnostic {
         self
     }
 
-    /// Writes it, with a word such as `warning: ` behind the place in the file.
-    fn write(&self, formatter: &mut fmt::Formatter<'_>, word: &str) -> fmt::Result {
+    /// Writes the diagnostic, with a label such as `warning: ` after the file location.
+    fn write(&self, formatter: &mut fmt::Formatter<'_>, label: &str) -> fmt::Result {
         match (&self.file, self.span) {
             (Some(file), Some(span)) => write!(formatter, "{}: ", Location { file: Arc::clone(file), span })?,
             (Some(file), None) => write!(formatter, "{file}: ")?,
             (None, _) => {}
         }
-        formatter.write_str(word)?;
+        formatter.write_str(label)?;
         if self.path != Path::default() {
             write!(formatter, "{}: ", self.path)?;
         }
@@ -66,7 +66,7 @@ impl Diagnostic {
 }
 
 impl fmt::Display for Diagnostic {
-    /// `file:line:column: path: message; help`, as far as each is known.
+    /// Writes `file:line:column: path: message; help`, and omits the parts that are unknown.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write(formatter, "")
     }
@@ -74,7 +74,7 @@ impl fmt::Display for Diagnostic {
 
 impl std::error::Error for Diagnostic {}
 
-/// What the author of a file should know, though nothing in it is wrong.
+/// A diagnostic that is not an error. It is displayed with the label `warning: `.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning(pub Diagnostic);
 
@@ -84,7 +84,7 @@ impl fmt::Display for Warning {
     }
 }
 
-/// Everything that is wrong with some files, one line each.
+/// All errors in a set of files, displayed one per line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Diagnostics(pub Vec<Diagnostic>);
 
@@ -109,13 +109,13 @@ mod tests {
     use crate::yaml::span::Position;
 
     #[test]
-    fn reads_as_compilers_write_it() {
+    fn formats_like_a_compiler_diagnostic() {
         let diagnostic = Diagnostic::new(Path::root("spec").key("mode"), "is empty").with_help("write a word");
         assert_eq!(diagnostic.to_string(), "spec.mode: is empty; write a word");
         let span = Span::at(Position { line: 3, column: 5, byte: 20 });
-        let placed = diagnostic.with_location(&Arc::from("a.yaml"), span);
-        assert_eq!(placed.to_string(), "a.yaml:3:5: spec.mode: is empty; write a word");
-        assert_eq!(Warning(placed).to_string(), "a.yaml:3:5: warning: spec.mode: is empty; write a word");
+        let located = diagnostic.with_location(&Arc::from("a.yaml"), span);
+        assert_eq!(located.to_string(), "a.yaml:3:5: spec.mode: is empty; write a word");
+        assert_eq!(Warning(located).to_string(), "a.yaml:3:5: warning: spec.mode: is empty; write a word");
         assert_eq!(Diagnostic::of_file("a", "is a folder").to_string(), "a: is a folder");
     }
 }

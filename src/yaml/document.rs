@@ -1,4 +1,4 @@
-//! Small files that are kept as texts, such as policies: their objects, and the spans of what is wrong with them.
+//! Parses small files such as policies into objects, and keeps the source text so that diagnostics can be located.
 
 use std::sync::Arc;
 
@@ -11,50 +11,50 @@ use super::parse::read_part;
 use super::part::{Part, split_parts};
 use super::path::Path;
 
-/// One object of a file.
+/// One object that was parsed from a file, with the source text of the file.
 #[derive(Debug)]
 pub(crate) struct Document {
     pub(crate) value: Value,
-    /// What YAML takes in another way than its author meant it.
+    /// A diagnostic for each unquoted value that starts with `!`, which YAML parses as a tag.
     pub(crate) misread: Vec<Diagnostic>,
     file: Arc<str>,
     text: Arc<str>,
     part: Part,
-    /// Where it is in its document.
+    /// The path of the object in its YAML document, such as `items[3]` in a `List`.
     above: Path,
 }
 
-/// What a file holds.
+/// The objects of a file, with the errors and notes from parsing it.
 #[derive(Debug, Default)]
 pub(crate) struct Documents {
-    /// Its objects, Lists taken apart. Documents that say nothing are left out.
+    /// The objects, with each `List` replaced by its items. Empty documents are omitted.
     pub(crate) objects: Vec<Document>,
-    /// Why documents of it can't be read.
+    /// The errors of the documents that could not be parsed.
     pub(crate) errors: Vec<Diagnostic>,
-    /// Values that are written and do not count, such as the first of two equal keys.
+    /// Notes on values that are ignored, such as the first value of a duplicate key.
     pub(crate) notes: Vec<Diagnostic>,
 }
 
-/// Reads all documents of a file; `file` is its name in diagnostics.
+/// Parses all documents of a file. `file` is the file name for diagnostics.
 pub(crate) fn read_documents(file: &str, text: &str) -> Documents {
     let (file, text): (Arc<str>, Arc<str>) = (Arc::from(file), Arc::from(text));
     let mut documents = Documents::default();
     for part in split_parts(text.as_bytes()) {
-        let read = read_part(&file, text.as_bytes(), part);
-        documents.notes.extend(read.notes);
-        if read.items.is_empty() {
-            documents.errors.extend(read.errors);
+        let parsed = read_part(&file, text.as_bytes(), part);
+        documents.notes.extend(parsed.notes);
+        if parsed.items.is_empty() {
+            documents.errors.extend(parsed.errors);
             continue;
         }
         let tags = find_tags(text.get(part.start..part.end).unwrap_or_default());
-        let meant: Vec<(Path, String)> =
+        let intended_texts: Vec<(Path, String)> =
             tags.iter().filter_map(|tag| Some((tag.path.clone(), tag.meant.clone()?))).collect();
         let misread: Vec<Diagnostic> = tags.into_iter().map(|tag| tag.placed_in(&file, part)).collect();
-        for item in read.items {
+        for item in parsed.items {
             let (file, text, above) = (Arc::clone(&file), Arc::clone(&text), item.path);
             let misread = misread.iter().filter_map(|diagnostic| diagnostic.below(&above)).collect();
             let mut document = Document { value: item.value, misread, file, text, part, above };
-            document.take_as_meant(&meant);
+            document.take_as_meant(&intended_texts);
             documents.objects.push(document);
         }
     }
@@ -62,9 +62,9 @@ pub(crate) fn read_documents(file: &str, text: &str) -> Documents {
 }
 
 impl Document {
-    /// Puts the texts that were meant where YAML left them out.
-    fn take_as_meant(&mut self, meant: &[(Path, String)]) {
-        for (path, text) in meant {
+    /// Replaces each value that YAML parsed as a tag with the text that the author intended, such as `!has(x)`.
+    fn take_as_meant(&mut self, intended_texts: &[(Path, String)]) {
+        for (path, text) in intended_texts {
             let Some(path) = path.below(&self.above) else { continue };
             if let Some(value) = path.find_mut(&mut self.value) {
                 *value = text.as_str().into();
@@ -72,10 +72,11 @@ impl Document {
         }
     }
 
-    /// Diagnostics with the file and their spans, in the order of the file.
+    /// Adds the file and the span to each diagnostic that has no span, and sorts the diagnostics by line.
     pub(crate) fn with_spans(&self, mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
-        let wanted: Vec<Wanted> = diagnostics.iter().map(|one| Wanted::new(&self.above, &one.path)).collect();
-        let spans = find_spans(self.text.as_bytes(), self.part, &wanted);
+        let queries: Vec<Wanted> =
+            diagnostics.iter().map(|diagnostic| Wanted::new(&self.above, &diagnostic.path)).collect();
+        let spans = find_spans(self.text.as_bytes(), self.part, &queries);
         for (diagnostic, span) in diagnostics.iter_mut().zip(spans) {
             if diagnostic.span.is_none() {
                 (diagnostic.file, diagnostic.span) = (Some(Arc::clone(&self.file)), Some(span));
@@ -87,9 +88,9 @@ impl Document {
 }
 
 impl Diagnostic {
-    /// The same as seen from an object at `above`; `None` if it is elsewhere.
-    fn below(&self, above: &Path) -> Option<Self> {
-        let path = self.path.below(above)?;
+    /// Returns the diagnostic with its path relative to `object_path`; `None` if the path is outside that object.
+    fn below(&self, object_path: &Path) -> Option<Self> {
+        let path = self.path.below(object_path)?;
         Some(Self { path, ..self.clone() })
     }
 }
@@ -98,16 +99,16 @@ impl Diagnostic {
 mod tests {
     use super::*;
 
-    /// The only object of a text.
-    fn only(text: &str) -> Document {
+    /// Parses a text that must contain exactly one object.
+    fn parse_single_object(text: &str) -> Document {
         let mut documents = read_documents("x.yaml", text);
         assert_eq!(documents.errors, []);
         assert_eq!(documents.objects.len(), 1);
         documents.objects.remove(0)
     }
 
-    /// Where a path is written, as `line:column-line:column`.
-    fn span(document: &Document, path: &Path) -> String {
+    /// Returns the span of the field at `path`, as `line:column-line:column`.
+    fn format_span(document: &Document, path: &Path) -> String {
         let placed = document.with_spans(vec![Diagnostic::new(path.clone(), "")]);
         let span = placed[0].span.unwrap();
         format!("{}:{}-{}:{}", span.start.line, span.start.column, span.end.line, span.end.column)
@@ -121,18 +122,18 @@ mod tests {
         let first = &documents[0];
         assert_eq!(first.value, serde_json::json!({"a": 1, "b": {"c": ["x", "z"], "d": {"e": null, "f": true}}}));
         let b = Path::root("b");
-        assert_eq!(span(first, &b), "2:1-5:24");
-        assert_eq!(span(first, &b.key("c")), "3:3-4:7");
-        assert_eq!(span(first, &b.key("c").index(1)), "4:5-4:6");
-        assert_eq!(span(first, &b.key("d").key("f")), "5:19-5:23");
-        assert_eq!(span(first, &b.key("d").key("absent")), "5:3-5:24", "the nearest place above");
-        assert_eq!(span(&documents[1], &Path::root("g")), "8:4-8:7");
+        assert_eq!(format_span(first, &b), "2:1-5:24");
+        assert_eq!(format_span(first, &b.key("c")), "3:3-4:7");
+        assert_eq!(format_span(first, &b.key("c").index(1)), "4:5-4:6");
+        assert_eq!(format_span(first, &b.key("d").key("f")), "5:19-5:23");
+        assert_eq!(format_span(first, &b.key("d").key("absent")), "5:3-5:24", "the nearest place above");
+        assert_eq!(format_span(&documents[1], &Path::root("g")), "8:4-8:7");
         let placed = documents[1].with_spans(vec![Diagnostic::new(Path::root("g"), "")]);
         let span = placed[0].span.unwrap();
         assert_eq!(text.get(span.start.byte..span.end.byte), Some("0.5"));
     }
 
-    /// What can't be read, or is read in another way, as it is printed.
+    /// Asserts the printed errors, notes and tag diagnostics of `text`.
     #[track_caller]
     fn assert_diagnostics(text: &str, expected: &[&str]) {
         let documents = read_documents("x.yaml", text);
@@ -171,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_yaml_reads_as_a_tag_is_reported_and_kept() {
+    fn reports_and_restores_text_that_yaml_parses_as_a_tag() {
         for (text, column, meant) in [
             ("a:\n- expression: !has(x.y) # none\n", 15, "!has(x.y)"),
             ("a:\n- expression: !x.y == 3\n", 15, "!x.y == 3"),
@@ -182,47 +183,47 @@ mod tests {
                  the expression in quotes, or write it as a block after `|`"
             );
             assert_diagnostics(text, &[&expected]);
-            assert_eq!(only(text).value["a"][0]["expression"], meant);
+            assert_eq!(parse_single_object(text).value["a"][0]["expression"], meant);
         }
-        assert_diagnostics("a: \"!x\"\nb: !!str 3\nc: '!x: y'\n", &[]); // Quoted texts and tags of YAML's own.
+        assert_diagnostics("a: \"!x\"\nb: !!str 3\nc: '!x: y'\n", &[]); // Quoted strings and standard tags are fine.
     }
 
-    /// The position of `mark` in the text of `b.a`.
+    /// Asserts the `line:column` at which the word `mark` in the string `b.a` is located.
     #[track_caller]
-    fn found_at(text: &str, expected: &str) {
-        let document = only(text);
+    fn assert_located_at(text: &str, expected: &str) {
+        let document = parse_single_object(text);
         let value = document.value["b"]["a"].as_str().unwrap();
         let before = value.split("mark").next().unwrap().chars().count();
-        let found = span(&document, &Path::root("b").key("a").character(before));
+        let found = format_span(&document, &Path::root("b").key("a").character(before));
         assert_eq!(found.split('-').next(), Some(expected), "{text}");
     }
 
     #[test]
-    fn a_place_in_a_text_has_its_position_in_the_file() {
-        found_at("b:\n  a: |\n    one\n\n    two mark\n", "5:9");
-        found_at("b:\n  a: |\n    one\n    mark\n", "4:5");
-        found_at("b:\n  a: >-\n    one\n    two mark\n  c: 1\n", "4:9");
-        found_at("b:\n  a: one\n    two\n    mark\n", "4:5");
-        found_at("b:\n  a: \"one\\n two\\n \\\"mark\"\n  c: 1\n", "2:21");
-        found_at("b:\n  a: 'it''s\n    mark'\n", "3:5");
-        found_at("b: {c: 1, a: mark}\n", "1:14");
+    fn locates_a_character_of_a_string_in_every_scalar_style() {
+        assert_located_at("b:\n  a: |\n    one\n\n    two mark\n", "5:9");
+        assert_located_at("b:\n  a: |\n    one\n    mark\n", "4:5");
+        assert_located_at("b:\n  a: >-\n    one\n    two mark\n  c: 1\n", "4:9");
+        assert_located_at("b:\n  a: one\n    two\n    mark\n", "4:5");
+        assert_located_at("b:\n  a: \"one\\n two\\n \\\"mark\"\n  c: 1\n", "2:21");
+        assert_located_at("b:\n  a: 'it''s\n    mark'\n", "3:5");
+        assert_located_at("b: {c: 1, a: mark}\n", "1:14");
     }
 
     #[test]
-    fn lists_are_taken_apart() {
+    fn splits_lists_into_their_items() {
         let text = "apiVersion: v1\nkind: List\nitems:\n- kind: A\n- kind: B\n  spec: {c: !d}\n";
         let objects = read_documents("x.yaml", text).objects;
         assert_eq!(objects.len(), 2);
         assert_eq!(objects[1].value["kind"], "B");
-        assert_eq!(span(&objects[1], &Path::root("spec").key("c")).split(':').next(), Some("6"));
+        assert_eq!(format_span(&objects[1], &Path::root("spec").key("c")).split(':').next(), Some("6"));
         assert_eq!(objects[1].misread[0].path.to_string(), "spec.c");
         assert!(objects[0].misread.is_empty());
-        let typed = only("apiVersion: g/v1\nkind: AList\nitems: [{spec: 1}]\n");
+        let typed = parse_single_object("apiVersion: g/v1\nkind: AList\nitems: [{spec: 1}]\n");
         assert_eq!(typed.value, serde_json::json!({"spec": 1, "kind": "A", "apiVersion": "g/v1"}));
     }
 
     #[test]
-    fn what_yaml_does_not_take_is_reported_in_the_words_of_its_author() {
+    fn explains_syntax_errors_in_plain_language() {
         let first_error = |text: &str| read_documents("x.yaml", text).errors[0].to_string();
         let quote = "put the expression in quotes, or write it as a block after `|`";
         assert!(first_error("a:\n- expression: x ? y : z\n").ends_with(quote));
@@ -247,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_document_hides_no_other() {
+    fn parses_the_documents_after_an_invalid_one() {
         let documents = read_documents("x.yaml", "a: [\n---\nb: 1\n");
         assert_eq!((documents.errors.len(), documents.objects.len()), (1, 1));
     }

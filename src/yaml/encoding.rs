@@ -1,4 +1,5 @@
-//! The encodings that kubectl reads: UTF-8, UTF-16 with a byte order mark, and UTF-8 with stray bytes of a Western code page.
+//! Decodes and encodes files in the encodings that kubectl reads: UTF-8, UTF-16 with a byte order mark, and UTF-8 with
+//! stray bytes of a Western code page.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,16 +13,16 @@ pub(crate) enum Encoding {
     Utf8,
     /// UTF-8 after a byte order mark.
     Utf8Bom,
-    /// PowerShell's `>` writes this.
+    /// Little-endian UTF-16, which PowerShell's `>` writes.
     Utf16Le,
     Utf16Be,
-    /// One byte a character, as in Windows-1252.
+    /// One byte per character, as in Windows-1252.
     Latin1,
-    /// UTF-8 with invalid bytes, which are read as U+FFFD. It can't be written back.
+    /// UTF-8 with invalid bytes, which are read as U+FFFD. Such a file can't be written back.
     Mixed,
 }
 
-/// Why bytes are not a text.
+/// The reason why the bytes of a file can't be decoded as text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum DecodeError {
     #[error("is UTF-32, which kubectl does not read; save it as UTF-8")]
@@ -36,7 +37,8 @@ pub(crate) enum DecodeError {
     Binary,
 }
 
-/// The characters of Windows-1252 from 0x80 to 0x9F. Its five unused bytes get private characters, as YAML takes no controls.
+/// The characters of Windows-1252 from 0x80 to 0x9F. The five unused bytes map to private-use characters, because YAML
+/// does not allow control characters.
 const WINDOWS: [char; 32] = [
     '€', '\u{F781}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{F78D}', 'Ž', '\u{F78F}', '\u{F790}',
     '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{F79D}', 'ž', 'Ÿ',
@@ -64,7 +66,7 @@ pub(crate) fn decode(mut bytes: Vec<u8>) -> Result<(String, Encoding), DecodeErr
     }
 }
 
-/// Encodes a text as [`decode`] found it; `None` if the encoding can't hold it.
+/// Encodes a text in the encoding that [`decode_file`] detected; `None` if the encoding can't represent the text.
 pub(crate) fn encode(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
     let units = std::iter::once(0xFEFF).chain(text.encode_utf16());
     match encoding {
@@ -77,7 +79,7 @@ pub(crate) fn encode(text: &str, encoding: Encoding) -> Option<Vec<u8>> {
     }
 }
 
-/// Warns of the first byte outside a comment that is not UTF-8: kubectl changes that value without a word.
+/// Returns a warning for the first byte outside a comment that is not UTF-8, because kubectl silently replaces it.
 pub(crate) fn find_replaced_bytes(file: &str, text: &str, encoding: Encoding) -> Option<Diagnostic> {
     if !matches!(encoding, Encoding::Latin1 | Encoding::Mixed) {
         return None;
@@ -85,9 +87,9 @@ pub(crate) fn find_replaced_bytes(file: &str, text: &str, encoding: Encoding) ->
     let mut start = Position::START;
     for line in text.split_inclusive('\n') {
         let code = if line.starts_with('#') { "" } else { line.split(" #").next().unwrap_or_default() };
-        let found =
+        let invalid_offset =
             code.find(|letter: char| letter == '\u{FFFD}' || (encoding == Encoding::Latin1 && !letter.is_ascii()));
-        if let Some(before) = found.and_then(|at| code.get(..at)) {
+        if let Some(before) = invalid_offset.and_then(|at| code.get(..at)) {
             let note = Diagnostic::of_file(file, "this character is not UTF-8, so kubectl replaces it with U+FFFD");
             let span = Span::at(start.after(before));
             return Some(note.with_help("save the file as UTF-8").with_location(&Arc::from(file), span));
@@ -97,10 +99,10 @@ pub(crate) fn find_replaced_bytes(file: &str, text: &str, encoding: Encoding) ->
     None
 }
 
-fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
+fn decode_utf16(bytes: &[u8], to_code_unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     let mut text = String::with_capacity(pairs.len());
-    for character in char::decode_utf16(pairs.iter().copied().map(unit)) {
+    for character in char::decode_utf16(pairs.iter().copied().map(to_code_unit)) {
         match character {
             Ok(character) => text.push(character),
             Err(_) => return Err(DecodeError::BrokenUtf16(text.split('\n').count())),
@@ -109,7 +111,6 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Decode
     if rest.is_empty() { Ok(text) } else { Err(DecodeError::BrokenUtf16(text.split('\n').count())) }
 }
 
-/// Decodes bytes that are not valid UTF-8.
 fn decode_invalid(bytes: &[u8]) -> Result<(String, Encoding), DecodeError> {
     if bytes.contains(&0) {
         return Err(DecodeError::Binary);
@@ -149,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_encoding_gives_the_same_text_and_the_same_bytes_back() {
+    fn round_trips_every_encoding() {
         let text = "# Größe – 1 €\r\na: b\n";
         for encoding in [Encoding::Utf8, Encoding::Utf8Bom, Encoding::Utf16Le, Encoding::Utf16Be, Encoding::Latin1] {
             let bytes = encode(text, encoding).unwrap();
@@ -168,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_named() {
+    fn reports_unsupported_encodings() {
         assert_eq!(decode(b"a\0:\0".to_vec()), Err(DecodeError::Utf16WithoutMark));
         assert_eq!(decode(b"\xFF\xFE\0\0a\0\0\0".to_vec()), Err(DecodeError::Utf32));
         assert_eq!(decode(b"\xFF\xFEa\0\n\0b".to_vec()), Err(DecodeError::BrokenUtf16(2)));

@@ -1,21 +1,21 @@
-//! The events of a document with their places, as the parser gives them. JSON is YAML here.
+//! Reads the YAML parser's events with their source spans. JSON is parsed as YAML here.
 
 use serde_saphyr::granit_parser::{Event, Marker, Options, Parser, Span as Place};
 
 use super::span::Position;
 
-/// An event, and the piece of text that it stands for.
+/// A parser event with its span in the source text.
 pub(crate) type Placed<'a> = (Event<'a>, Place);
 
-/// The events of one document, one after the other. Whatever can't be read ends them.
+/// A reader of the parser events of one document. A syntax error ends the events.
 pub(crate) struct Events<'a> {
     events: Box<dyn Iterator<Item = Placed<'a>> + 'a>,
-    /// Where the last event that is written ends, in bytes.
+    /// The byte offset at which the last event with a non-empty span ends.
     end: usize,
 }
 
 impl<'a> Events<'a> {
-    /// The events of a text; nothing is read yet.
+    /// Creates a reader for `text`. Parsing is lazy.
     pub(crate) fn of(text: &'a str) -> Self {
         let mut options = Options::default();
         options.emit_comments = false;
@@ -23,31 +23,31 @@ impl<'a> Events<'a> {
         Self { events: Box::new(parser.map_while(Result::ok)), end: 0 }
     }
 
-    /// The first node.
+    /// Skips the start of the stream and of the document, and returns the first event of the root node.
     pub(crate) fn first(&mut self) -> Option<Placed<'a>> {
         loop {
-            let placed = self.read()?;
-            if !matches!(placed.0, Event::StreamStart | Event::DocumentStart(..)) {
-                return Some(placed);
+            let event = self.read()?;
+            if !matches!(event.0, Event::StreamStart | Event::DocumentStart(..)) {
+                return Some(event);
             }
         }
     }
 
-    /// The next event.
+    /// Returns the next event; `None` at the end of the text or at a syntax error.
     pub(crate) fn read(&mut self) -> Option<Placed<'a>> {
-        let placed = self.events.next()?;
-        if let Some(range) = placed.1.byte_range().filter(|range| !range.is_empty()) {
+        let event = self.events.next()?;
+        if let Some(range) = event.1.byte_range().filter(|range| !range.is_empty()) {
             self.end = range.end;
         }
-        Some(placed)
+        Some(event)
     }
 
-    /// Where what was read last ends, in bytes.
+    /// Returns the byte offset at which the text that was read so far ends.
     pub(crate) fn end(&self) -> usize {
         self.end
     }
 
-    /// Passes over the rest of a mapping or sequence that has started.
+    /// Skips the rest of the current mapping or sequence; `None` at a syntax error.
     pub(crate) fn skip(&mut self) -> Option<()> {
         let mut depth = 1;
         while depth > 0 {
@@ -61,7 +61,7 @@ impl<'a> Events<'a> {
     }
 }
 
-/// Where an event starts in its text.
+/// Converts a marker of the parser to a `Position`, whose line and column count from 1.
 pub(crate) fn position(marker: Marker) -> Position {
     Position {
         line: marker.line().max(1),

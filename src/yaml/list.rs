@@ -1,7 +1,8 @@
-//! Finds the items of Lists without parsing them, so that each can be read by itself.
+//! Finds the items of Kubernetes `List` documents without parsing them, so that each item can be parsed separately.
 //!
-//! The scan only guesses. The parser confirms the *outline*, which is the text with one marker in place of each List's items.
-//! An item that was cut wrongly, or that needs another's anchor, fails to parse, and the caller then reads the whole text.
+//! The scan is a heuristic. The parser verifies the *outline*, which is the text with one placeholder instead of each
+//! `List`'s items. An item that was split wrongly, or that uses an anchor of another item, fails to parse, and the
+//! caller then parses the whole text.
 
 use std::sync::Arc;
 
@@ -13,33 +14,35 @@ use super::part::{Part, split_parts};
 use super::path::Path;
 use super::span::Position;
 
-/// A text with more bytes around its items holds something besides Lists.
+/// The most bytes outside the items. A text with more is assumed to contain other objects besides `List`s.
 const MAX_OUTLINE: usize = 64 << 10;
 const JSON_KEY: &[u8] = b"\"items\":";
 
 /// A document of the kind `List`.
 #[derive(Debug, Default)]
 pub(crate) struct ScannedList {
-    /// The line on which its part begins.
+    /// The line of the file on which the document begins.
     pub(crate) line: usize,
-    /// Its first line that says something.
+    /// The first line of the document that is not blank, a comment or a `---` marker.
     pub(crate) first_line: usize,
     pub(crate) items: Vec<ItemRange>,
-    /// The place of each object in the text of its item: one that begins with a dash is a sequence.
+    /// The path of the object within an item's text: `[0]` in YAML, where the dash makes the text a sequence, and the
+    /// root in JSON.
     pub(crate) item_path: Path,
-    /// The lines of the file above it that the outline lacks.
+    /// The number of lines above this `List` that belong to the items of earlier `List`s, and so are not in the
+    /// outline.
     hidden_lines: usize,
 }
 
-/// The text of one item.
+/// The range of one `List` item in the file.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ItemRange {
     pub(crate) start: Position,
-    /// In bytes; it does not belong to the item.
+    /// The byte offset of the item's end, exclusive.
     pub(crate) end: usize,
 }
 
-/// Scans a text that may be too large to hold.
+/// A scanner that finds the items of `List`s line by line, because the text may be too large to keep in memory.
 pub(crate) struct ListScanner {
     at: Position,
     state: State,
@@ -50,9 +53,9 @@ pub(crate) struct ListScanner {
 #[derive(Clone, Copy)]
 enum State {
     Outline,
-    /// In a block sequence, with the indentation of its dashes once that is known.
+    /// Inside a YAML block sequence, with the indentation of its dashes once that is known.
     Block(Option<usize>),
-    /// In a JSON array, after its `[` or a comma.
+    /// Inside a JSON array, after the `[` or a comma.
     BeforeObject,
     InObject(Nesting),
     AfterObject,
@@ -66,12 +69,12 @@ struct Nesting {
 }
 
 impl ListScanner {
-    /// Begins at the start of a line.
-    pub(crate) fn new(at: Position) -> Self {
-        Self { at, state: State::Outline, outline: Vec::new(), lists: Vec::new() }
+    /// Creates a scanner at `start`, which must be the start of a line.
+    pub(crate) fn new(start: Position) -> Self {
+        Self { at: start, state: State::Outline, outline: Vec::new(), lists: Vec::new() }
     }
 
-    /// Takes the next line, or the next piece of a long one. Returns `None` if the text is not only Lists.
+    /// Scans the next line, or the next piece of a long line. Returns `None` if the text has anything but `List`s.
     pub(crate) fn add(&mut self, mut line: &[u8]) -> Option<()> {
         while !line.is_empty() {
             let length = match self.state {
@@ -87,16 +90,17 @@ impl ListScanner {
         Some(())
     }
 
-    /// Returns the Lists, if the parser finds each of their markers and nothing else.
+    /// Returns the `List`s; `None` unless parsing the text around the items gives exactly one placeholder for each
+    /// `List`.
     pub(crate) fn finish(mut self) -> Option<Vec<ScannedList>> {
         let (mut confirmed, mut end) = (0, 0);
         for part in split_parts(&self.outline) {
-            let read = read_part(&Arc::from(""), &self.outline, part);
-            if part.start != end || !read.errors.is_empty() || !read.notes.is_empty() {
+            let parsed = read_part(&Arc::from(""), &self.outline, part);
+            if part.start != end || !parsed.errors.is_empty() || !parsed.notes.is_empty() {
                 return None;
             }
             end = part.end;
-            match read.items.as_slice() {
+            match parsed.items.as_slice() {
                 [] => continue,
                 [item] if item.value == marker(confirmed) && item.path == Path::root("items").index(0) => {}
                 _ => return None,
@@ -109,7 +113,8 @@ impl ListScanner {
         (confirmed == self.lists.len()).then_some(self.lists)
     }
 
-    /// Returns how many bytes it has taken, as the other steps do.
+    /// Scans text outside the items. Returns the number of bytes consumed, like the other `scan_` methods for one
+    /// state.
     fn scan_outline(&mut self, line: &[u8]) -> Option<usize> {
         let array = find_array(line);
         let taken = line.get(..array.unwrap_or(line.len()))?;
@@ -128,28 +133,28 @@ impl ListScanner {
         Some(taken.len())
     }
 
-    fn begin_list(&mut self, heading: &[u8], marker: &str, item_path: Path) -> Option<()> {
+    fn begin_list(&mut self, heading: &[u8], placeholder: &str, item_path: Path) -> Option<()> {
         let hidden_lines = self.at.line.checked_sub(1 + memchr::memchr_iter(b'\n', &self.outline).count())?;
         self.lists.push(ScannedList { item_path, hidden_lines, ..ScannedList::default() });
         self.outline.extend(heading);
-        self.outline.extend(marker.as_bytes());
+        self.outline.extend(placeholder.as_bytes());
         Some(())
     }
 
-    fn scan_block(&mut self, line: &[u8], dashes: Option<usize>) -> Option<usize> {
+    fn scan_block(&mut self, line: &[u8], dash_indent: Option<usize>) -> Option<usize> {
         let content = line.trim_ascii_start();
         let indent = line.len() - content.len();
-        let is_below = dashes.is_some_and(|dashes| indent > dashes);
+        let is_below = dash_indent.is_some_and(|dash_indent| indent > dash_indent);
         match content {
             _ if is_below || self.at.column > 1 => {}
             [] | [b'#', ..] => {}
-            [b'-', b' ' | b'\r' | b'\n', ..] if dashes.is_none_or(|dashes| dashes == indent) => {
+            [b'-', b' ' | b'\r' | b'\n', ..] if dash_indent.is_none_or(|dash_indent| dash_indent == indent) => {
                 self.state = State::Block(Some(indent));
                 self.begin_item();
             }
             _ => {
                 self.state = State::Outline;
-                return (dashes.is_some() && indent == 0).then_some(0);
+                return (dash_indent.is_some() && indent == 0).then_some(0);
             }
         }
         self.extend_item(line.len());
@@ -190,9 +195,9 @@ impl ListScanner {
         }
     }
 
-    fn extend_item(&mut self, length: usize) {
+    fn extend_item(&mut self, added_bytes: usize) {
         if let Some(item) = self.lists.last_mut().and_then(|list| list.items.last_mut()) {
-            item.end += length;
+            item.end += added_bytes;
         }
     }
 
@@ -202,14 +207,14 @@ impl ListScanner {
             self.at.line += 1;
             self.at.column = 1;
         } else {
-            // A piece may end inside a character, so only first bytes count.
+            // A piece of a line may end inside a UTF-8 character, so only the first byte of each character is counted.
             self.at.column += scanned.iter().filter(|byte| !(0x80..0xC0).contains(*byte)).count();
         }
     }
 }
 
 impl Nesting {
-    /// Returns the length up to the brace that closes the object, if that is in this line.
+    /// Returns the length of `line` up to and including the object's closing brace; `None` if the object continues.
     fn find_end(&mut self, line: &[u8]) -> Option<usize> {
         for (index, byte) in line.iter().enumerate() {
             match byte {
@@ -227,15 +232,16 @@ impl Nesting {
     }
 }
 
-/// Returns the length of a line up to the `[` of a JSON List.
+/// Returns the length of `line` up to and including the `[` of `"items": [`; `None` if the line has no such array.
 fn find_array(line: &[u8]) -> Option<usize> {
     let value = line.get(memmem::find(line, JSON_KEY)? + JSON_KEY.len()..)?;
     Some(line.len() - value.trim_ascii_start().strip_prefix(b"[")?.len())
 }
 
-/// A `PodList` would give it a kind. Such a list is thus refused, as it must be: its items are incomplete.
-fn marker(number: usize) -> Value {
-    json!({"plimsoll.dev/list": number})
+/// Returns the item that stands in for a `List`'s items. A typed list such as `PodList` adds a `kind` to this item and
+/// so fails the comparison, which is intended: the items of a typed list are incomplete on their own.
+fn marker(list_index: usize) -> Value {
+    json!({"plimsoll.dev/list": list_index})
 }
 
 #[cfg(test)]
@@ -252,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn items_end_only_at_their_own_level() {
+    fn does_not_split_items_at_nested_lists() {
         let items = ["- a: |\n    - b\n\n# c\n  d:\n  - e\n", "-\n  f: 1\n"];
         assert_eq!(scan(&format!("apiVersion: v1\nitems:\n{}kind: List\n", items.concat())).unwrap(), items);
         let items = [r#"{"a": "}\"\\", "items": [{}]}"#, "{\n}"];

@@ -1,5 +1,5 @@
-//! From a place in an object to the span in its file. The text is read again, and only where somebody asks: one pass over
-//! a document finds all places that are wanted in it, so that no span is kept for what is right.
+//! Finds the source span of a field of an object. The document is parsed again on demand, and one pass finds all
+//! requested fields, so that no spans are stored for valid input.
 
 use std::collections::BTreeMap;
 
@@ -11,33 +11,34 @@ use super::path::{Path, Segment};
 use super::span::{Position, Span};
 use super::text::position_in_text;
 
-/// A place whose span is wanted.
+/// A request for the source span of one field.
 #[derive(Debug, Clone)]
 pub(crate) struct Wanted {
     /// The keys and indices from the root of the document.
     pub(crate) keys: Vec<String>,
-    /// The position in the text at that place.
+    /// The part of the field's value to locate.
     pub(crate) inside: Inside,
 }
 
-/// A place inside a text.
+/// The part of a scalar whose span is requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Inside {
-    /// The whole of it.
+    /// The whole value.
     Whole,
-    /// A line of it, from 1, and maybe a column, from 1: found in a literal block (`|`), which keeps its lines.
+    /// A line and optionally a column, both from 1. They are located only in a literal block (`|`), which keeps its
+    /// lines.
     Line(usize, Option<usize>),
-    /// So many characters from its start.
+    /// The position this many characters after the start of the string.
     Character(usize),
-    /// A value that is written there on one line, so that another may be written in its place. Where none is (an alias, a
-    /// merged key, a block), or others share it by its anchor, the span has no length.
+    /// The value itself, if it is written on one line and so can be replaced in place. The span is empty for an alias,
+    /// a merged key, a block, or a value that is shared through an anchor.
     Value,
 }
 
 impl Wanted {
-    /// A place in an object at `above` in its document.
-    pub(crate) fn new(above: &Path, path: &Path) -> Self {
-        let mut keys = above.keys();
+    /// Creates a query for the field at `path` in the object that is at `object_path` in its document.
+    pub(crate) fn new(object_path: &Path, path: &Path) -> Self {
+        let mut keys = object_path.keys();
         keys.extend(path.keys());
         let inside = match path.segments().last() {
             Some(Segment::Character(characters)) => Inside::Character(*characters),
@@ -47,67 +48,68 @@ impl Wanted {
     }
 }
 
-/// The spans of places in one document of a file, in the order of the question. A place that is not written has the span of
-/// the nearest thing around it.
-pub(crate) fn find_spans(bytes: &[u8], part: Part, wanted: &[Wanted]) -> Vec<Span> {
-    let text = std::str::from_utf8(part.slice(bytes)).unwrap_or_default();
+/// Returns the span of each query in one document of a file, in the order of `queries`. A field that is not in the text
+/// gets the span of its nearest ancestor.
+pub(crate) fn find_spans(file_bytes: &[u8], part: Part, queries: &[Wanted]) -> Vec<Span> {
+    let text = std::str::from_utf8(part.slice(file_bytes)).unwrap_or_default();
     let mut root = Node::default();
-    for place in wanted {
+    for query in queries {
         let mut node = &mut root;
-        for key in &place.keys {
+        for key in &query.keys {
             node = node.below.entry(key.clone()).or_default();
         }
-        node.keeps_text |= matches!(place.inside, Inside::Character(_));
+        node.keeps_text |= matches!(query.inside, Inside::Character(_));
     }
     search(text, &mut root);
-    wanted.iter().map(|place| root.span_of(text, place).moved_to(part.position())).collect()
+    queries.iter().map(|query| root.span_of(text, query).moved_to(part.position())).collect()
 }
 
-/// The places that are wanted, as a tree of keys.
+/// A node in the tree of the keys whose spans are requested.
 #[derive(Default)]
 struct Node {
     found: Option<Found>,
-    /// Whether `Found` has to keep the text.
+    /// True if the scalar's text must be kept, because a query asks for a character in it.
     keeps_text: bool,
     below: BTreeMap<String, Node>,
 }
 
-/// Where something is written.
+/// The location of a YAML node in the source text.
 struct Found {
-    /// Where it is shown: a scalar itself, all else with its key.
+    /// The position to show to the user: the value itself for a scalar, and the key for any other node.
     start: Position,
-    /// In bytes.
+    /// The byte offset at which the node ends.
     end: usize,
-    /// Of a scalar: where its text starts, and how it is written.
+    /// The start and the style of a scalar's text; `None` for other nodes.
     scalar: Option<(Position, ScalarStyle)>,
-    /// The text of a scalar, where a place in it is wanted.
+    /// The text of a scalar, if a query asks for a character in it.
     text: Option<String>,
-    /// Whether it has an anchor, so that it may appear elsewhere as well.
+    /// True if the node has an anchor, so that its value may also appear elsewhere.
     is_anchored: bool,
 }
 
 impl Node {
     fn forget_below(&mut self) {
-        for below in self.below.values_mut() {
-            if below.found.take().is_some() {
-                below.forget_below();
+        for child in self.below.values_mut() {
+            if child.found.take().is_some() {
+                child.forget_below();
             }
         }
     }
 
-    fn span_of(&self, text: &str, wanted: &Wanted) -> Span {
-        if wanted.inside == Inside::Value {
-            return self.value_span(text, &wanted.keys).unwrap_or(Span::at(Position::START));
+    fn span_of(&self, text: &str, query: &Wanted) -> Span {
+        if query.inside == Inside::Value {
+            return self.value_span(text, &query.keys).unwrap_or(Span::at(Position::START));
         }
         let Some(mut nearest) = self.found.as_ref() else { return Span::at(Position::START) };
         let mut node = self;
-        for key in &wanted.keys {
-            let below = node.below.get(key).and_then(|below| Some((below, below.found.as_ref()?)));
-            // A node around a place is not a text that could contain it.
-            let Some((below, found)) = below else { return nearest.span(text) };
-            (node, nearest) = (below, found);
+        for key in &query.keys {
+            let child = node.below.get(key).and_then(|child| Some((child, child.found.as_ref()?)));
+            // The field is missing, so use the whole span of its ancestor: a position inside a scalar does not apply
+            // there.
+            let Some((child, found)) = child else { return nearest.span(text) };
+            (node, nearest) = (child, found);
         }
-        nearest.span_inside(text, wanted.inside).unwrap_or_else(|| nearest.span(text))
+        nearest.span_inside(text, query.inside).unwrap_or_else(|| nearest.span(text))
     }
 
     fn value_span(&self, text: &str, keys: &[String]) -> Option<Span> {
@@ -148,8 +150,8 @@ impl Found {
     }
 }
 
-/// The first line of a literal block and its indentation. The parser names its first line that is not blank: above it
-/// come blank ones, which count, and the line with the `|`.
+/// Returns the start of the first line of a literal block (`|`), and the block's indentation. The parser reports the
+/// first line that is not blank, but the blank lines between the `|` and that line are part of the block too.
 fn block_start(text: &str, block: Position) -> Option<(Position, usize)> {
     let byte = text.get(..block.byte)?.rfind('\n').map_or(0, |end| end + 1);
     let indent = text.get(byte..)?.bytes().take_while(|byte| *byte == b' ').count();
@@ -160,7 +162,8 @@ fn block_start(text: &str, block: Position) -> Option<(Position, usize)> {
     Some((first, indent))
 }
 
-/// Finds what is wanted in a text. Whatever can't be read ends the search; what was found by then stays.
+/// Records the location of each node of the query tree `root`. A syntax error ends the search, and the locations found
+/// before it are kept.
 fn search(text: &str, root: &mut Node) {
     let mut events = Events::of(text);
     if let Some(first) = events.first() {
@@ -169,10 +172,10 @@ fn search(text: &str, root: &mut Node) {
     }
 }
 
-/// Reads the node that starts with an event; `None` at the end of what can be read.
-fn read_node(events: &mut Events, (event, place): &Placed, start: Position, wanted: Option<&mut Node>) -> Option<()> {
+/// Reads the node that starts with `event`, and records its location in `query`. Returns `None` at a syntax error.
+fn read_node(events: &mut Events, (event, span): &Placed, start: Position, query: Option<&mut Node>) -> Option<()> {
     let is_collection = matches!(event, Event::MappingStart(..) | Event::SequenceStart(..));
-    let Some(wanted) = wanted else { return if is_collection { events.skip() } else { Some(()) } };
+    let Some(query) = query else { return if is_collection { events.skip() } else { Some(()) } };
     let is_anchored = match event {
         Event::Scalar(_, _, anchor, _) | Event::MappingStart(_, anchor, _) | Event::SequenceStart(_, anchor, _) => {
             *anchor > 0
@@ -181,38 +184,38 @@ fn read_node(events: &mut Events, (event, place): &Placed, start: Position, want
     };
     let mut found = Found { start, end: events.end().max(start.byte), scalar: None, text: None, is_anchored };
     if let Event::Scalar(text, style, ..) = event {
-        // An empty block has no line to be found in.
-        found.scalar = (!text.is_empty()).then(|| (position(place.start), *style));
-        found.text = wanted.keeps_text.then(|| text.clone().into_owned());
+        // An empty block scalar has no line in which a position could be located.
+        found.scalar = (!text.is_empty()).then(|| (position(span.start), *style));
+        found.text = query.keeps_text.then(|| text.clone().into_owned());
     }
-    if wanted.found.replace(found).is_some() {
-        wanted.forget_below(); // A duplicate key replaces the whole value.
+    if query.found.replace(found).is_some() {
+        query.forget_below(); // A duplicate key replaces the whole value.
     }
     match event {
-        Event::MappingStart(..) if !wanted.below.is_empty() => read_mapping(events, wanted)?,
-        Event::SequenceStart(..) if !wanted.below.is_empty() => read_sequence(events, wanted)?,
+        Event::MappingStart(..) if !query.below.is_empty() => read_mapping(events, query)?,
+        Event::SequenceStart(..) if !query.below.is_empty() => read_sequence(events, query)?,
         _ if is_collection => events.skip()?,
         _ => {}
     }
-    if let Some(found) = &mut wanted.found {
+    if let Some(found) = &mut query.found {
         found.end = events.end();
     }
     Some(())
 }
 
-fn read_mapping(events: &mut Events, wanted: &mut Node) -> Option<()> {
+fn read_mapping(events: &mut Events, query: &mut Node) -> Option<()> {
     loop {
-        let (key, key_place) = events.read()?;
-        let below = match &key {
+        let (key, key_span) = events.read()?;
+        let child = match &key {
             Event::MappingEnd => return Some(()),
             Event::Scalar(key, ScalarStyle::Plain, ..) if key == "<<" => {
-                // The merge may override the keys before it: then an edit of them would change nothing.
-                for found in wanted.below.values_mut().filter_map(|below| below.found.as_mut()) {
+                // A `<<` merge may override the earlier keys, so an edit of their values might have no effect.
+                for found in query.below.values_mut().filter_map(|child| child.found.as_mut()) {
                     found.is_anchored = true;
                 }
                 None
             }
-            Event::Scalar(key, ..) => wanted.below.get_mut(key.as_ref()),
+            Event::Scalar(key, ..) => query.below.get_mut(key.as_ref()),
             Event::MappingStart(..) | Event::SequenceStart(..) => {
                 events.skip()?;
                 None
@@ -220,22 +223,22 @@ fn read_mapping(events: &mut Events, wanted: &mut Node) -> Option<()> {
             _ => None,
         };
         let value = events.read()?;
-        // A scalar is best shown itself; all else begins with its key.
+        // A scalar on the line of its key is located at the value; any other node is located at its key.
         let is_block = matches!(&value.0, Event::Scalar(_, ScalarStyle::Literal, ..));
-        let on_one_line = matches!(value.0, Event::Scalar(..)) && value.1.start.line() == key_place.start.line();
-        let start = position(if on_one_line && !is_block { value.1.start } else { key_place.start });
-        read_node(events, &value, start, below)?;
+        let on_one_line = matches!(value.0, Event::Scalar(..)) && value.1.start.line() == key_span.start.line();
+        let start = position(if on_one_line && !is_block { value.1.start } else { key_span.start });
+        read_node(events, &value, start, child)?;
     }
 }
 
-fn read_sequence(events: &mut Events, wanted: &mut Node) -> Option<()> {
+fn read_sequence(events: &mut Events, query: &mut Node) -> Option<()> {
     for index in 0_usize.. {
         let item = events.read()?;
         if matches!(item.0, Event::SequenceEnd) {
             return Some(());
         }
         let start = position(item.1.start);
-        read_node(events, &item, start, wanted.below.get_mut(&index.to_string()))?;
+        read_node(events, &item, start, query.below.get_mut(&index.to_string()))?;
     }
     Some(())
 }

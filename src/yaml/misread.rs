@@ -1,4 +1,5 @@
-//! What YAML takes in another way than its author meant it: a duplicate key, and a text behind `!`, which is a tag.
+//! Finds YAML that is parsed differently than its author intended: duplicate keys, and unquoted text that starts with
+//! `!`, which YAML parses as a tag.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use super::span::Span;
 use super::syntax_error::{quote, shortened};
 use super::tree::{MAX_DEPTH, TWICE};
 
-/// Something that is misread. Its span counts from the start of the document.
+/// A duplicate key, or a value that YAML parses as a tag. The span is relative to the start of the document.
 #[derive(Debug)]
 pub(crate) struct Misread {
     pub(crate) path: Path,
@@ -22,12 +23,12 @@ pub(crate) struct Misread {
     help: Option<String>,
     /// The line, from 1, of a duplicate key's first occurrence.
     first: Option<usize>,
-    /// The text that was meant, where YAML leaves it out.
+    /// The text that the author intended, if YAML drops that text as a tag; `None` for a duplicate key.
     pub(crate) meant: Option<String>,
 }
 
 impl Misread {
-    /// The diagnostic of it in a file.
+    /// Converts the pitfall to a diagnostic whose span is relative to the file.
     pub(crate) fn placed_in(self, file: &Arc<str>, part: Part) -> Diagnostic {
         let mut message = self.message;
         if let Some(first) = self.first {
@@ -41,12 +42,12 @@ impl Misread {
 
 /// Finds a document's duplicate keys, each at its repeated occurrence.
 pub(crate) fn find_duplicates(text: &str) -> Vec<Misread> {
-    search(text).into_iter().filter(|found| found.meant.is_none()).collect()
+    search(text).into_iter().filter(|pitfall| pitfall.meant.is_none()).collect()
 }
 
-/// The values of a document that YAML takes for tags.
+/// Finds the values that start with `!`, which YAML parses as tags.
 pub(crate) fn find_tags(text: &str) -> Vec<Misread> {
-    search(text).into_iter().filter(|found| found.meant.is_some()).collect()
+    search(text).into_iter().filter(|pitfall| pitfall.meant.is_some()).collect()
 }
 
 fn search(text: &str) -> Vec<Misread> {
@@ -64,7 +65,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Reads the rest of a node; `None` at the end of what can be read.
+    /// Checks the rest of the node that starts with `event`. Returns `None` at a syntax error.
     fn node(&mut self, event: &Event, path: &Path, depth: usize) -> Option<()> {
         match event {
             Event::MappingStart(..) | Event::SequenceStart(..) if depth == MAX_DEPTH => self.events.skip(),
@@ -75,14 +76,14 @@ impl Search<'_> {
     }
 
     fn mapping(&mut self, style: StructureStyle, path: &Path, depth: usize) -> Option<()> {
-        let mut lines: HashMap<String, usize> = HashMap::new();
+        let mut first_line_by_key: HashMap<String, usize> = HashMap::new();
         loop {
-            let (key, place) = self.events.read()?;
+            let (key, key_span) = self.events.read()?;
             let path = match key {
                 Event::MappingEnd => return Some(()),
                 Event::Scalar(key, ..) => {
                     let path = path.key(&key);
-                    self.duplicate(&key, &path, &place, &mut lines);
+                    self.duplicate(&key, &path, &key_span, &mut first_line_by_key);
                     path
                 }
                 Event::MappingStart(..) | Event::SequenceStart(..) => {
@@ -92,7 +93,7 @@ impl Search<'_> {
                 _ => path.clone(),
             };
             let value = self.events.read()?;
-            self.tag(&value, style, &path, &place);
+            self.tag(&value, style, &path, &key_span);
             self.node(&value.0, &path, depth)?;
         }
     }
@@ -108,11 +109,11 @@ impl Search<'_> {
         Some(())
     }
 
-    fn duplicate(&mut self, key: &str, path: &Path, place: &Place, lines: &mut HashMap<String, usize>) {
-        let start = position(place.start);
-        let Some(first) = lines.insert(key.to_owned(), start.line) else { return };
-        lines.insert(key.to_owned(), first);
-        // Several merges are not an error.
+    fn duplicate(&mut self, key: &str, path: &Path, key_span: &Place, first_line_by_key: &mut HashMap<String, usize>) {
+        let start = position(key_span.start);
+        let Some(first) = first_line_by_key.insert(key.to_owned(), start.line) else { return };
+        first_line_by_key.insert(key.to_owned(), first);
+        // A mapping may have several merge keys.
         if key == "<<" {
             return;
         }
@@ -127,7 +128,7 @@ impl Search<'_> {
         });
     }
 
-    fn tag(&mut self, (_, value): &Placed, style: StructureStyle, path: &Path, key: &Place) {
+    fn tag(&mut self, (_, value): &Placed, style: StructureStyle, path: &Path, key_span: &Place) {
         let Some(start) = value.tag_start.map(position) else { return };
         let written = self.text.get(start.byte..).and_then(|rest| rest.lines().next()).unwrap_or_default();
         if !written.starts_with('!') || written.starts_with("!!") {
@@ -136,7 +137,7 @@ impl Search<'_> {
         let is_flow = style == StructureStyle::Flow;
         let meant = if is_flow { written.split([',', '}']).next().unwrap_or_default() } else { written };
         let meant = meant.split(" #").next().unwrap_or_default().trim();
-        let key = key.slice(self.text).unwrap_or_default();
+        let key = key_span.slice(self.text).unwrap_or_default();
         self.found.push(Misread {
             path: path.clone(),
             span: Span { start, end: start.after(meant) },

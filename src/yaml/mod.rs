@@ -1,6 +1,8 @@
-//! Reads the YAML and JSON that users write, for policies, cases and manifests: `split_parts` cuts a file into
-//! documents, `read_part` reads one into objects, `find_spans` finds where places in them are written, and a
-//! [`Diagnostic`] says what is wrong and where. Spans are found when somebody asks, and never kept.
+//! Reads the YAML and JSON of policies, test cases and manifests.
+//!
+//! `split_documents` splits a file into documents, `parse_document` parses a document into objects, and `find_spans`
+//! locates fields in the source text. A [`Diagnostic`] describes an error and its location. Spans are computed on
+//! demand, and never stored.
 
 mod build;
 mod diagnostic;

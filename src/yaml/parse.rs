@@ -1,4 +1,4 @@
-//! The text of one document into objects, with Lists taken apart.
+//! Parses the text of one document into objects, and replaces each `List` by its items.
 
 use std::sync::Arc;
 
@@ -13,45 +13,45 @@ use super::span::{Position, Span};
 use super::syntax_error::{SyntaxError, shortened};
 use super::tree::{TWICE, Tree};
 
-/// One value of a document: its root, or an item of a List in it.
+/// One object of a document: the root value, or an item of a `List`.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Item {
-    /// Where it is in the document: `items[3]` in a List.
+    /// The path of the value in the document, such as `items[3]` in a `List`.
     pub(crate) path: Path,
     pub(crate) value: Value,
 }
 
-/// What was read of a document.
+/// The objects of one document, with the errors and notes from parsing it.
 #[derive(Debug, Default)]
 pub(crate) struct ReadPart {
-    /// What it holds. Where a key occurs twice, the last value counts.
+    /// The objects of the document. If a key occurs twice, the last value wins.
     pub(crate) items: Vec<Item>,
-    /// Why it can't be read.
+    /// The errors that prevent the document from being parsed.
     pub(crate) errors: Vec<Diagnostic>,
-    /// Values that are written and do not count.
+    /// Notes on values that are ignored, such as the first value of a duplicate key.
     pub(crate) notes: Vec<Diagnostic>,
 }
 
-/// Reads one document of a file.
-pub(crate) fn read_part(file: &Arc<str>, bytes: &[u8], part: Part) -> ReadPart {
-    let bytes = part.slice(bytes);
+/// Parses the document at `range` in the file's `bytes`.
+pub(crate) fn read_part(file: &Arc<str>, bytes: &[u8], range: Part) -> ReadPart {
+    let bytes = range.slice(bytes);
     let text = match std::str::from_utf8(bytes) {
         Ok(text) if says_nothing(text) => return ReadPart::default(),
         Ok(text) => text,
-        Err(error) => return ReadPart::failed(not_utf8(bytes, error.valid_up_to()).into_diagnostic(file, part)),
+        Err(error) => return ReadPart::failed(not_utf8(bytes, error.valid_up_to()).into_diagnostic(file, range)),
     };
     let built = match parse_values(text, file) {
         Ok(built) => built,
-        Err(error) => return ReadPart::failed(error.into_diagnostic(file, part)),
+        Err(error) => return ReadPart::failed(error.into_diagnostic(file, range)),
     };
     let mut notes = Vec::new();
     if built.has_replaced_keys {
-        notes.extend(find_duplicates(text).into_iter().map(|found| found.placed_in(file, part)));
+        notes.extend(find_duplicates(text).into_iter().map(|duplicate| duplicate.placed_in(file, range)));
     }
     for (at, key) in built.overrides {
         let message = format!("`<<` overrides the `{}` before it, as in kubectl", shortened(key));
         let note = Diagnostic::new(Path::default(), message).with_help("move `<<` to the top to keep your own value");
-        notes.push(note.with_location(file, Span::at(at).moved_to(part.position())));
+        notes.push(note.with_location(file, Span::at(at).moved_to(range.position())));
     }
     ReadPart { items: unpack_all(built.values), errors: Vec::new(), notes }
 }
@@ -62,13 +62,13 @@ impl ReadPart {
     }
 }
 
-fn not_utf8(bytes: &[u8], valid: usize) -> SyntaxError {
-    let good = String::from_utf8_lossy(bytes.get(..valid).unwrap_or_default());
-    let span = Span::at(Position::START.after(&good));
+fn not_utf8(bytes: &[u8], valid_up_to: usize) -> SyntaxError {
+    let valid_text = String::from_utf8_lossy(bytes.get(..valid_up_to).unwrap_or_default());
+    let span = Span::at(Position::START.after(&valid_text));
     SyntaxError { span: Some(span), message: "not UTF-8".to_owned(), help: Some("save it as UTF-8 text".to_owned()) }
 }
 
-fn parse_values(text: &str, file: &str) -> Result<Built, SyntaxError> {
+fn parse_values(text: &str, file_name: &str) -> Result<Built, SyntaxError> {
     if !text.trim_start().starts_with(['{', '[']) {
         return build(text).map_err(|error| SyntaxError::of_yaml(text, &error));
     }
@@ -76,10 +76,10 @@ fn parse_values(text: &str, file: &str) -> Result<Built, SyntaxError> {
         Err(error) if error.to_string().contains(TWICE) => parse_json::<true>(text),
         json => json,
     };
-    // `{a: b}` is YAML, whatever the file is called.
+    // Text such as `{a: b}` is not JSON but is valid YAML, so YAML is tried even for a `.json` file.
     match json {
         Ok(built) => Ok(built),
-        Err(error) if file.ends_with(".json") => build(text).map_err(|_| SyntaxError::of_json(text, &error)),
+        Err(error) if file_name.ends_with(".json") => build(text).map_err(|_| SyntaxError::of_json(text, &error)),
         Err(_) => build(text).map_err(|error| SyntaxError::of_yaml(text, &error)),
     }
 }
@@ -93,7 +93,7 @@ fn parse_json<const LENIENT: bool>(text: &str) -> Result<Built, serde_json::Erro
     Ok(built)
 }
 
-/// The values of a document, without Lists and without those that are nothing.
+/// Returns the values with each `List` replaced by its items, and without the documents that are null.
 fn unpack_all(values: Vec<Value>) -> Vec<Item> {
     let mut items = Vec::new();
     for value in values.into_iter().filter(|value| !value.is_null()) {
@@ -102,7 +102,8 @@ fn unpack_all(values: Vec<Value>) -> Vec<Item> {
     items
 }
 
-/// A value, or the items of a List, also of one in a List, as `kubectl get -o yaml` prints several objects.
+/// Appends `value` to `items`, or its items if it is a `List` or an array, recursively. `kubectl get -o yaml` prints
+/// several objects as a `List`.
 fn unpack(mut value: Value, path: Path, items: &mut Vec<Item>) {
     let (listed, path) = match take_list_items(&mut value) {
         Some(listed) => (listed, path.key("items")),
@@ -116,10 +117,12 @@ fn unpack(mut value: Value, path: Path, items: &mut Vec<Item>) {
     }
 }
 
-/// The items of a List. Those of a `PodList`, as the API server sends it, carry no kind of their own: they get it.
+/// Takes the items out of a `List`; `None` for any other value. The API server sends the items of a typed list such as
+/// `PodList` without `kind` and `apiVersion`, so these fields are added.
 fn take_list_items(value: &mut Value) -> Option<Vec<Value>> {
-    let word = |key: &str| value.get(key).and_then(Value::as_str).filter(|word| !word.is_empty());
-    let (version, kind) = (word("apiVersion")?.to_owned(), word("kind")?.strip_suffix("List")?.to_owned());
+    let string_field = |key: &str| value.get(key).and_then(Value::as_str).filter(|text| !text.is_empty());
+    let (version, kind) =
+        (string_field("apiVersion")?.to_owned(), string_field("kind")?.strip_suffix("List")?.to_owned());
     let Some(Value::Array(mut items)) = value.get_mut("items").filter(|items| items.is_array()).map(Value::take) else {
         return None;
     };
@@ -137,9 +140,9 @@ mod tests {
     use super::*;
     use crate::yaml::part::split_parts;
 
-    /// `tests/it/cli/reading.rs` holds the same answers against kubectl itself.
+    /// `tests/it/cli/reading.rs` checks the same expected values against kubectl itself.
     #[test]
-    fn values_are_those_of_kubectl() {
+    fn parses_the_same_values_as_kubectl() {
         let cases: Vec<(String, Value)> =
             serde_json::from_str(include_str!("../../tests/data/kubectl-yaml.json")).unwrap();
         for (text, expected) in cases {

@@ -1,52 +1,54 @@
-//! Documents of a file as pieces of its bytes, found without a parser: a bad one takes no other with it.
+//! Splits a file into YAML documents without parsing it, so that a syntax error in one document does not affect others.
 
 use super::span::Position;
 
-/// The text of one document: a piece of a file that starts at the start of a line.
+/// The byte range of one document in a file. The range begins at the start of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Part {
-    /// In bytes, from the start of the file.
+    /// The byte offset of the document's start in the file.
     pub(crate) start: usize,
-    /// In bytes; it does not belong to it.
+    /// The byte offset of the document's end, exclusive.
     pub(crate) end: usize,
-    /// Its first line in the file, from 1.
+    /// The number of the document's first line in the file, from 1.
     pub(crate) line: usize,
 }
 
 impl Part {
-    /// Its bytes, out of those of the file.
-    pub(crate) fn slice(self, bytes: &[u8]) -> &[u8] {
+    /// Returns the bytes of this document, given the bytes of the whole file.
+    pub(crate) fn slice(self, file_bytes: &[u8]) -> &[u8] {
         #[cfg(test)]
         SLICED.with(|sliced| sliced.set(sliced.get() + self.end - self.start));
-        bytes.get(self.start..self.end).unwrap_or_default()
+        file_bytes.get(self.start..self.end).unwrap_or_default()
     }
 
-    /// Where it starts in the file.
+    /// Returns the position at which the document starts in the file.
     pub(crate) fn position(self) -> Position {
         Position { line: self.line, column: 1, byte: self.start }
     }
 
-    /// The first line that says something, from 1 in the file.
-    pub(crate) fn first_line(self, bytes: &[u8]) -> usize {
-        self.line + silent_lines(self.slice(bytes))
+    /// Returns the number in the file, from 1, of the first line that is not blank, a comment or a `---` marker.
+    pub(crate) fn first_line(self, file_bytes: &[u8]) -> usize {
+        self.line + silent_lines(self.slice(file_bytes))
     }
 }
 
 #[cfg(test)]
 thread_local! {
-    /// The bytes of all slices that this thread took: the measure by which tests hold reading linear.
+    /// The total bytes of all documents that this thread has sliced. Tests use it to check that reading takes linear
+    /// time.
     pub(crate) static SLICED: std::cell::Cell<usize> = const { std::cell::Cell::new(0) };
 }
 
-/// Logs of containers, which `kubectl cluster-info dump` prints between its lists.
+/// The lines that start and end a container's log, which `kubectl cluster-info dump` prints between its lists.
 const LOGS: [&[u8]; 2] = [b"==== START logs for ", b"==== END logs for "];
 
 const BOM: &[u8] = b"\xEF\xBB\xBF";
 
-/// Cuts a file before each `---` line and after each `...` line. Such a line ends a document wherever it is, also in a
-/// block of text. Likewise between JSON objects that follow one another, as kubectl prints several lists.
+/// Splits a file before each `---` line and after each `...` line, even inside a block scalar. Also splits between
+/// consecutive JSON objects, which is how kubectl prints several lists.
 ///
-/// Some text belongs to no document: a byte order mark before one, logs, and what Helm prints around a release's objects.
+/// Some text belongs to no document: a byte order mark before a document, container logs, and the text that Helm prints
+/// around a release's objects.
 pub(crate) fn split_parts(bytes: &[u8]) -> Vec<Part> {
     let from = if bytes.starts_with(BOM) { BOM.len() } else { 0 };
     let part = Part { start: from, end: from, line: 1 };
@@ -62,13 +64,13 @@ pub(crate) fn split_parts(bytes: &[u8]) -> Vec<Part> {
     splitter.parts
 }
 
-/// Returns the namespace of the release whose header is in `skipped`, the text between two parts.
+/// Returns the namespace from the header of a Helm release in `skipped`, which is the text between two documents.
 pub(crate) fn find_helm_namespace(skipped: &[u8]) -> Option<&str> {
     let mut lines = skipped.rsplit(|byte| *byte == b'\n').skip_while(|line| !is_helm_heading(line));
     std::str::from_utf8(lines.find_map(|line| line.strip_prefix(b"NAMESPACE: "))?.trim_ascii()).ok()
 }
 
-/// The kind of text that a line is in.
+/// The section of Helm's or kubectl's output that a line is in.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Section {
     Documents,
@@ -83,40 +85,40 @@ enum Section {
 
 struct Splitter<'a> {
     parts: Vec<Part>,
-    /// The part that is being read.
+    /// The document that is being read.
     part: Part,
     section: Section,
-    /// True while the part says nothing.
+    /// True while the current document has only blank lines, comments and markers.
     is_blank: bool,
-    /// The line before.
+    /// The previous line of the file.
     last: &'a [u8],
 }
 
 impl Splitter<'_> {
-    fn add(&mut self, line: Part, text: &[u8], rest: &[u8]) {
-        let unmarked = text.strip_prefix(BOM).unwrap_or(text);
+    fn add(&mut self, line: Part, text: &[u8], following_text: &[u8]) {
+        let without_bom = text.strip_prefix(BOM).unwrap_or(text);
         if self.section == Section::Log || text.starts_with(LOGS[0]) {
             self.section = if text.starts_with(LOGS[1]) { Section::Documents } else { Section::Log };
             self.skip(line);
-        } else if is_helm_heading(text) && follows_helm_heading(rest) {
+        } else if is_helm_heading(text) && follows_helm_heading(following_text) {
             if self.section == Section::Header {
                 self.part.end = self.part.start;
             }
             self.section = Section::Release;
             self.skip(line);
-        } else if self.section == Section::Notes && !(is_marker(text, b"---") && is_rendered(rest)) {
+        } else if self.section == Section::Notes && !(is_marker(text, b"---") && is_rendered(following_text)) {
             self.skip(line);
         } else if self.section == Section::Release && text.trim_ascii_end() == b"NOTES:" {
             self.section = Section::Notes;
             self.skip(line);
         } else if is_marker(text, b"...") || text.starts_with(b"---#") {
             self.begin(Part { start: line.end, end: line.end, line: line.line + 1 }, b"");
-        } else if is_marker(unmarked, b"---") || self.begins_object(text) || (self.is_blank && text != unmarked) {
-            self.begin(Part { start: line.end - unmarked.len(), ..line }, unmarked);
-            if is_rendered(rest) {
+        } else if is_marker(without_bom, b"---") || self.begins_object(text) || (self.is_blank && text != without_bom) {
+            self.begin(Part { start: line.end - without_bom.len(), ..line }, without_bom);
+            if is_rendered(following_text) {
                 self.section = Section::Release;
             }
-        } else if text.starts_with(b"NAME: ") && rest.starts_with(b"LAST DEPLOYED: ") {
+        } else if text.starts_with(b"NAME: ") && following_text.starts_with(b"LAST DEPLOYED: ") {
             self.begin(line, text);
             self.section = Section::Header;
         } else {
@@ -132,16 +134,16 @@ impl Splitter<'_> {
         text.trim_ascii_end() == b"{" && self.last.trim_ascii_end() == b"}"
     }
 
-    /// Ends the part, and begins another with its first line.
-    fn begin(&mut self, part: Part, text: &[u8]) {
-        self.parts.push(std::mem::replace(&mut self.part, part));
-        self.is_blank = is_silent(text);
+    /// Ends the current document and begins `range`, whose first line is `first_line`.
+    fn begin(&mut self, range: Part, first_line: &[u8]) {
+        self.parts.push(std::mem::replace(&mut self.part, range));
+        self.is_blank = is_silent(first_line);
         if self.section == Section::Header {
             self.section = Section::Documents;
         }
     }
 
-    /// Ends the part before a line that belongs to no document.
+    /// Ends the current document before a line that belongs to no document.
     fn skip(&mut self, line: Part) {
         let ended = std::mem::replace(&mut self.part, Part { start: line.end, end: line.end, line: line.line + 1 });
         self.parts.extend(Some(ended).filter(|ended| ended.start < ended.end));
@@ -153,9 +155,10 @@ fn is_helm_heading(line: &[u8]) -> bool {
     matches!(line.trim_ascii_end(), b"HOOKS:" | b"MANIFEST:")
 }
 
-/// Tells Helm's headings from keys of the same names by the text after them.
-fn follows_helm_heading(rest: &[u8]) -> bool {
-    let rest = rest.trim_ascii_start();
+/// Returns true if the text can follow Helm's `HOOKS:` or `MANIFEST:`.
+/// This distinguishes the headings from YAML keys with the same names.
+fn follows_helm_heading(following_text: &[u8]) -> bool {
+    let rest = following_text.trim_ascii_start();
     rest.is_empty() || [&b"---"[..], b"MANIFEST:", b"NOTES:"].iter().any(|start| rest.starts_with(start))
 }
 
@@ -168,14 +171,14 @@ fn is_marker(line: &[u8], marker: &[u8]) -> bool {
     line.strip_prefix(marker).is_some_and(|rest| rest.first().is_none_or(u8::is_ascii_whitespace))
 }
 
-/// Whether a text says nothing: blanks, comments, markers and directives.
+/// Returns true if `text` has only blank lines, comments, `---` markers and `%` directives.
 pub(crate) fn says_nothing(text: &str) -> bool {
     silent_lines(text.as_bytes()) == text.lines().count()
 }
 
-/// How many lines say nothing before one does.
+/// Counts the blank lines, comments, `---` markers and `%` directives at the start of `bytes`.
 fn silent_lines(bytes: &[u8]) -> usize {
-    // The piece behind the last line end is not a line.
+    // The empty text after the final line break is not a line.
     let bytes = bytes.strip_suffix(b"\n").unwrap_or(bytes);
     if bytes.is_empty() { 0 } else { bytes.split(|byte| *byte == b'\n').take_while(|line| is_silent(line)).count() }
 }
@@ -183,7 +186,7 @@ fn silent_lines(bytes: &[u8]) -> usize {
 fn is_silent(line: &[u8]) -> bool {
     let line = line.trim_ascii();
     let is_comment = line.starts_with(b"#") || line.starts_with(b"%") || line.starts_with(b"--- #");
-    // A carriage return alone ends a comment too.
+    // A lone carriage return also ends a comment, so content may follow it.
     line.is_empty() || line == b"---" || (is_comment && !line.contains(&b'\r'))
 }
 
@@ -191,7 +194,7 @@ fn is_silent(line: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    /// The texts of the parts that say something.
+    /// Returns the text of each document that has content.
     fn documents(text: &str) -> Vec<&str> {
         let parts = split_parts(text.as_bytes()).into_iter();
         parts.map(|part| &text[part.start..part.end]).filter(|text| !says_nothing(text)).collect()
@@ -204,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn helm_s_text_is_left_out_of_every_release() {
+    fn skips_the_status_and_notes_of_each_helm_release() {
         let release = "NAME: r\nLAST DEPLOYED: now\nNAMESPACE: shop\nHOOKS:\n---\na: 1\nMANIFEST:\n---\nb: 1\n\nNOTES:\n\
                        ---\nc: 1\n";
         assert_eq!(documents(&release.repeat(2)), ["---\na: 1\n", "---\nb: 1\n\n"].repeat(2));
@@ -215,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_that_kubectl_prints_one_after_another_are_cut_apart() {
+    fn splits_consecutive_json_lists_and_skips_logs() {
         let text = "{\n  \"a\": {\n  }\n}\n{\n}\n==== START logs for container redis ====\n{\n---\nsecret\n\
                     ==== END logs for container redis ====\n{\n  \"b\": 1\n}\n";
         let parts = split_parts(text.as_bytes());

@@ -1,10 +1,10 @@
-//! Where something is in an object, as a user writes it: `spec.rules.maxmemory-missing`.
+//! The field path of a value in an object, in the notation that users write: `spec.rules.maxmemory-missing`.
 
 use std::fmt;
 
 use serde_json::Value;
 
-/// A place in one of our objects, as a user would write it: `spec.match.namespaces[0]`.
+/// The path of a field in one of Plimsoll's objects, displayed as `spec.match.namespaces[0]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Path {
     segments: Vec<Segment>,
@@ -14,35 +14,35 @@ pub struct Path {
 pub(crate) enum Segment {
     Key(String),
     Index(usize),
-    /// So many characters into the text there; it is reported in words, not in the path.
+    /// An offset in characters into a string field. The offset is not displayed as part of the path.
     Character(usize),
 }
 
 impl Path {
-    /// The place of a field below the root, such as `spec`.
+    /// Returns the path of a top-level field, such as `spec`.
     #[must_use]
     pub fn root(key: &str) -> Self {
         Self::default().key(key)
     }
 
-    /// The place of a field in what is here.
+    /// Returns the path of the field `key` in the mapping at this path.
     #[must_use]
     pub fn key(&self, key: &str) -> Self {
         self.with(Segment::Key(key.to_owned()))
     }
 
-    /// The place of an item, from 0, in the list here.
+    /// Returns the path of the item `index`, from 0, in the list at this path.
     #[must_use]
     pub fn index(&self, index: usize) -> Self {
         self.with(Segment::Index(index))
     }
 
-    /// A place in the text here: so many characters from its start.
-    pub(crate) fn character(&self, characters: usize) -> Self {
-        self.with(Segment::Character(characters))
+    /// Returns the path of the character at `offset` in the string at this path.
+    pub(crate) fn character(&self, offset: usize) -> Self {
+        self.with(Segment::Character(offset))
     }
 
-    /// The field, and how far into its text the place is.
+    /// Returns the path of the field, and the character offset into its string if this path has one.
     pub(crate) fn in_text(&self) -> (Self, Option<usize>) {
         match self.segments.last() {
             Some(Segment::Character(characters)) => (self.parent(), Some(*characters)),
@@ -50,19 +50,19 @@ impl Path {
         }
     }
 
-    /// This place under another one.
-    pub(crate) fn under(&self, above: &Self) -> Self {
-        Self { segments: above.segments.iter().chain(&self.segments).cloned().collect() }
+    /// Returns `prefix` followed by this path.
+    pub(crate) fn under(&self, prefix: &Self) -> Self {
+        Self { segments: prefix.segments.iter().chain(&self.segments).cloned().collect() }
     }
 
-    /// This place as seen from one above it.
-    pub(crate) fn from(&self, above: &Self) -> Self {
-        self.below(above).unwrap_or_else(|| self.clone())
+    /// Returns this path relative to `prefix`, or unchanged if it does not start with `prefix`.
+    pub(crate) fn from(&self, prefix: &Self) -> Self {
+        self.below(prefix).unwrap_or_else(|| self.clone())
     }
 
-    /// The same; nothing where the other is not above it.
-    pub(crate) fn below(&self, above: &Self) -> Option<Self> {
-        let below = self.segments.strip_prefix(above.segments.as_slice())?;
+    /// Returns this path relative to `prefix`; `None` if it does not start with `prefix`.
+    pub(crate) fn below(&self, prefix: &Self) -> Option<Self> {
+        let below = self.segments.strip_prefix(prefix.segments.as_slice())?;
         Some(Self { segments: below.to_vec() })
     }
 
@@ -70,7 +70,7 @@ impl Path {
         &self.segments
     }
 
-    /// The keys and indices on the way as texts, without a place inside a text.
+    /// Returns the keys and indices of the path as strings, without a character offset.
     pub(crate) fn keys(&self) -> Vec<String> {
         let mut keys = Vec::with_capacity(self.segments.len());
         for segment in &self.segments {
@@ -83,7 +83,7 @@ impl Path {
         keys
     }
 
-    /// The node at this path in a value.
+    /// Returns the node at this path in `value`; `None` if there is no such node.
     pub(crate) fn find_mut<'a>(&self, value: &'a mut Value) -> Option<&'a mut Value> {
         self.segments.iter().try_fold(value, |value, segment| match segment {
             Segment::Key(key) => value.get_mut(key),
@@ -92,7 +92,7 @@ impl Path {
         })
     }
 
-    /// What holds this place; the root holds itself.
+    /// Returns the path without its last segment. The parent of the root is the root.
     pub(crate) fn parent(&self) -> Self {
         let segments = self.segments.split_last().map_or(&[] as &[Segment], |(_, above)| above);
         Self { segments: segments.to_vec() }
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_read_as_a_user_writes_them() {
+    fn displays_paths_in_dotted_notation() {
         let spec = Path::root("spec");
         assert_eq!(spec.key("match").key("namespaces").index(1).to_string(), "spec.match.namespaces[1]");
         let label = spec.key("matchLabels").key("app.kubernetes.io/name");

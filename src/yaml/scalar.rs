@@ -1,4 +1,5 @@
-//! Scalars as kubectl resolves them: the booleans and octals of YAML 1.1, without its timestamps and base 60.
+//! Resolves YAML scalars as kubectl does: with the booleans and octals of YAML 1.1, but without its timestamps and base
+//! 60 numbers.
 
 use std::borrow::Cow;
 
@@ -9,7 +10,7 @@ use serde_saphyr::granit_parser::{ScalarStyle, Tag};
 
 use super::tree::number_of_float;
 
-/// Returns the value of a scalar, or why JSON has none for it.
+/// Returns the JSON value of a YAML scalar, or an error message if JSON can't represent it.
 pub(super) fn read_scalar(text: Cow<str>, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, &'static str> {
     let is_resolved = match tag.map(|tag| tag.suffix_in_namespace("tag:yaml.org,2002:")) {
         None => style == ScalarStyle::Plain,
@@ -37,29 +38,29 @@ fn decode_binary(text: &str) -> Result<Value, &'static str> {
     Ok(String::from_utf8_lossy(&bytes).into())
 }
 
-/// Returns true for a plain scalar that is surely read as its own text.
-pub(super) fn resolves_to_itself(word: &str) -> bool {
+/// Returns true if an unquoted scalar certainly resolves to a string, and not to a boolean, a number or null.
+pub(super) fn resolves_to_itself(scalar: &str) -> bool {
     const RESOLVED: [&str; 9] = ["null", "y", "yes", "true", "on", "n", "no", "false", "off"];
-    word.starts_with(|letter: char| letter.is_ascii_alphabetic())
-        && !RESOLVED.iter().any(|resolved| word.eq_ignore_ascii_case(resolved))
+    scalar.starts_with(|letter: char| letter.is_ascii_alphabetic())
+        && !RESOLVED.iter().any(|resolved| scalar.eq_ignore_ascii_case(resolved))
 }
 
-pub(super) fn is_not_finite(word: &str) -> bool {
-    let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
-    matches!(word, ".nan" | ".NaN" | ".NAN") || matches!(unsigned, ".inf" | ".Inf" | ".INF")
+pub(super) fn is_not_finite(scalar: &str) -> bool {
+    let unsigned = scalar.strip_prefix(['+', '-']).unwrap_or(scalar);
+    matches!(scalar, ".nan" | ".NaN" | ".NAN") || matches!(unsigned, ".inf" | ".Inf" | ".INF")
 }
 
-/// Reads `0755`, `0x1F`, `1_000` and `1e3`; `None` for `128Mi`, `-c` or `7.4.2`.
-fn read_number(word: &str) -> Option<Value> {
-    if !word.bytes().all(|byte| byte.is_ascii_hexdigit() || b"+-._xXoO".contains(&byte)) {
+/// Parses numbers such as `0755`, `0x1F`, `1_000` and `1e3`; `None` for `128Mi`, `-c` or `7.4.2`.
+fn read_number(scalar: &str) -> Option<Value> {
+    if !scalar.bytes().all(|byte| byte.is_ascii_hexdigit() || b"+-._xXoO".contains(&byte)) {
         return None;
     }
-    let digits = if word.starts_with('.') { word.to_owned() } else { word.replace('_', "") };
+    let digits = if scalar.starts_with('.') { scalar.to_owned() } else { scalar.replace('_', "") };
     read_integer(&digits).or_else(|| digits.parse::<f64>().ok().filter(|float| float.is_finite()).map(number_of_float))
 }
 
-fn read_integer(word: &str) -> Option<Value> {
-    let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
+fn read_integer(scalar: &str) -> Option<Value> {
+    let unsigned = scalar.strip_prefix(['+', '-']).unwrap_or(scalar);
     let (radix, digits) = match unsigned.split_at_checked(2) {
         Some(("0x" | "0X", digits)) => (16, digits),
         Some(("0o" | "0O", digits)) => (8, digits),
@@ -68,5 +69,5 @@ fn read_integer(word: &str) -> Option<Value> {
         _ => (10, unsigned),
     };
     let size = u64::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with('+'))?;
-    if word.starts_with('-') { 0_i64.checked_sub_unsigned(size).map(Value::from) } else { Some(size.into()) }
+    if scalar.starts_with('-') { 0_i64.checked_sub_unsigned(size).map(Value::from) } else { Some(size.into()) }
 }

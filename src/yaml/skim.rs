@@ -1,6 +1,7 @@
-//! The few fields that tell whether an object matters, read without a tree of the rest.
+//! Parses only the few fields that decide whether an object is relevant, and builds no values for the other fields.
 //!
-//! It gives up at anything that `build` would report or resolve, so that each syntax error and note still comes from there.
+//! This fast path gives up at anything that `parse_yaml` would report or resolve, so that every syntax error and note
+//! still comes from `parse_yaml`.
 
 use std::borrow::Cow;
 
@@ -9,17 +10,17 @@ use serde_saphyr::granit_parser::{Event, Options, Parser, ScalarStyle, StrInput}
 
 use super::scalar::{is_not_finite, read_scalar, resolves_to_itself};
 
-/// Real objects are less deep.
+/// Real objects are nested less deeply. A deeper object is left to the full parser.
 const MAX_DEPTH: usize = 24;
-/// Each key is compared with those before it in its mapping.
+/// The most keys in one mapping. The duplicate check compares each key with all earlier keys.
 const MAX_KEYS: usize = 64;
 
-/// The fields of a node that are kept.
+/// The set of fields that are kept of a node, which depends on the node's position in the object.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kept {
     Root,
     Metadata,
-    /// The spec of the object or of its Pod template, or that template.
+    /// The `spec` of the object, its Pod template, or the `spec` of that template.
     Spec,
     Container,
     All,
@@ -44,8 +45,8 @@ impl Kept {
     }
 }
 
-/// Returns an object with only its name, selector and cluster IP, its volumes, and the programs and variables of its
-/// containers; `None` if it has to be built.
+/// Returns an object with only its kind, name, selector, cluster IP and volumes, and the images, commands and variables
+/// of its containers. Returns `None` if the text needs the full parser.
 pub(crate) fn skim_object(text: &str) -> Option<Value> {
     let mut options = Options::default();
     options.emit_comments = false;
@@ -72,7 +73,7 @@ impl<'a> Skimmer<'a> {
         Some(self.parser.next()?.ok()?.0)
     }
 
-    /// Reads a node that has no anchor and no tag.
+    /// Parses a node; `None` if it has an anchor or a tag, or needs the full parser for another reason.
     fn node(&mut self, event: Event<'a>, kept: Kept, depth: usize) -> Option<Value> {
         match event {
             Event::Scalar(text, _, 0, None) if kept == Kept::Nothing => (!is_not_finite(&text)).then_some(Value::Null),
@@ -109,9 +110,9 @@ impl<'a> Skimmer<'a> {
             if before.len() >= MAX_KEYS || before.contains(&key) {
                 return None;
             }
-            let (below, event) = (kept.below(&key), self.next()?);
-            let value = self.node(event, below, depth)?;
-            if let (Some(fields), false) = (&mut fields, below == Kept::Nothing) {
+            let (kept_in_child, event) = (kept.below(&key), self.next()?);
+            let value = self.node(event, kept_in_child, depth)?;
+            if let (Some(fields), false) = (&mut fields, kept_in_child == Kept::Nothing) {
                 fields.insert(key.to_string(), value);
             }
             self.keys.push(key);

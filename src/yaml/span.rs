@@ -1,4 +1,4 @@
-//! Where something is written: positions, spans and files, as editors and terminals open them.
+//! Source locations: positions, spans and files, in the form that editors and terminals can open.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,37 +6,37 @@ use std::sync::Arc;
 /// A position in a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    /// From 1.
+    /// The line number, from 1.
     pub line: usize,
-    /// From 1, in characters.
+    /// The column in characters, from 1.
     pub column: usize,
-    /// From 0, in bytes from the start of the file.
+    /// The byte offset from the start of the file, from 0.
     pub byte: usize,
 }
 
-/// A piece of a file; its end does not belong to it.
+/// A range of text in a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Span {
-    /// Where it starts.
+    /// The position of the first character.
     pub start: Position,
-    /// Where it ends.
+    /// The position after the last character.
     pub end: Position,
 }
 
-/// A piece of a named file.
+/// A span together with the name of its file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Location {
-    /// The file as it was named.
+    /// The file name as the user gave it.
     pub file: Arc<str>,
-    /// The piece.
+    /// The range of text in the file.
     pub span: Span,
 }
 
 impl Position {
-    /// Where every file starts.
+    /// The position of the first character of a file.
     pub(crate) const START: Self = Self { line: 1, column: 1, byte: 0 };
 
-    /// The position behind `text`, which starts here.
+    /// Returns the position after `text`, given that `text` starts at this position.
     pub(crate) fn after(self, text: &str) -> Self {
         let byte = self.byte + text.len();
         match text.rsplit_once('\n') {
@@ -48,35 +48,36 @@ impl Position {
         }
     }
 
-    /// A position of a text in the file that holds the text from `start`.
-    pub(crate) fn moved_to(self, start: Self) -> Self {
-        let column = if self.line == 1 { start.column + self.column - 1 } else { self.column };
-        Self { line: start.line + self.line - 1, column, byte: start.byte + self.byte }
+    /// Converts a position within an excerpt to a position in the file, in which the excerpt begins at `excerpt_start`.
+    pub(crate) fn moved_to(self, excerpt_start: Self) -> Self {
+        let column = if self.line == 1 { excerpt_start.column + self.column - 1 } else { self.column };
+        Self { line: excerpt_start.line + self.line - 1, column, byte: excerpt_start.byte + self.byte }
     }
 }
 
 impl Span {
-    /// A span without a length.
+    /// Returns an empty span at `position`.
     pub(crate) fn at(position: Position) -> Self {
         Self { start: position, end: position }
     }
 
-    /// A span of a text in the file that holds the text from `start`.
-    pub(crate) fn moved_to(self, start: Position) -> Self {
-        Self { start: self.start.moved_to(start), end: self.end.moved_to(start) }
+    /// Converts a span within an excerpt to a span in the file, in which the excerpt begins at `excerpt_start`.
+    pub(crate) fn moved_to(self, excerpt_start: Position) -> Self {
+        Self { start: self.start.moved_to(excerpt_start), end: self.end.moved_to(excerpt_start) }
     }
 
-    /// What is written of one line of `text` from a column on, without blanks at its end.
+    /// Returns the span from `column` to the end of the line numbered `line`, without trailing white space.
     pub(crate) fn of_line(text: &str, line: usize, column: usize) -> Self {
         let mut byte = 0;
-        for (index, written) in text.split_inclusive('\n').enumerate() {
+        for (index, line_text) in text.split_inclusive('\n').enumerate() {
             if index + 1 == line {
-                let written = written.trim_end();
-                let before = written.char_indices().nth(column.saturating_sub(1)).map_or(written.len(), |(at, _)| at);
+                let line_text = line_text.trim_end();
+                let before =
+                    line_text.char_indices().nth(column.saturating_sub(1)).map_or(line_text.len(), |(at, _)| at);
                 let start = Position { line, column, byte: byte + before };
-                return Self { start, end: start.after(written.get(before..).unwrap_or_default()) };
+                return Self { start, end: start.after(line_text.get(before..).unwrap_or_default()) };
             }
-            byte += written.len();
+            byte += line_text.len();
         }
         Self::at(Position { line, column, byte })
     }

@@ -1,4 +1,4 @@
-//! Why a text can't be read, in the words of somebody who writes it.
+//! Rewrites the errors of the YAML and JSON parsers as messages that the author of a manifest can act on.
 
 use std::sync::Arc;
 
@@ -8,10 +8,10 @@ use super::hint::find_invisible;
 use super::part::Part;
 use super::span::{Position, Span};
 
-/// A message that quotes more than this helps nobody.
+/// Longer messages are truncated, because a long quotation does not help the user.
 const MAX_MESSAGE: usize = 200;
 
-/// Why a text can't be read. Its span counts from the start of the text.
+/// The reason why a document can't be parsed. The span is relative to the start of the document.
 #[derive(Debug)]
 pub(crate) struct SyntaxError {
     pub(crate) span: Option<Span>,
@@ -20,39 +20,39 @@ pub(crate) struct SyntaxError {
 }
 
 impl SyntaxError {
-    /// What the reader of JSON says.
+    /// Converts an error of the JSON parser.
     pub(crate) fn of_json(text: &str, error: &serde_json::Error) -> Self {
         let span = Span::of_line(text, error.line().max(1), error.column().max(1));
-        let said = error.to_string();
-        let said = said.split(" at line ").next().unwrap_or_default();
-        Self { span: Some(Span::at(span.start)), message: format!("not JSON: {said}"), help: None }
+        let parser_message = error.to_string();
+        let parser_message = parser_message.split(" at line ").next().unwrap_or_default();
+        Self { span: Some(Span::at(span.start)), message: format!("not JSON: {parser_message}"), help: None }
     }
 
-    /// What the reader of YAML says.
+    /// Converts an error of the YAML parser, and detects common causes such as merge conflicts, tabs and templates.
     pub(super) fn of_yaml(text: &str, error: &BuildError) -> Self {
         if let Some(conflict) = merge_conflict(text) {
             return conflict;
         }
         let Position { mut line, mut column, .. } = error.at;
-        // The parser blames the value above a line that is indented with a tab.
+        // For a line that is indented with a tab, the parser reports the position of the value above that line.
         if error.message.contains("found a tab")
             && let Some(below) = text.lines().skip(line - 1).position(is_indented_with_tab)
         {
             (line, column) = (line + below, 1);
         }
-        let written = text.lines().nth(line - 1).unwrap_or_default();
-        if let Some(column) = template_column(written) {
+        let source_line = text.lines().nth(line - 1).unwrap_or_default();
+        if let Some(column) = template_column(source_line) {
             let message = "a template, not a manifest".to_owned();
             let span = Span::at(Span::of_line(text, line, column).start);
             return Self { span: Some(span), message, help: Some(RENDER.to_owned()) };
         }
         let above = text.lines().nth(line.saturating_sub(2)).unwrap_or_default();
-        let (message, help) = match find_invisible(written).or_else(|| find_invisible(above)) {
+        let (message, help) = match find_invisible(source_line).or_else(|| find_invisible(above)) {
             Some(character) => {
                 let help = format!("this line or the one above has {character}: type it again");
                 (error.message.clone(), Some(help))
             }
-            None => explain(written, &error.message),
+            None => explain(source_line, &error.message),
         };
         let span = Span::at(Span::of_line(text, line, column).start);
         Self { span: Some(span), message, help: help.or_else(|| suspect_template(text)) }
@@ -65,15 +65,15 @@ impl SyntaxError {
     }
 }
 
-/// A text that is quoted to users, cut where it is long.
+/// Truncates a long text that is shown to the user, and appends `…`.
 pub(crate) fn shortened(text: String) -> String {
     if text.len() > MAX_MESSAGE { text.chars().take(MAX_MESSAGE).chain(['…']).collect() } else { text }
 }
 
-/// What to do with a template.
+/// The advice for a file that is an unrendered Helm template.
 const RENDER: &str = "render it first: `helm template … | plimsoll check -`";
 
-/// The marks that Git leaves where two sides changed the same lines.
+/// Returns an error at the first conflict marker of Git; `None` if the text has no such marker.
 fn merge_conflict(text: &str) -> Option<SyntaxError> {
     let index = text.lines().position(is_conflict_marker)?;
     let span = Span::of_line(text, index + 1, 1);
@@ -88,35 +88,40 @@ fn is_conflict_marker(line: &str) -> bool {
     line.starts_with("<<<<<<< ") || line.starts_with(">>>>>>> ") || line == "======="
 }
 
-/// The column of an expression of a template that is not a quoted text, from 1.
+/// Returns the column, from 1, of the line's first `{{`; `None` if there is none, or if it is in quotes or a comment.
 fn template_column(line: &str) -> Option<usize> {
     let (before, _) = line.split_once("{{")?;
     let is_open = |quote: char| before.matches(quote).count() % 2 == 1;
     (!is_open('"') && !is_open('\'') && !before.contains('#')).then(|| before.chars().count() + 1)
 }
 
-/// What to do where something else is wrong, which a template may have made.
+/// Returns advice to render the text if any line has an unquoted `{{`, because a template may be the cause of an error
+/// on another line.
 fn suspect_template(text: &str) -> Option<String> {
     let line = text.lines().position(|line| template_column(line).is_some())?;
     Some(format!("if the `{{{{` on line {} of the document starts a template, {RENDER}", line + 1))
 }
 
-/// What is wrong, and what to do about it. `written` is the line at fault.
-fn explain(written: &str, said: &str) -> (String, Option<String>) {
-    if said.contains("tabs disallowed") || is_indented_with_tab(written) {
+/// Returns a message and optional advice for an error that the parser reported on `source_line`.
+fn explain(source_line: &str, parser_message: &str) -> (String, Option<String>) {
+    if parser_message.contains("tabs disallowed") || is_indented_with_tab(source_line) {
         return ("YAML is indented with spaces, not with tabs".to_owned(), None);
     }
-    if said.starts_with("simple key expected") {
+    if parser_message.starts_with("simple key expected") {
         return ("expected `key: value`".to_owned(), Some("is the colon missing, or the space after it?".to_owned()));
     }
-    // These are not about how the line is written.
-    if ["an alias to", "its aliases", "it is nested", "`.nan`", "`<<`"].iter().any(|start| said.starts_with(start)) {
-        return (said.to_owned(), None);
+    // These errors are not caused by the syntax of the line, so their messages stay unchanged.
+    if ["an alias to", "its aliases", "it is nested", "`.nan`", "`<<`"]
+        .iter()
+        .any(|start| parser_message.starts_with(start))
+    {
+        return (parser_message.to_owned(), None);
     }
-    read_key(written).map_or_else(|| (said.to_owned(), None), |key| explain_field(key, written, said))
+    read_key(source_line)
+        .map_or_else(|| (parser_message.to_owned(), None), |key| explain_field(key, source_line, parser_message))
 }
 
-/// What to do with a text that YAML misreads.
+/// Returns the advice to put the value of `key` in quotes, for a value that YAML misreads.
 pub(crate) fn quote(key: &str) -> String {
     if matches!(key, "expression" | "messageExpression") {
         "put the expression in quotes, or write it as a block after `|`".to_owned()
@@ -125,14 +130,14 @@ pub(crate) fn quote(key: &str) -> String {
     }
 }
 
-/// The key that a line starts with.
+/// Returns the key of a `key: value` line; `None` for any other line.
 fn read_key(line: &str) -> Option<&str> {
     let (key, value) = line.trim_start().trim_start_matches("- ").split_once(':')?;
     let is_word = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     (is_word && (value.is_empty() || value.starts_with(' '))).then_some(key)
 }
 
-fn explain_field(key: &str, line: &str, said: &str) -> (String, Option<String>) {
+fn explain_field(key: &str, line: &str, parser_message: &str) -> (String, Option<String>) {
     let value = line.split_once(':').map_or("", |(_, value)| value.trim());
     let is_expression = matches!(key, "expression" | "messageExpression");
     if value.contains(": ") && !value.starts_with(['{', '[']) {
@@ -141,14 +146,14 @@ fn explain_field(key: &str, line: &str, said: &str) -> (String, Option<String>) 
     }
     if is_expression || value.starts_with(['*', '&', '%', '@', '`']) {
         let first = value.chars().next().unwrap_or_default();
-        let message = format!("YAML reads a text that starts with `{first}` in its own way: {said}");
+        let message = format!("YAML reads a text that starts with `{first}` in its own way: {parser_message}");
         return (message, Some(quote(key)));
     }
-    if said.starts_with("mapping values are not allowed") {
+    if parser_message.starts_with("mapping values are not allowed") {
         let message = format!("unexpected `{key}`: the line above already has a value");
         return (message, Some(format!("indent `{key}` as the fields beside it")));
     }
-    (said.to_owned(), None)
+    (parser_message.to_owned(), None)
 }
 
 #[cfg(test)]
@@ -158,17 +163,17 @@ mod tests {
     use crate::yaml::parse::read_part;
     use crate::yaml::part::split_parts;
 
-    /// The line and the message of what is wrong with a text of one document.
-    fn error(text: &str) -> (usize, String) {
+    /// Returns the line and the message of the first error in a text of one document.
+    fn first_error(text: &str) -> (usize, String) {
         let [part] = split_parts(text.as_bytes())[..] else { panic!("{text}") };
         let mut errors = read_part(&Arc::from("a.yaml"), text.as_bytes(), part).errors.into_iter();
         let error = errors.next().unwrap_or_else(|| panic!("nothing is wrong with {text}"));
-        // A message may name the line of what came first.
+        // Digits are removed, because a message may contain the number of an earlier line.
         (error.span.map_or(0, |span| span.start.line), error.message.replace(char::is_numeric, ""))
     }
 
     #[test]
-    fn what_is_wrong_is_said_whatever_braces_are_elsewhere() {
+    fn reports_the_same_error_despite_template_braces_elsewhere() {
         let broken = ["a: 1\n  b: 2\n", "a: [1\n", "a: *none\n", "a: 'x\n", "a: x: y\n", "a:\n\tb: 1\n"];
         let surroundings = [
             "note: \"{{ $labels.pod }} is down\"\n",
@@ -178,12 +183,12 @@ mod tests {
             "{{ x }}: 1\n",
         ];
         for text in broken {
-            let (line, message) = error(text);
+            let (line, message) = first_error(text);
             for before in surroundings.iter().take(4) {
                 let lines = before.lines().count();
-                assert_eq!(error(&format!("{before}{text}")), (line + lines, message.clone()), "{before}{text}");
+                assert_eq!(first_error(&format!("{before}{text}")), (line + lines, message.clone()), "{before}{text}");
             }
         }
-        assert_eq!(error(&format!("{}a: 1\n", surroundings[4])), (1, "a template, not a manifest".to_owned()));
+        assert_eq!(first_error(&format!("{}a: 1\n", surroundings[4])), (1, "a template, not a manifest".to_owned()));
     }
 }

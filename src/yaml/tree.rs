@@ -1,4 +1,4 @@
-//! JSON into trees, as an API server would take them: `1000.0` is the integer that it is.
+//! Deserializes JSON as an API server would: a whole float such as `1000.0` becomes an integer.
 
 use std::fmt;
 
@@ -6,19 +6,20 @@ use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Number, Value};
 
-/// A tree on its way in. A `LENIENT` one takes the last value of a duplicate key.
+/// A JSON value whose whole floats are deserialized as integers. With `LENIENT`, the last value of a duplicate key
+/// wins; without it, a duplicate key is an error.
 pub(crate) struct Tree<const LENIENT: bool>(pub(crate) Value);
 
-/// No real object nests deeper, and a stack is finite.
+/// The nesting limit, which prevents a stack overflow. No real object is nested deeper.
 pub(crate) const MAX_DEPTH: usize = 100;
 
-/// What the error for a duplicate key says.
+/// The end of the error message for a duplicate key.
 pub(crate) const TWICE: &str = "is duplicated in this mapping";
 
-/// Up to here every integer has its float.
+/// An `f64` represents every integer up to this value (2^53) exactly.
 const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;
 
-/// Returns a float as a value; a whole one as an integer.
+/// Converts a float to a JSON number, which is an integer if the float is whole.
 #[expect(clippy::cast_possible_truncation, reason = "it is whole and below 2^53")]
 pub(super) fn number_of_float(value: f64) -> Value {
     if value.fract() == 0.0 && value.abs() <= LARGEST_EXACT {
@@ -54,7 +55,7 @@ impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
         Ok(value.into())
     }
 
-    /// Beyond 64 bits no number is exact.
+    /// A number beyond 64 bits loses precision.
     fn visit_i128<E>(self, value: i128) -> Result<Value, E> {
         Ok(value.to_string().parse().map_or(Value::Null, Value::Number))
     }
@@ -100,7 +101,7 @@ impl<'de, const LENIENT: bool> Visitor<'de> for Any<LENIENT> {
         Ok(Value::Array(list))
     }
 
-    /// Trees are kept by the thousand: a mapping gets no more room than it needs.
+    /// Allocates each map at its exact size, because thousands of objects are kept in memory.
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Value, A::Error> {
         let mut fields: Vec<(String, Value)> = Vec::new();
         while let Some(key) = entries.next_key::<String>()? {

@@ -1,4 +1,4 @@
-//! Turns the difference between two trees into splices of the text.
+//! Converts the difference between an old and a new JSON value into text replacements in the YAML source.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,7 +12,7 @@ use super::lines::{Splice, after, apply_splices, before, indentation, line_befor
 use super::node::{Node, Outline, Shape};
 use super::string::{splice_lines, splice_string};
 
-/// A new state of one object in a document. It may replace values and add members, but not remove any.
+/// The old and the new value of one object in a document.
 pub(crate) struct Change<'a> {
     /// The keys and indices from the root of the document to the object.
     pub(crate) keys: Vec<String>,
@@ -20,14 +20,14 @@ pub(crate) struct Change<'a> {
     pub(crate) new: &'a Value,
 }
 
-/// Returns the text of a document with the changes.
+/// Returns the text of a document with the changes applied. Fails if a changed value is shared through an anchor.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Result<String, EditError> {
     let Outline { root, aliased } = Outline::read(text).ok_or(EditError::Layout)?;
     edit_tree(text, &root, Some(aliased), changes)
 }
 
-/// Does as [`edit_document`], but also edits a value that has an anchor. Its aliases then change with it. An alias
-/// that is edited itself is written out.
+/// Works like [`edit_document`], but also edits a value that has an anchor, so that its aliases change too. An alias
+/// that is itself edited is replaced by the full value.
 pub(crate) fn edit_with_aliases(text: &str, changes: &[Change]) -> Result<String, EditError> {
     let root = Outline::read(text).ok_or(EditError::Layout)?.root;
     edit_tree(text, &root, None, changes)
@@ -36,10 +36,10 @@ pub(crate) fn edit_with_aliases(text: &str, changes: &[Change]) -> Result<String
 fn edit_tree(
     text: &str,
     root: &Node,
-    aliased: Option<BTreeSet<usize>>,
+    aliased_anchors: Option<BTreeSet<usize>>,
     changes: &[Change],
 ) -> Result<String, EditError> {
-    let mut editor = Editor { text, layout: Layout::of(text, root), aliased, splices: Vec::new() };
+    let mut editor = Editor { text, layout: Layout::of(text, root), aliased: aliased_anchors, splices: Vec::new() };
     for change in changes {
         let mut slot = Slot { key: None, node: root, is_in_flow: false };
         for key in &change.keys {
@@ -51,26 +51,30 @@ fn edit_tree(
     apply_splices(text, editor.splices).ok_or(EditError::Layout)
 }
 
-/// A value with its surroundings.
+/// A YAML node, with its key and the style of the collection that contains it.
 #[derive(Clone, Copy)]
 struct Slot<'a> {
-    /// `None` for the root and for an item of a sequence.
+    /// The node's key; `None` for the root and for an item of a sequence.
     key: Option<&'a Node<'a>>,
     node: &'a Node<'a>,
     is_in_flow: bool,
 }
 
 impl Slot<'_> {
-    fn child(self, name: &str) -> Result<Self, EditError> {
+    fn child(self, key_or_index: &str) -> Result<Self, EditError> {
         match &self.node.shape {
             Shape::Mapping(entries, style) => {
-                // The last of duplicate keys counts. A key that is not written here comes from a merge.
-                let (key, node) =
-                    entries.iter().rfind(|(key, _)| key.text() == name).ok_or_else(|| self.shared(name))?;
+                // If a key occurs twice, the last one wins. A key that is not written in this mapping comes from a `<<`
+                // merge.
+                let (key, node) = entries
+                    .iter()
+                    .rfind(|(key, _)| key.text() == key_or_index)
+                    .ok_or_else(|| self.shared(key_or_index))?;
                 Ok(Self { key: Some(key), node, is_in_flow: *style == StructureStyle::Flow })
             }
             Shape::Sequence(items, style) => {
-                let node = name.parse().ok().and_then(|index: usize| items.get(index)).ok_or(EditError::Layout)?;
+                let node =
+                    key_or_index.parse().ok().and_then(|index: usize| items.get(index)).ok_or(EditError::Layout)?;
                 Ok(Self { key: None, node, is_in_flow: *style == StructureStyle::Flow })
             }
             Shape::Alias(_) | Shape::Scalar(_) => Err(EditError::Layout),
@@ -85,7 +89,7 @@ impl Slot<'_> {
 struct Editor<'a> {
     text: &'a str,
     layout: Layout,
-    /// The anchors that have an alias; `None` if shared values may be edited.
+    /// The IDs of the anchors that an alias refers to; `None` if shared values may be edited.
     aliased: Option<BTreeSet<usize>>,
     splices: Vec<Splice>,
 }
@@ -161,9 +165,9 @@ impl<'a> Editor<'a> {
         }
         let members: Vec<Range<usize>> =
             entries.iter().map(|(key, value)| key.range.start..self.end_of(value)).collect();
-        for gone in old.keys().filter(|key| !new.contains_key(*key)) {
-            self.refuse_shared(slot.child(gone)?)?;
-            let index = entries.iter().position(|(key, _)| key.text() == gone).ok_or(EditError::Layout)?;
+        for removed_key in old.keys().filter(|key| !new.contains_key(*key)) {
+            self.refuse_shared(slot.child(removed_key)?)?;
+            let index = entries.iter().position(|(key, _)| key.text() == removed_key).ok_or(EditError::Layout)?;
             match (members.as_slice(), added.first().copied()) {
                 ([only], Some(member)) => {
                     self.splices.push((only.clone(), self.print_entry(only, member, style)));
@@ -189,37 +193,37 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    /// Prints an entry that takes the place of another.
-    fn print_entry(&self, old: &Range<usize>, member: (&String, &Value), style: StructureStyle) -> String {
+    /// Formats a mapping entry that replaces the entry at `old_range`.
+    fn print_entry(&self, old_range: &Range<usize>, member: (&String, &Value), style: StructureStyle) -> String {
         if style == StructureStyle::Flow {
             return self.layout.flow_member(member, ScalarStyle::Plain, None);
         }
-        self.layout.block_entry(member.0, member.1, self.lines_after(old.end, &self.indent_to(old.start)).1)
+        self.layout.block_entry(member.0, member.1, self.lines_after(old_range.end, &self.indent_to(old_range.start)).1)
     }
 
-    /// Removes one of several entries or items, with its own lines. The comments of its neighbours stay.
+    /// Removes one of several mapping entries or sequence items, with its lines. The comments of its neighbours stay.
     fn remove_member(
         &mut self,
         members: &[Range<usize>],
         index: usize,
         style: StructureStyle,
     ) -> Result<(), EditError> {
-        let own = members.get(index).filter(|_| members.len() > 1).ok_or(EditError::Layout)?;
+        let removed = members.get(index).filter(|_| members.len() > 1).ok_or(EditError::Layout)?;
         let previous = index.checked_sub(1).and_then(|previous| members.get(previous));
         let cut = match (previous, style) {
-            (Some(previous), StructureStyle::Flow) => previous.end..own.end,
-            (Some(previous), _) => line_end(self.text, previous.end)..line_end(self.text, own.end),
-            (None, StructureStyle::Block) if starts_line(self.text, own.start) => {
-                let end = line_end(self.text, own.end);
-                own.start - line_before(self.text, own.start).len()..end + newline_at(self.text, end).len()
+            (Some(previous), StructureStyle::Flow) => previous.end..removed.end,
+            (Some(previous), _) => line_end(self.text, previous.end)..line_end(self.text, removed.end),
+            (None, StructureStyle::Block) if starts_line(self.text, removed.start) => {
+                let end = line_end(self.text, removed.end);
+                removed.start - line_before(self.text, removed.start).len()..end + newline_at(self.text, end).len()
             }
-            (None, _) => own.start..members.get(1).ok_or(EditError::Layout)?.start,
+            (None, _) => removed.start..members.get(1).ok_or(EditError::Layout)?.start,
         };
         self.splices.push((cut, String::new()));
         Ok(())
     }
 
-    /// Returns true if lines of text can follow this key as a block scalar.
+    /// Returns true if the multi-line `text` can be written as a literal block scalar (`|`) under the key of `slot`.
     fn takes_block(&self, slot: Slot, text: &str) -> bool {
         let Some(key) = slot.key.filter(|_| !slot.is_in_flow && fits_literal(text)) else { return false };
         let indent = self.indent_to(key.range.start);
@@ -248,27 +252,28 @@ impl<'a> Editor<'a> {
         }
     }
 
-    /// Adds members within brackets, after the one that ends at `end`. `lines` is given if that has a line of its own.
-    fn add_to_flow(&mut self, collection: &Node, end: usize, lines: Option<Lines>, members: &[String]) {
+    /// Appends members to a flow collection, after the member that ends at `last_end`. `lines` is `Some` if that
+    /// member is on a line of its own.
+    fn add_to_flow(&mut self, collection: &Node, last_end: usize, lines: Option<Lines>, members: &[String]) {
         let separator =
             lines.map_or(self.layout.comma().to_owned(), |lines| format!(",{}{}", lines.newline, lines.indent));
         let members = members.join(&separator);
-        let rest = self.text.get(end..collection.range.end).unwrap_or_default();
+        let rest = self.text.get(last_end..collection.range.end).unwrap_or_default();
         let comment = before(rest, line_end(rest, 0)).find('#');
         match (lines, comment) {
-            // The comment stays on the line of its value.
+            // A trailing comment must stay on the line of the value that it describes.
             (Some(Lines { newline, indent, .. }), Some(_)) => {
                 let has_comma = rest.trim_start().starts_with(',');
                 let (first, last) = if has_comma { ("", ",") } else { (",", "") };
-                let at = line_end(self.text, end);
-                self.splices.push((end..end, first.to_owned()));
+                let at = line_end(self.text, last_end);
+                self.splices.push((last_end..last_end, first.to_owned()));
                 self.splices.push((at..at, format!("{newline}{indent}{members}{last}")));
             }
-            _ => self.splices.push((end..end, format!("{separator}{members}"))),
+            _ => self.splices.push((last_end..last_end, format!("{separator}{members}"))),
         }
     }
 
-    /// Writes a value in place of a scalar or of an empty collection.
+    /// Replaces a scalar, an alias or an empty collection with the value `new`.
     fn replace(&mut self, slot: Slot, new: &Value) -> Result<(), EditError> {
         let Slot { key, node, is_in_flow } = slot;
         let written = self.text.get(node.range.clone()).ok_or(EditError::Layout)?;
@@ -297,37 +302,41 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    /// Returns the end of a node. The parser puts a missing value before its colon.
+    /// Returns the offset at which a node ends. The parser places an omitted value before the colon, so the colon is
+    /// added.
     fn end_of(&self, node: &Node) -> usize {
         node.range.end + usize::from(node.range.is_empty() && after(self.text, node.range.end).starts_with(':'))
     }
 
-    /// Returns spaces up to the column of an offset.
-    fn indent_to(&self, at: usize) -> String {
-        " ".repeat(line_before(self.text, at).chars().count())
+    /// Returns as many spaces as there are characters before `offset` on its line.
+    fn indent_to(&self, offset: usize) -> String {
+        " ".repeat(line_before(self.text, offset).chars().count())
     }
 
-    /// Describes the line of a member within brackets; `None` if it shares its line with the one before.
-    fn own_lines(&self, at: usize) -> Option<Lines<'a>> {
+    /// Returns the line break and indentation of the flow member at `offset`; `None` unless the member starts its line.
+    fn own_lines(&self, offset: usize) -> Option<Lines<'a>> {
         let text = self.text;
-        starts_line(text, at).then(|| Lines {
-            newline: newline_at(text, at),
-            indent: indentation(text, at),
+        starts_line(text, offset).then(|| Lines {
+            newline: newline_at(text, offset),
+            indent: indentation(text, offset),
             allows_block: false,
         })
     }
 
-    /// Returns the offset at which new lines follow a block that ends at `end`, and how they are printed.
-    fn lines_after<'i>(&self, end: usize, indent: &'i str) -> (usize, Lines<'i>) {
-        let at = line_end(self.text, end);
-        // A block scalar would swallow a deeper comment or blanks, and needs a line break after it.
+    /// Returns the offset at which to insert lines after a block that ends at `block_end`, and the format of those
+    /// lines.
+    fn lines_after<'i>(&self, block_end: usize, indent: &'i str) -> (usize, Lines<'i>) {
+        let at = line_end(self.text, block_end);
+        // A block scalar needs a line break after it, and would absorb a following comment or blanks that are indented
+        // deeper.
         let next = after(self.text, at).lines().skip(1).find(|line| !line.is_empty()).unwrap_or_default();
         let allows_block = at < self.text.len() && next.len() - next.trim_start().len() <= indent.len();
         (at, Lines { newline: newline_at(self.text, at), indent, allows_block })
     }
 }
 
-/// Returns the quotes of a list's strings. Some need theirs, so one plain word means that quotes are not the habit.
+/// Returns the quote style for a new item of a list. Some strings require quotes, so a single unquoted item shows that
+/// the author prefers no quotes.
 fn usual_quotes(items: &[Node]) -> ScalarStyle {
     let mut styles = items.iter().filter_map(Node::scalar).map(|scalar| scalar.style);
     if styles.clone().any(|style| style == ScalarStyle::Plain) {

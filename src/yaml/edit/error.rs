@@ -1,14 +1,14 @@
-//! The reasons for which a text is not edited.
+//! The errors of the YAML editor.
 
-/// A change that can't be written.
+/// The reason why a change can't be written into a YAML document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum EditError {
-    /// The value, or a collection around it, also appears elsewhere.
+    /// The value, or a collection that contains it, also appears elsewhere through an anchor.
     #[error("`{key}` is shared through a YAML anchor")]
     Shared {
         /// The key of the shared value.
         key: String,
-        /// The offset of that key in the text.
+        /// The byte offset of the shared value's key in the text.
         byte: usize,
     },
     /// The text has a form that the editor does not handle.

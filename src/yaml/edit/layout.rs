@@ -1,4 +1,4 @@
-//! Prints new values in the layout of the document that gets them.
+//! Formats new values in the style of the YAML or JSON document into which they are inserted.
 
 use serde_json::Value;
 use serde_saphyr::granit_parser::{ScalarStyle, StructureStyle};
@@ -7,24 +7,24 @@ use super::lines::{after, before, indentation, line_before, starts_line};
 use super::node::{Node, Shape};
 use crate::yaml::build::build;
 
-/// The habits of a document's author.
+/// The formatting conventions of a YAML or JSON document, such as its indentation.
 pub(super) struct Layout {
-    /// Whether it is JSON: all strings get double quotes.
+    /// True if the document is JSON, so that all strings get double quotes.
     pub(super) is_json: bool,
-    /// Whether a space follows `:` and `,` within brackets.
+    /// True if a space follows `:` and `,` in flow collections.
     is_spaced: bool,
     /// One level of indentation.
     pub(super) step: String,
-    /// The columns by which a dash is indented under its key.
+    /// The number of columns by which the dash of a list item is indented under its key.
     dash_indent: usize,
 }
 
-/// The lines that a new value is printed on.
+/// The line break and indentation with which a new value is written.
 #[derive(Clone, Copy)]
 pub(super) struct Lines<'a> {
     pub(super) newline: &'a str,
     pub(super) indent: &'a str,
-    /// False if the text that follows could be taken for a part of a block scalar.
+    /// False if the text after the new value could be parsed as part of a block scalar.
     pub(super) allows_block: bool,
 }
 
@@ -50,7 +50,7 @@ impl Layout {
         if self.is_spaced { ", " } else { "," }
     }
 
-    /// Prints a value with brackets: on one line, or one member a line if `lines` is given.
+    /// Formats a value in flow style (`{…}`, `[…]`): on one line, or with one member per line if `lines` is `Some`.
     pub(super) fn flow(&self, value: &Value, style: ScalarStyle, lines: Option<Lines>) -> String {
         let indent = lines.map(|lines| format!("{}{}", lines.indent, self.step)).unwrap_or_default();
         let inner = lines.map(|lines| Lines { indent: &indent, ..lines });
@@ -68,18 +68,18 @@ impl Layout {
         }
     }
 
-    /// Prints `key: value` within braces.
+    /// Formats `key: value` for a flow mapping.
     pub(super) fn flow_member(&self, member: (&String, &Value), style: ScalarStyle, lines: Option<Lines>) -> String {
         let key = print_string(member.0, if self.is_json { ScalarStyle::DoubleQuoted } else { ScalarStyle::Plain });
         format!("{key}:{}{}", if self.is_spaced { " " } else { "" }, self.flow(member.1, style, lines))
     }
 
-    /// Prints `key: value` for a block mapping whose keys are at `lines.indent`. The first line is not indented.
+    /// Formats `key: value` for a block mapping whose keys are at `lines.indent`. The first line is not indented.
     pub(super) fn block_entry(&self, key: &str, value: &Value, lines: Lines) -> String {
         format!("{}:{}", print_string(key, ScalarStyle::Plain), self.block_value(value, lines))
     }
 
-    /// Prints what follows the colon of a key at `lines.indent`.
+    /// Formats the text that follows the colon of a block mapping's key. The key is indented by `lines.indent`.
     pub(super) fn block_value(&self, value: &Value, lines: Lines) -> String {
         let step = if value.is_array() { " ".repeat(self.dash_indent) } else { self.step.clone() };
         let indent = format!("{}{step}", lines.indent);
@@ -87,7 +87,8 @@ impl Layout {
         format!("{gap}{}", self.block(value, ScalarStyle::Plain, Lines { indent: &indent, ..lines }))
     }
 
-    /// Prints an item of a block sequence whose dashes are at `lines.indent`. `dash` includes the spaces after it.
+    /// Formats an item of a block sequence whose dashes are at `lines.indent`. `dash` includes the spaces after the
+    /// dash.
     pub(super) fn block_item(&self, dash: &str, value: &Value, style: ScalarStyle, lines: Lines) -> String {
         let indent = format!("{}{}", lines.indent, " ".repeat(dash.len()));
         format!("{dash}{}", self.block(value, style, Lines { indent: &indent, ..lines }))
@@ -108,7 +109,8 @@ impl Layout {
     }
 }
 
-/// Prints a value in block style, without a final line break. `dash_indent` indents a list under its key.
+/// Formats a value as block-style YAML, without a final line break. A list is indented under its key by `dash_indent`
+/// columns.
 pub(crate) fn print_block(value: &Value, dash_indent: usize) -> String {
     let layout = Layout { is_json: false, is_spaced: true, step: "  ".to_owned(), dash_indent };
     layout.block(value, ScalarStyle::Plain, Lines { newline: "\n", indent: "", allows_block: true })
@@ -119,7 +121,7 @@ pub(super) fn has_members(value: &Value) -> bool {
     value.as_object().is_some_and(|map| !map.is_empty()) || value.as_array().is_some_and(|items| !items.is_empty())
 }
 
-/// Prints a scalar on one line, in this style if it keeps its meaning so.
+/// Formats a scalar on one line. A string gets the quoting `style` if that preserves its value, else double quotes.
 pub(super) fn print_scalar(value: &Value, style: ScalarStyle) -> String {
     value.as_str().map_or_else(|| value.to_string(), |text| print_string(text, style))
 }
@@ -132,16 +134,16 @@ fn print_string(text: &str, style: ScalarStyle) -> String {
     }
 }
 
-/// Returns true if a string needs no quotes anywhere: `yes`, `0755` and `a, b` do.
+/// Returns true if a string can be written without quotes in any context. `yes`, `0755` and `a, b` need quotes.
 pub(super) fn is_plain(text: &str) -> bool {
-    // Other readers of YAML take a word of digits and dashes for a date.
+    // Other YAML parsers read a string of digits and dashes as a date.
     has_plain_letters(text)
         && !text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
         && text.contains(|letter: char| letter.is_ascii_alphanumeric())
         && build(&format!("a: {text}")).is_ok_and(|built| built.values.first().is_some_and(|read| read["a"] == text))
 }
 
-/// Returns true if no letter of a text means anything to YAML within a plain scalar.
+/// Returns true if `text` has no character with a special meaning inside an unquoted YAML scalar.
 pub(super) fn has_plain_letters(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" -_./=+".contains(&byte))
 }
@@ -169,16 +171,18 @@ fn find_first_key<'n, 'a>(node: &'n Node<'a>) -> Option<&'n Node<'a>> {
     }
 }
 
-/// Takes the indentation from the first nested mapping and the first block sequence.
-fn measure(text: &str, node: &Node, step: &mut Option<String>, dash_indent: &mut Option<usize>) {
+/// Sets `indent_step` from the first nested mapping, and `dash_indent` from the first block sequence.
+fn measure(text: &str, node: &Node, indent_step: &mut Option<String>, dash_indent: &mut Option<usize>) {
     let entries = match &node.shape {
         Shape::Mapping(entries, _) => entries,
-        Shape::Sequence(items, _) => return items.iter().for_each(|item| measure(text, item, step, dash_indent)),
+        Shape::Sequence(items, _) => {
+            return items.iter().for_each(|item| measure(text, item, indent_step, dash_indent));
+        }
         Shape::Scalar(_) | Shape::Alias(_) => return,
     };
     for (key, value) in entries {
         let nested = match &value.shape {
-            Shape::Mapping(..) if step.is_none() => find_first_key(value).map(|first| first.range.start),
+            Shape::Mapping(..) if indent_step.is_none() => find_first_key(value).map(|first| first.range.start),
             Shape::Sequence(_, StructureStyle::Block) if dash_indent.is_none() => {
                 let column = line_before(text, key.range.start).len();
                 *dash_indent = indentation(text, value.range.start).len().checked_sub(column);
@@ -189,8 +193,8 @@ fn measure(text: &str, node: &Node, step: &mut Option<String>, dash_indent: &mut
         if let Some(nested) = nested.filter(|nested| starts_line(text, *nested)) {
             let indent = line_before(text, nested);
             let length = indent.len().saturating_sub(line_before(text, key.range.start).len());
-            *step = Some(before(indent, length).to_owned()).filter(|step| !step.is_empty());
+            *indent_step = Some(before(indent, length).to_owned()).filter(|indent_step| !indent_step.is_empty());
         }
-        measure(text, value, step, dash_indent);
+        measure(text, value, indent_step, dash_indent);
     }
 }

@@ -1,11 +1,11 @@
-//! Lines and byte ranges of a text.
+//! Helpers that find lines in a text by byte offset, and replace byte ranges.
 
 use std::ops::Range;
 
-/// New text for a range of bytes.
+/// A text replacement: a range of bytes and its new text.
 pub(super) type Splice = (Range<usize>, String);
 
-/// Applies splices. Those at one offset keep their order; `None` if two overlap.
+/// Applies text replacements. Replacements at the same offset keep their order. Returns `None` if two overlap.
 pub(super) fn apply_splices(text: &str, mut splices: Vec<Splice>) -> Option<String> {
     splices.sort_by_key(|(range, _)| range.start);
     let (mut edited, mut at) = (String::with_capacity(text.len() + 256), 0);
@@ -18,38 +18,38 @@ pub(super) fn apply_splices(text: &str, mut splices: Vec<Splice>) -> Option<Stri
     Some(edited)
 }
 
-pub(super) fn before(text: &str, at: usize) -> &str {
-    text.get(..at).unwrap_or_default()
+pub(super) fn before(text: &str, offset: usize) -> &str {
+    text.get(..offset).unwrap_or_default()
 }
 
-pub(super) fn after(text: &str, at: usize) -> &str {
-    text.get(at..).unwrap_or_default()
+pub(super) fn after(text: &str, offset: usize) -> &str {
+    text.get(offset..).unwrap_or_default()
 }
 
-/// Returns the offset of the line break that ends the line of `at`, or of the end of the text.
-pub(super) fn line_end(text: &str, at: usize) -> usize {
-    after(text, at).find(['\r', '\n']).map_or(text.len(), |length| at + length)
+/// Returns the offset of the first line break at or after `offset`, or the length of the text if there is none.
+pub(super) fn line_end(text: &str, offset: usize) -> usize {
+    after(text, offset).find(['\r', '\n']).map_or(text.len(), |length| offset + length)
 }
 
-/// Returns the line of `at` up to there.
-pub(super) fn line_before(text: &str, at: usize) -> &str {
-    before(text, at).rsplit('\n').next().unwrap_or_default()
+/// Returns the text from the start of the line up to `offset`.
+pub(super) fn line_before(text: &str, offset: usize) -> &str {
+    before(text, offset).rsplit('\n').next().unwrap_or_default()
 }
 
-/// Returns the indentation of the line of `at`.
-pub(super) fn indentation(text: &str, at: usize) -> &str {
-    let line = line_before(text, at);
+/// Returns the indentation of the line that contains `offset`.
+pub(super) fn indentation(text: &str, offset: usize) -> &str {
+    let line = line_before(text, offset);
     before(line, line.len() - line.trim_start_matches([' ', '\t']).len())
 }
 
-/// Returns true if only indentation comes before `at` on its line.
-pub(super) fn starts_line(text: &str, at: usize) -> bool {
-    before(text, at).trim_end_matches([' ', '\t']).ends_with('\n')
+/// Returns true if only indentation comes before `offset` on its line.
+pub(super) fn starts_line(text: &str, offset: usize) -> bool {
+    before(text, offset).trim_end_matches([' ', '\t']).ends_with('\n')
 }
 
-/// Returns the line break that is used at `at`: a file may mix both kinds.
-pub(super) fn newline_at(text: &str, at: usize) -> &'static str {
-    let end = line_end(text, at);
+/// Returns the line break (LF or CRLF) of the line that contains `offset`. A file may mix both kinds.
+pub(super) fn newline_at(text: &str, offset: usize) -> &'static str {
+    let end = line_end(text, offset);
     let is_crlf = if end < text.len() { after(text, end).starts_with('\r') } else { text.contains("\r\n") };
     if is_crlf { "\r\n" } else { "\n" }
 }

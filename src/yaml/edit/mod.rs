@@ -1,7 +1,7 @@
-//! Changes to the text of a document that leave every other byte alone.
+//! Edits values in the text of a YAML or JSON document, and preserves every other byte.
 //!
-//! The spans come from the parser that reads manifests, so both agree on what is written where. An edit is not verified
-//! here: the caller parses the result again.
+//! The byte ranges come from the same parser that reads manifests, so the editor and the reader agree on them. This
+//! module does not verify an edit: the caller parses the result again.
 
 mod editor;
 mod error;

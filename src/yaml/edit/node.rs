@@ -1,4 +1,4 @@
-//! A document as a tree of byte ranges.
+//! Parses a YAML document into a tree whose nodes have their byte ranges in the source text.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -10,11 +10,11 @@ use super::lines::{after, line_end};
 use crate::yaml::events::{Events, Placed};
 use crate::yaml::tree::MAX_DEPTH;
 
-/// A value as it is written.
+/// A YAML node with its byte range in the source text.
 pub(super) struct Node<'a> {
-    /// Its bytes, without anchor and tag. A block scalar begins with its first letter, not with its header.
+    /// The node's bytes, without anchor and tag. The range of a block scalar begins at its content, not at its header.
     pub(super) range: Range<usize>,
-    /// The parser's number for its anchor; 0 if it has none.
+    /// The parser's ID for the node's anchor; 0 if the node has no anchor.
     pub(super) anchor: usize,
     pub(super) shape: Shape<'a>,
 }
@@ -22,7 +22,7 @@ pub(super) struct Node<'a> {
 pub(super) enum Shape<'a> {
     Scalar(Scalar<'a>),
     Alias(usize),
-    /// Keys with their values.
+    /// A mapping, as pairs of a key and a value.
     Mapping(Vec<(Node<'a>, Node<'a>)>, StructureStyle),
     Sequence(Vec<Node<'a>>, StructureStyle),
 }
@@ -30,7 +30,7 @@ pub(super) enum Shape<'a> {
 pub(super) struct Scalar<'a> {
     pub(super) text: Cow<'a, str>,
     pub(super) style: ScalarStyle,
-    /// The `|-` or `>` of a block scalar.
+    /// The byte range of a block scalar's header, such as `|-` or `>`; `None` for other scalars.
     pub(super) header: Option<Range<usize>>,
 }
 
@@ -45,15 +45,15 @@ impl<'a> Node<'a> {
     }
 }
 
-/// The nodes of one document.
+/// The tree of nodes of one YAML document.
 pub(super) struct Outline<'a> {
     pub(super) root: Node<'a>,
-    /// The anchors that an alias refers to.
+    /// The IDs of the anchors that an alias refers to.
     pub(super) aliased: BTreeSet<usize>,
 }
 
 impl<'a> Outline<'a> {
-    /// Returns `None` unless the text is exactly one document.
+    /// Parses `text`; `None` unless the text is exactly one valid document.
     pub(super) fn read(text: &'a str) -> Option<Self> {
         let mut reader = Reader { text, events: Events::of(text), aliased: BTreeSet::new(), end: 0 };
         let first = reader.events.first()?;
@@ -68,7 +68,7 @@ struct Reader<'a> {
     text: &'a str,
     events: Events<'a>,
     aliased: BTreeSet<usize>,
-    /// The end of what was read last.
+    /// The byte offset at which the last parsed node ends.
     end: usize,
 }
 
@@ -104,20 +104,21 @@ impl<'a> Reader<'a> {
     fn read_children(&mut self, depth: usize) -> Option<Vec<Node<'a>>> {
         let mut children = Vec::new();
         loop {
-            let placed = self.events.read()?;
-            if !matches!(placed.0, Event::MappingEnd | Event::SequenceEnd) {
-                children.push(self.read_node(placed, depth + 1)?);
+            let event = self.events.read()?;
+            if !matches!(event.0, Event::MappingEnd | Event::SequenceEnd) {
+                children.push(self.read_node(event, depth + 1)?);
                 continue;
             }
-            // Only a bracket has a length. A block ends with its last child.
-            if let Some(bracket) = placed.1.byte_range().filter(|range| !range.is_empty()) {
+            // The end event has a length only for a closing bracket. A block collection ends with its last child.
+            if let Some(bracket) = event.1.byte_range().filter(|range| !range.is_empty()) {
                 self.end = bracket.end;
             }
             return Some(children);
         }
     }
 
-    /// Finds the header of a block scalar, and returns its range without the blank lines that are no part of its value.
+    /// Sets `scalar.header`, and returns the range of the block scalar without trailing blank lines that are not part
+    /// of its value.
     fn measure_block(&self, scalar: &mut Scalar, range: Range<usize>) -> Option<Range<usize>> {
         let header = self.find_header()?;
         let written = self.text.get(range.clone())?.trim_end_matches([' ', '\t', '\r', '\n']);
@@ -131,7 +132,7 @@ impl<'a> Reader<'a> {
         Some(start..end)
     }
 
-    /// Finds the next `|` or `>` outside comments, with its indicators.
+    /// Returns the range of the next `|` or `>` outside comments, including indicators such as `-` or `2`.
     fn find_header(&self) -> Option<Range<usize>> {
         let mut at = self.end;
         loop {

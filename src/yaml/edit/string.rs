@@ -1,4 +1,4 @@
-//! Changes words of a string where they are written, in any style: the rest keeps its escapes and line breaks.
+//! Edits part of a YAML string in place, in any scalar style. The rest of the string keeps its escapes and line breaks.
 
 use std::ops::Range;
 
@@ -10,14 +10,15 @@ use super::layout::{has_plain_letters, is_plain};
 use super::lines::{Splice, after, before, indentation, line_before, line_end, newline_at};
 use super::node::{Node, Scalar};
 
-/// Returns the splices that make a scalar read `new`; `None` if it has to be written anew.
-pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new: &str) -> Option<Vec<Splice>> {
+/// Returns the text replacements that change a scalar's value to `new_value`; `None` if the whole scalar must be
+/// rewritten.
+pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
     let old = &*scalar.text;
     let written = Written { text, node, scalar, letters: align_letters(text, node, scalar)? };
-    if scalar.style == ScalarStyle::Plain && !(new.contains(' ') && old.contains(' ') || is_plain(new)) {
+    if scalar.style == ScalarStyle::Plain && !(new_value.contains(' ') && old.contains(' ') || is_plain(new_value)) {
         return None;
     }
-    let (old_lines, new_lines): (Vec<&str>, Vec<&str>) = (old.split('\n').collect(), new.split('\n').collect());
+    let (old_lines, new_lines): (Vec<&str>, Vec<&str>) = (old.split('\n').collect(), new_value.split('\n').collect());
     let last = old_lines.iter().rposition(|line| !line.trim_ascii().is_empty())?;
     let added = new_lines.get(last + 1..last + 1 + new_lines.len().checked_sub(old_lines.len())?)?;
     if old_lines.get(last + 1..) != new_lines.get(last + 1 + added.len()..) {
@@ -26,10 +27,10 @@ pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new: &str)
     let (mut splices, mut start) = (Vec::new(), 0);
     for (old, new) in old_lines.iter().zip(&new_lines).take(last + 1) {
         if old != new {
-            let (range, words) = find_difference(old, new);
+            let (range, replacement) = find_difference(old, new);
             splices.push((
                 written.offset(start + range.start)?..written.offset(start + range.end)?,
-                written.encode(words)?,
+                written.encode(replacement)?,
             ));
         }
         start += old.len() + 1;
@@ -40,15 +41,17 @@ pub(super) fn splice_string(text: &str, node: &Node, scalar: &Scalar, new: &str)
     Some(splices)
 }
 
-/// Returns the splices that insert lines into a literal block; `None` for any other scalar, and if all lines are appended.
-pub(super) fn splice_lines(text: &str, scalar: &Scalar, new: &str) -> Option<Vec<Splice>> {
+/// Returns the text replacements that insert lines into a literal block (`|`). Returns `None` for any other scalar, and
+/// if the new lines are only appended at the end.
+pub(super) fn splice_lines(text: &str, scalar: &Scalar, new_value: &str) -> Option<Vec<Splice>> {
     let header = scalar.header.as_ref().filter(|_| scalar.style == ScalarStyle::Literal)?;
     let old = &*scalar.text;
-    let [old_lines, new_lines] = [old, new].map(|text| text.trim_end_matches('\n').split('\n').collect::<Vec<_>>());
+    let [old_lines, new_lines] =
+        [old, new_value].map(|text| text.trim_end_matches('\n').split('\n').collect::<Vec<_>>());
     if old_lines.len() >= new_lines.len() || new_lines.starts_with(&old_lines) {
         return None;
     }
-    // The end of the header's line, and of each line of the block.
+    // `ends` has the end offset of the header's line, and then of each line of the block.
     let mut ends = vec![line_end(text, header.end)];
     for _ in &old_lines {
         let end = *ends.last()?;
@@ -69,7 +72,8 @@ pub(super) fn splice_lines(text: &str, scalar: &Scalar, new: &str) -> Option<Vec
     Some(splices)
 }
 
-/// Returns the range of `old` that differs, and its new text. An insertion comes right after a word, not after a space.
+/// Returns the range of `old` that differs from `new`, and its replacement. An insertion is placed directly after a
+/// word, not after a space.
 fn find_difference<'n>(old: &str, new: &'n str) -> (Range<usize>, &'n str) {
     let suffix = common_length(old.chars().rev().zip(new.chars().rev()));
     let (old, new) = (before(old, old.len() - suffix), before(new, new.len() - suffix));
@@ -78,10 +82,10 @@ fn find_difference<'n>(old: &str, new: &'n str) -> (Range<usize>, &'n str) {
 }
 
 fn common_length(pairs: impl Iterator<Item = (char, char)>) -> usize {
-    pairs.take_while(|(one, other)| one == other).map(|(letter, _)| letter.len_utf8()).sum()
+    pairs.take_while(|(first, second)| first == second).map(|(letter, _)| letter.len_utf8()).sum()
 }
 
-/// A character that is not white space.
+/// A character that is not white space, with its byte range in a scalar's value and in the source text.
 struct Letter {
     in_value: Range<usize>,
     in_text: Range<usize>,
@@ -95,31 +99,35 @@ struct Written<'a> {
 }
 
 impl Written<'_> {
-    /// Translates an offset in the value that touches a letter.
-    fn offset(&self, in_value: usize) -> Option<usize> {
-        let letter = self.letters.get(self.letters.partition_point(|letter| letter.in_value.end < in_value))?;
-        if letter.in_value.end == in_value {
+    /// Converts an offset in the scalar's value to an offset in the source text; `None` unless the offset is next to a
+    /// character that is not white space.
+    fn offset(&self, value_offset: usize) -> Option<usize> {
+        let letter = self.letters.get(self.letters.partition_point(|letter| letter.in_value.end < value_offset))?;
+        if letter.in_value.end == value_offset {
             return Some(letter.in_text.end);
         }
-        (letter.in_value.start == in_value).then_some(letter.in_text.start)
+        (letter.in_value.start == value_offset).then_some(letter.in_text.start)
     }
 
-    /// Escapes text without a line feed.
-    fn encode(&self, words: &str) -> Option<String> {
+    /// Escapes one line of text for the scalar's style; `None` if the style can't represent the text.
+    fn encode(&self, text: &str) -> Option<String> {
         match self.scalar.style {
-            ScalarStyle::DoubleQuoted => Some(escape(words)),
-            _ if words.contains(char::is_control) => None,
-            ScalarStyle::SingleQuoted => Some(words.replace('\'', "''")),
-            ScalarStyle::Plain => has_plain_letters(words).then(|| words.to_owned()),
-            ScalarStyle::Literal | ScalarStyle::Folded => Some(words.to_owned()),
+            ScalarStyle::DoubleQuoted => Some(escape(text)),
+            _ if text.contains(char::is_control) => None,
+            ScalarStyle::SingleQuoted => Some(text.replace('\'', "''")),
+            ScalarStyle::Plain => has_plain_letters(text).then(|| text.to_owned()),
+            ScalarStyle::Literal | ScalarStyle::Folded => Some(text.to_owned()),
         }
     }
 
-    /// Adds lines after the last one, which ends at this offset of the value.
-    fn add_lines(&self, in_value: usize, lines: &[&str]) -> Option<Splice> {
+    /// Returns the replacement that appends `lines` after the scalar's last line, which ends at `value_offset`.
+    fn add_lines(&self, value_offset: usize, lines: &[&str]) -> Option<Splice> {
         let (first, last) = (self.letters.first()?, self.letters.last()?);
-        let at =
-            if self.scalar.header.is_some() { line_end(self.text, last.in_text.end) } else { self.offset(in_value)? };
+        let at = if self.scalar.header.is_some() {
+            line_end(self.text, last.in_text.end)
+        } else {
+            self.offset(value_offset)?
+        };
         let newline = newline_at(self.text, at);
         // The last line may be indented further than the block.
         let own_indent = indentation(&self.scalar.text, last.in_value.start).len();
@@ -143,12 +151,13 @@ impl Written<'_> {
     }
 }
 
-fn escape(words: &str) -> String {
-    let quoted = Value::from(words).to_string();
+fn escape(text: &str) -> String {
+    let quoted = Value::from(text).to_string();
     quoted.get(1..quoted.len() - 1).unwrap_or_default().to_owned()
 }
 
-/// Pairs the letters of a value with those of its text. Every style keeps them in order, and changes only white space.
+/// Pairs each non-blank character of a scalar's value with its range in the source text. This works because every
+/// scalar style keeps those characters in order, and changes only white space.
 fn align_letters(text: &str, node: &Node, scalar: &Scalar) -> Option<Vec<Letter>> {
     let quote = usize::from(matches!(scalar.style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted));
     let (mut at, end) = (node.range.start + quote, node.range.end.checked_sub(quote)?);
@@ -165,18 +174,18 @@ fn align_letters(text: &str, node: &Node, scalar: &Scalar) -> Option<Vec<Letter>
     in_value.next().is_none().then_some(letters)
 }
 
-/// Returns the length of the first character or escape of a text, and whether it is white space.
-fn measure_letter(written: &str, style: ScalarStyle) -> Option<(usize, bool)> {
-    Some(match (style, written.as_bytes()) {
+/// Returns the byte length of the first character or escape sequence of `source`, and true if that is white space.
+fn measure_letter(source: &str, style: ScalarStyle) -> Option<(usize, bool)> {
+    Some(match (style, source.as_bytes()) {
         (ScalarStyle::SingleQuoted, [b'\'', ..]) => (2, false),
         (ScalarStyle::DoubleQuoted, [b'\\', b'x', ..]) => (4, false),
-        // A surrogate pair of JSON.
+        // JSON writes a character above U+FFFF as a surrogate pair of two escapes.
         (ScalarStyle::DoubleQuoted, [b'\\', b'u', b'd' | b'D', b'8' | b'9' | b'a' | b'b' | b'A' | b'B', ..]) => {
             (12, false)
         }
         (ScalarStyle::DoubleQuoted, [b'\\', b'u', ..]) => (6, false),
         (ScalarStyle::DoubleQuoted, [b'\\', b'U', ..]) => (10, false),
         (ScalarStyle::DoubleQuoted, [b'\\', escaped, ..]) => (2, b"ntrf \t\r\n".contains(escaped)),
-        _ => written.chars().next().map(|letter| (letter.len_utf8(), letter.is_ascii_whitespace()))?,
+        _ => source.chars().next().map(|letter| (letter.len_utf8(), letter.is_ascii_whitespace()))?,
     })
 }
