@@ -1,10 +1,11 @@
-//! Which shell runs a script.
+//! The shell that runs a script.
 
-/// Which shell runs a script. `sh` is dash, busybox or bash, by the image: what they do not agree on is unknown.
+/// The shell that runs a script. `sh` may be dash, busybox or bash, depending on the image, so any behaviour in which
+/// they differ is treated as unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dialect {
-    /// `sh`, `dash`, `ash`: only what all of them do alike is known.
+    /// `sh`, `dash` or `ash`. Only the behaviour that all of them share is treated as known.
     Posix,
-    /// `bash`.
+    /// The shell `bash`.
     Bash,
 }

@@ -1,4 +1,4 @@
-//! A command line that is run in a container. What comes of it depends on this and on the [`World`], and on nothing else.
+//! A command line that is run in a container. The result depends only on the command and on the [`World`].
 
 use super::run::call::Call;
 use super::run::files::Files;
@@ -14,28 +14,28 @@ use super::text::Text;
 pub(crate) struct Invocation {
     pub(crate) mode: RunMode,
     pub(crate) words: Vec<Text>,
-    /// The working directory, where it is known.
+    /// The working directory; `None` if it is unknown.
     pub(crate) directory: Option<String>,
-    /// What init containers left in the volumes.
+    /// The files that init containers wrote to the volumes.
     pub(crate) files: Shared<Files>,
-    /// Whether somebody may attach to its standard input.
+    /// True if a user may attach to the container's standard input.
     pub(crate) has_stdin: bool,
 }
 
-/// As what a command line is run.
+/// The role in which a command line is run: entrypoint, hook or sidecar.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum RunMode {
-    /// The container's own process.
+    /// The main process of the container.
     Entrypoint,
-    /// The same, with the paths behind a branch kept apart: slower, and more exact.
+    /// The main process, with the execution paths after a branch kept separate. This is slower, but more exact.
     EntrypointByPaths,
-    /// Its `postStart` hook.
+    /// The container's `postStart` hook.
     Hook,
-    /// The process of another container, beside the server.
+    /// The process of another container in the Pod of the Redis server.
     Sidecar,
 }
 
-/// What came of an invocation.
+/// The result of interpreting a container's command line.
 #[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct Effects {
     pub(crate) outcome: Outcome,
@@ -44,24 +44,32 @@ pub(crate) struct Effects {
 }
 
 impl Invocation {
-    /// One that finds the files as the manifest mounts them, and no input.
-    pub(crate) fn new(mode: RunMode, words: Vec<Text>, directory: Option<&str>) -> Self {
-        Self { mode, words, directory: directory.map(str::to_owned), files: Shared::default(), has_stdin: false }
+    /// Creates a command without standard input, which sees the files exactly as the manifest mounts them.
+    pub(crate) fn new(mode: RunMode, words: Vec<Text>, working_directory: Option<&str>) -> Self {
+        Self {
+            mode,
+            words,
+            directory: working_directory.map(str::to_owned),
+            files: Shared::default(),
+            has_stdin: false,
+        }
     }
 
     pub(crate) fn run_in(&self, world: &dyn World) -> Effects {
         let is_by_paths = self.mode == RunMode::EntrypointByPaths;
-        let mut runner = if is_by_paths { Interpreter::apart(world) } else { Interpreter::new(world) };
+        let mut interpreter = if is_by_paths { Interpreter::apart(world) } else { Interpreter::new(world) };
         let call = Call::program(self.words.clone());
         let mut state = State::new(self.directory.clone(), self.files.clone());
         if self.has_stdin {
             state.hide_input();
         }
         let (end, touched) = match self.mode {
-            RunMode::Entrypoint | RunMode::EntrypointByPaths => (runner.run_container(call, state), Touched::default()),
-            RunMode::Hook => (None, runner.run_hook(call, state)),
-            RunMode::Sidecar => (None, runner.run_aside(call, state)),
+            RunMode::Entrypoint | RunMode::EntrypointByPaths => {
+                (interpreter.run_container(call, state), Touched::default())
+            }
+            RunMode::Hook => (None, interpreter.run_hook(call, state)),
+            RunMode::Sidecar => (None, interpreter.run_aside(call, state)),
         };
-        Effects { outcome: runner.into_outcome(end), touched }
+        Effects { outcome: interpreter.into_outcome(end), touched }
     }
 }

@@ -1,10 +1,10 @@
-//! What two texts have in common, where one or the other holds.
+//! Merges the values that a string has on two execution paths into one partly unknown string that covers both.
 
 use super::text::{Piece, Shape, Text, Unknown};
 use crate::needs::Needs;
 
 impl Shape {
-    /// What is certain of these characters.
+    /// Classifies a known string by its characters: a plain word, a field without white space, a line, or any text.
     pub(crate) fn of(known: &str) -> Self {
         if !known.is_empty() && !known.starts_with('-') && known.bytes().all(is_word_byte) {
             Self::Word
@@ -22,7 +22,7 @@ fn is_word_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._:/-".contains(&byte)
 }
 
-/// A line with unknown pieces, between the known words before and after them.
+/// A partly unknown line, split into its known first words, the partly unknown value, and its known last words.
 struct SplitLine<'a> {
     start: &'a str,
     value: Text,
@@ -30,7 +30,7 @@ struct SplitLine<'a> {
 }
 
 impl Text {
-    /// What is certain of all its characters together.
+    /// Returns the narrowest shape (such as a word or a single line) that the whole text certainly has.
     pub(crate) fn shape(&self) -> Shape {
         let mut shape = None;
         for piece in self.pieces() {
@@ -40,16 +40,17 @@ impl Text {
                     Piece::Known(_) | Piece::Unknown(_) => return Shape::Any,
                 }
             }
-            let of_piece = match piece {
+            let piece_shape = match piece {
                 Piece::Known(known) => Shape::of(known),
                 Piece::Unknown(unknown) => unknown.shape,
             };
-            shape = Some(shape.map_or(of_piece, |shape: Shape| shape.max(of_piece)));
+            shape = Some(shape.map_or(piece_shape, |shape: Shape| shape.max(piece_shape)));
         }
         shape.unwrap_or(Shape::Field)
     }
 
-    /// The same, where this shape is known to be true of the whole.
+    /// Applies the knowledge that the whole text has `shape`: a partly unknown text with a wider shape is replaced by
+    /// one unknown piece of `shape`.
     pub(crate) fn within(self, shape: Shape) -> Self {
         match self.unknown() {
             Some(unknown) if self.shape() > shape => Unknown::new(shape, unknown.needs.clone()).into(),
@@ -57,7 +58,7 @@ impl Text {
         }
     }
 
-    /// A text that is one of two which differ only in what is not known of them; nothing where they differ in more.
+    /// Merges two texts that differ only in their unknown pieces; `None` if they differ in any other way.
     pub(crate) fn join_unknown(&self, other: &Self) -> Option<Self> {
         let mut joined = Self::default();
         if self.pieces().len() != other.pieces().len() {
@@ -65,9 +66,9 @@ impl Text {
         }
         for pair in self.pieces().iter().zip(other.pieces()) {
             match pair {
-                (Piece::Known(one), Piece::Known(two)) if one == two => joined.push_str(one),
-                (Piece::Unknown(one), Piece::Unknown(two)) => {
-                    joined.push(&Unknown::new(one.shape.max(two.shape), one.needs.clone()).into());
+                (Piece::Known(first), Piece::Known(second)) if first == second => joined.push_str(first),
+                (Piece::Unknown(first), Piece::Unknown(second)) => {
+                    joined.push(&Unknown::new(first.shape.max(second.shape), first.needs.clone()).into());
                 }
                 _ => return None,
             }
@@ -75,17 +76,18 @@ impl Text {
         Some(joined)
     }
 
-    /// Joins two lines that differ only from their first unknown piece to their last, as in `monitor m $HOST.svc 6379` and
-    /// `monitor m $MASTER 6379`. `None` if they differ elsewhere, or begin with no whole word.
+    /// Merges two lines that differ only from their first unknown piece to their last, such as `monitor m $HOST.svc
+    /// 6379` and `monitor m $MASTER 6379`. Returns `None` if they differ elsewhere, or do not begin with a whole known
+    /// word.
     pub(crate) fn join_values(&self, other: &Self) -> Option<Self> {
-        let (one, two) = (self.split_value()?, other.split_value()?);
-        let shape = one.value.shape().max(two.value.shape());
-        if one.start != two.start || one.end != two.end || shape.may_break() {
+        let (first, second) = (self.split_value()?, other.split_value()?);
+        let shape = first.value.shape().max(second.value.shape());
+        if first.start != second.start || first.end != second.end || shape.may_break() {
             return None;
         }
-        let mut joined = Self::from(one.start);
-        joined.push(&Unknown::new(shape, one.value.needs()).into());
-        joined.push_str(one.end);
+        let mut joined = Self::from(first.start);
+        joined.push(&Unknown::new(shape, first.value.needs()).into());
+        joined.push_str(first.end);
         Some(joined)
     }
 
@@ -103,51 +105,51 @@ impl Text {
         Some(SplitLine { start, value, end })
     }
 
-    /// A text that is one of two: what they begin and end with alike stays, what is between is unknown.
+    /// Merges two possible values of a text. Their common prefix and suffix stay known, and the middle becomes unknown.
     pub(crate) fn join(&self, other: &Self, needs: &Needs) -> Self {
         if self == other {
             return self.clone();
         }
-        let (Some(one), Some(two)) = (self.known(), other.known()) else {
+        let (Some(first), Some(second)) = (self.known(), other.known()) else {
             return self.join_ends(other, needs);
         };
-        let (start, end) = common_ends(one, two);
+        let (start, end) = common_ends(first, second);
         let middle = |text: &str| text.get(start..text.len() - end).unwrap_or_default().to_owned();
-        let shape = Self::from(middle(one)).shape().max(Self::from(middle(two)).shape());
-        let mut joined = Self::from(one.get(..start).unwrap_or_default());
+        let shape = Self::from(middle(first)).shape().max(Self::from(middle(second)).shape());
+        let mut joined = Self::from(first.get(..start).unwrap_or_default());
         joined.push(&Unknown::new(shape, needs.clone()).into());
-        joined.push_str(one.get(one.len() - end..).unwrap_or_default());
+        joined.push_str(first.get(first.len() - end..).unwrap_or_default());
         joined
     }
 
-    /// As [`Text::join`], of texts that hold unknown pieces: the words that both begin with stay, and a line break at both
-    /// ends.
+    /// Merges two possible values of which at least one is partly unknown. Only their common first words and a common
+    /// final line break stay known.
     fn join_ends(&self, other: &Self, needs: &Needs) -> Self {
         let (start, _) = common_ends(self.known_start(), other.known_start());
         let start = self.known_start().get(..start).unwrap_or_default().to_owned();
-        let (one, two) =
+        let (first, second) =
             (self.clone().without_known_start(start.len()), other.clone().without_known_start(start.len()));
         let mut joined = Self::from(start);
-        match (one.clone().without_one_newline(), two.clone().without_one_newline()) {
-            (Some(one), Some(two)) => {
-                joined.push(&Unknown::new(one.shape().max(two.shape()), needs.clone()).into());
+        match (first.clone().without_one_newline(), second.clone().without_one_newline()) {
+            (Some(first), Some(second)) => {
+                joined.push(&Unknown::new(first.shape().max(second.shape()), needs.clone()).into());
                 joined.push_str("\n");
             }
-            _ => joined.push(&Unknown::new(one.shape().max(two.shape()), needs.clone()).into()),
+            _ => joined.push(&Unknown::new(first.shape().max(second.shape()), needs.clone()).into()),
         }
         joined
     }
 
-    /// The text behind so many bytes that it certainly begins with.
-    fn without_known_start(self, bytes: usize) -> Self {
-        let mut rest = Self::from(self.known_start().get(bytes..).unwrap_or_default());
+    /// Returns the text without its first `byte_count` bytes, which must be known.
+    fn without_known_start(self, byte_count: usize) -> Self {
+        let mut rest = Self::from(self.known_start().get(byte_count..).unwrap_or_default());
         for piece in self.pieces().iter().skip(usize::from(!self.known_start().is_empty())) {
             rest.push_piece(piece);
         }
         rest
     }
 
-    /// The text before a line break that it certainly ends in.
+    /// Returns the text without its final line break; `None` unless the text certainly ends in a line break.
     fn without_one_newline(mut self) -> Option<Self> {
         let last = self.pop_piece()?;
         let Piece::Known(known) = last else { return None };
@@ -157,29 +159,35 @@ impl Text {
     }
 }
 
-/// How many bytes two texts begin and end with alike, cut where no character is torn and words stay whole: an unknown
-/// piece that is a part of a word could be nothing at all.
-fn common_ends(one: &str, two: &str) -> (usize, usize) {
-    let mut start = one.bytes().zip(two.bytes()).take_while(|(one, two)| one == two).count();
-    while start > 0 && !(is_cut(one, start) && is_cut(two, start)) {
+/// Returns the byte lengths of the common prefix and the common suffix of two texts. Both are shortened to whole words,
+/// because an unknown piece that is only part of a word could be empty.
+fn common_ends(first: &str, second: &str) -> (usize, usize) {
+    let mut start = first.bytes().zip(second.bytes()).take_while(|(first, second)| first == second).count();
+    while start > 0 && !(is_cut(first, start) && is_cut(second, start)) {
         start -= 1;
     }
-    let most = one.len().min(two.len()) - start;
-    let mut end = one.bytes().rev().zip(two.bytes().rev()).take(most).take_while(|(one, two)| one == two).count();
-    while end > 0 && !(is_cut(one, one.len() - end) && is_cut(two, two.len() - end)) {
+    let max_suffix = first.len().min(second.len()) - start;
+    let mut end = first
+        .bytes()
+        .rev()
+        .zip(second.bytes().rev())
+        .take(max_suffix)
+        .take_while(|(first, second)| first == second)
+        .count();
+    while end > 0 && !(is_cut(first, first.len() - end) && is_cut(second, second.len() - end)) {
         end -= 1;
     }
     (start, end)
 }
 
-/// Whether a text may be cut here: beside a blank or a line break, or at an end.
-fn is_cut(text: &str, at: usize) -> bool {
-    if at == 0 || at == text.len() {
+/// Returns true if `offset` is next to white space, or at the start or end of `text`.
+fn is_cut(text: &str, offset: usize) -> bool {
+    if offset == 0 || offset == text.len() {
         return true;
     }
     let bytes = text.as_bytes();
     let is_blank = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_whitespace);
-    text.is_char_boundary(at) && (is_blank(bytes.get(at)) || is_blank(bytes.get(at - 1)))
+    text.is_char_boundary(offset) && (is_blank(bytes.get(offset)) || is_blank(bytes.get(offset - 1)))
 }
 
 #[cfg(test)]
@@ -198,7 +206,7 @@ mod tests {
             }
             text
         };
-        for (output, left) in [
+        for (output, expected) in [
             (text(&[("a\n\n", None)]), text(&[("a", None)])),
             (text(&[("a\n", Some(Shape::Any))]), text(&[("a", Some(Shape::Any))])),
             (text(&[("a\n", Some(Shape::Field)), ("\n", None)]), text(&[("a", Some(Shape::Any))])),
@@ -207,13 +215,13 @@ mod tests {
             (text(&[("ip ", Some(Shape::Ended))]), text(&[("ip ", Some(Shape::Line))])),
             (text(&[("\n\n", None)]), Text::default()),
         ] {
-            assert_eq!(output.clone().without_final_newlines(), left, "{output:?}");
+            assert_eq!(output.clone().without_final_newlines(), expected, "{output:?}");
         }
     }
 
     #[test]
-    fn keeps_what_is_alike_at_both_ends() {
-        let joined = |one: &str, two: &str| Text::from(one).join(&Text::from(two), &Needs::Budget);
+    fn merge_keeps_the_common_prefix_and_suffix() {
+        let joined = |first: &str, second: &str| Text::from(first).join(&Text::from(second), &Needs::Budget);
         assert_eq!(joined("a", "a").known(), Some("a"));
         let ports = joined("port 6379\n", "port 6380\n");
         assert_eq!(ports.pieces().len(), 3);

@@ -1,6 +1,7 @@
-//! The shell interpreter: runs a container's scripts over texts of which some pieces are unknown.
+//! The shell interpreter, which runs a container's scripts on strings that may be partly unknown.
 //!
-//! [`Invocation::run_in`] is the entry. It learns of files and variables through a [`World`] and knows nothing of Pods.
+//! The entry point is [`Invocation::interpret`]. The interpreter reads files and variables through a [`World`], and
+//! does not depend on Kubernetes types.
 
 mod dialect;
 mod invocation;

@@ -1,25 +1,26 @@
-//! The simple commands of a script in the order in which they are written. Nothing is run or expanded.
+//! Lists the simple commands of a script in source order, without running or expanding anything.
 
 use super::dialect::Dialect;
 use super::parse::parse_within;
 use super::syntax::{Argument, AssignedValue, Assignment, Command, CommandKind, Connector, List, Part, Pipeline, Word};
 
-/// The most memory that the tree of an outlined script may take.
+/// The memory limit for the syntax tree of a script whose commands are listed.
 const MAX_TREE_BYTES: usize = 256 << 10;
 
-/// One simple command.
+/// One simple command of a script, with its words as text.
 ///
-/// A parameter reads `$NAME`, a substitution `$(program)`. Assignments are a step of the program `=`, patterns of a `case` one of
-/// `case`, and a function's definition one of `function` followed by its body.
+/// A parameter is written as `$NAME`, and a command substitution as `$(program)`. An assignment is listed as a command
+/// of the program `=`, the patterns of a `case` as a command `case`, and a function definition as a command `function`
+/// followed by the commands of its body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Stmt {
     pub(crate) words: Vec<String>,
     pub(crate) link: Link,
-    /// True inside `$(…)`; such a step precedes the one that uses its output.
+    /// True if the command is inside `$(…)`. Such a command is listed before the command that uses its output.
     pub(crate) is_substituted: bool,
 }
 
-/// The operator before a step.
+/// The shell operator that precedes a command: `;` or a line break, `&&`, `||` or `|`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Link {
     Sequence,
@@ -28,9 +29,9 @@ pub(crate) enum Link {
     Pipe,
 }
 
-/// Lists the steps of a script; `None` if it can't be parsed to its end.
+/// Lists the simple commands of a script; `None` if the script can't be parsed to its end.
 pub(crate) fn outline(script: &str) -> Option<Vec<Stmt>> {
-    // Most probes are one plain command, and the rules read them often.
+    // This fast path skips the parser: most probes are one plain command, and the rules read them often.
     let is_plain = script.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" -_./".contains(&byte));
     if is_plain && (script.starts_with('/') || script.starts_with("redis-cli ")) {
         let words = script.split_whitespace().map(str::to_owned).collect();
@@ -61,25 +62,25 @@ impl Outline {
         }
     }
 
-    fn add_pipeline(&mut self, pipeline: &Pipeline, link: Link) {
+    fn add_pipeline(&mut self, pipeline: &Pipeline, operator: Link) {
         for (index, command) in pipeline.commands.iter().enumerate() {
-            self.add_command(command, if index == 0 { link } else { Link::Pipe });
+            self.add_command(command, if index == 0 { operator } else { Link::Pipe });
         }
     }
 
-    fn add_command(&mut self, command: &Command, link: Link) {
+    fn add_command(&mut self, command: &Command, operator: Link) {
         match &command.kind {
             CommandKind::Simple { assignments, words } => {
-                self.add_assignments(assignments, link);
+                self.add_assignments(assignments, operator);
                 if !words.is_empty() {
-                    self.add_step(None, words, link);
+                    self.add_step(None, words, operator);
                 }
             }
             CommandKind::Declare { arguments, .. } => {
                 for argument in arguments {
                     match argument {
-                        Argument::Assignment(assignment) => self.add_assignments([assignment], link),
-                        Argument::Word(word) => self.add_step(Some("="), [word], link),
+                        Argument::Assignment(assignment) => self.add_assignments([assignment], operator),
+                        Argument::Word(word) => self.add_step(Some("="), [word], operator),
                     }
                 }
             }
@@ -98,44 +99,44 @@ impl Outline {
             }
             CommandKind::Case { subject, arms } => {
                 let patterns = arms.iter().flat_map(|arm| &arm.patterns);
-                self.add_step(Some("case"), std::iter::once(subject).chain(patterns), link);
+                self.add_step(Some("case"), std::iter::once(subject).chain(patterns), operator);
                 for arm in arms {
                     self.add_list(&arm.body);
                 }
             }
             CommandKind::Function { name, body, .. } => {
-                self.push(vec!["function".to_owned(), name.clone()], link);
+                self.push(vec!["function".to_owned(), name.clone()], operator);
                 self.add_command(body, Link::Sequence);
             }
-            CommandKind::Condition(words) => self.add_step(Some("[["), words, link),
-            CommandKind::Arithmetic(word) => self.add_step(Some("[["), [word], link),
+            CommandKind::Condition(words) => self.add_step(Some("[["), words, operator),
+            CommandKind::Arithmetic(word) => self.add_step(Some("[["), [word], operator),
         }
     }
 
-    fn add_assignments<'w>(&mut self, assignments: impl IntoIterator<Item = &'w Assignment>, link: Link) {
+    fn add_assignments<'w>(&mut self, assignments: impl IntoIterator<Item = &'w Assignment>, operator: Link) {
         for assignment in assignments {
             let mut words = vec!["=".to_owned(), assignment.name.clone()];
             match &assignment.value {
                 AssignedValue::Word(word) => words.push(self.render(&word.parts)),
                 AssignedValue::Array(items) => words.extend(items.iter().map(|(_, word)| self.render(&word.parts))),
             }
-            self.push(words, link);
+            self.push(words, operator);
         }
     }
 
-    fn add_step<'w>(&mut self, program: Option<&str>, words: impl IntoIterator<Item = &'w Word>, link: Link) {
+    fn add_step<'w>(&mut self, program: Option<&str>, words: impl IntoIterator<Item = &'w Word>, operator: Link) {
         let mut rendered: Vec<String> = program.map(str::to_owned).into_iter().collect();
         for word in words {
             rendered.push(self.render(&word.parts));
         }
-        self.push(rendered, link);
+        self.push(rendered, operator);
     }
 
-    fn push(&mut self, words: Vec<String>, link: Link) {
-        self.steps.push(Stmt { words, link, is_substituted: self.is_substituted });
+    fn push(&mut self, words: Vec<String>, operator: Link) {
+        self.steps.push(Stmt { words, link: operator, is_substituted: self.is_substituted });
     }
 
-    /// Returns the text of a word, and adds the steps of its substitutions.
+    /// Returns the text of a word, and adds the commands inside its substitutions to the list.
     fn render(&mut self, parts: &[Part]) -> String {
         let mut text = String::new();
         for part in parts {
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_commands_wherever_they_are() {
+    fn lists_commands_in_substitutions_pipelines_and_case_arms() {
         assert_eq!(
             lines("# PONG\nr=$(redis-cli -h \"${HOST}\" ping | head) || exit 1\ncase $r in PONG|LOAD*) :;; esac"),
             [

@@ -1,10 +1,10 @@
-//! `$'…'` of bash.
+//! Parses bash's ANSI-C quoting, `$'…'`.
 
 use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::Part;
 
 impl Parser<'_> {
-    /// `$'…'`, from the dollar on.
+    /// Parses `$'…'`, starting at the `$`, and appends the string to `parts`.
     pub(super) fn ansi_quotes(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         self.bash_only();
         let line = self.reader.line();
@@ -21,7 +21,7 @@ impl Parser<'_> {
                 plain => push(&mut bytes, plain),
             }
         }
-        // Bash ends the text at a NUL.
+        // Bash truncates the string at a NUL byte.
         if let Some(end) = bytes.iter().position(|byte| *byte == 0) {
             bytes.truncate(end);
         }
@@ -30,7 +30,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// What a backslash and the character behind it stand for.
+    /// Appends the bytes of the escape sequence that consists of a backslash and `escaped`.
     fn escaped(&mut self, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
         let byte = match escaped {
             'a' => 7,
@@ -60,10 +60,10 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// Up to three octal digits, of which the lowest eight bits count.
-    fn octal(&mut self, first: char) -> u8 {
+    /// Parses an escape of up to three octal digits, and returns the lowest eight bits of its value.
+    fn octal(&mut self, first_digit: char) -> u8 {
         let more = self.digits(8, 2);
-        let value = u32::from_str_radix(&format!("{first}{more}"), 8).unwrap_or_default();
+        let value = u32::from_str_radix(&format!("{first_digit}{more}"), 8).unwrap_or_default();
         value.to_le_bytes()[0]
     }
 
@@ -79,9 +79,10 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// A character by its number. Bash writes it as the locale wants, so only ASCII is the same everywhere.
-    fn code_point(&mut self, most: usize, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
-        let digits = self.digits(16, most);
+    /// Parses the digits of a `\u` or `\U` escape. Bash encodes the character by the locale, so only ASCII is
+    /// supported.
+    fn code_point(&mut self, max_digits: usize, escaped: char, bytes: &mut Vec<u8>) -> Result<()> {
+        let digits = self.digits(16, max_digits);
         if digits.is_empty() {
             bytes.push(b'\\');
             push(bytes, escaped);
@@ -96,9 +97,10 @@ impl Parser<'_> {
         }
     }
 
-    /// Up to so many digits.
-    fn digits(&mut self, radix: u32, most: usize) -> String {
-        let digits: String = self.reader.rest().chars().take(most).take_while(|next| next.is_digit(radix)).collect();
+    /// Consumes and returns up to `max_digits` digits in base `radix`.
+    fn digits(&mut self, radix: u32, max_digits: usize) -> String {
+        let digits: String =
+            self.reader.rest().chars().take(max_digits).take_while(|next| next.is_digit(radix)).collect();
         self.reader.skip_raw(digits.len());
         digits
     }

@@ -1,4 +1,5 @@
-//! Arithmetic: `$((…))`, and of bash `((…))`, `$[…]` and the parts of `for ((…))`. Its text is not read any further.
+//! Parses arithmetic: `$((…))`, and bash's `((…))`, `$[…]` and `for ((…))`. The expression is kept as text with
+//! expansions; its operators are not parsed here.
 
 use super::compound::Opening;
 use super::parts::push_quoted;
@@ -7,8 +8,8 @@ use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::{Part, Word};
 
 impl Parser<'_> {
-    /// The expression behind `((` or `$((`, up to `))`. Nothing, and the place stays, where the parenthesis that closes
-    /// the second one is not followed by another: they begin a subshell inside a subshell or substitution.
+    /// Parses the expression between `((` or `$((` and `))`. Returns `None` and rewinds if the inner parenthesis is
+    /// closed by a single `)`, because the text is then a subshell inside a subshell or substitution.
     pub(super) fn arithmetic(&mut self, opening: &'static str) -> Result<Option<Word>> {
         let start = self.reader.at();
         let bash_only = self.bash_only;
@@ -25,7 +26,8 @@ impl Parser<'_> {
         Ok(None)
     }
 
-    /// Where the parenthesis of a `$(` is closed, if all are pairs.
+    /// Returns the offset after the `)` that closes the next `$(`, assuming balanced parentheses. The cursor does not
+    /// move.
     pub(super) fn paired_end(&mut self) -> Result<usize> {
         let start = self.reader.at();
         let opening = Opening { word: "$(", line: self.reader.line() };
@@ -38,17 +40,17 @@ impl Parser<'_> {
         Ok(end)
     }
 
-    /// A part of `for ((…; …; …))`, with what ends it.
-    pub(super) fn arithmetic_part(&mut self, opening: Opening, end: &str) -> Result<Word> {
+    /// Parses one clause of `for ((…; …; …))`, and consumes its `terminator`.
+    pub(super) fn arithmetic_part(&mut self, opening: Opening, terminator: &str) -> Result<Word> {
         let mut parts = Vec::new();
         self.expression(opening, &mut parts, |next| next == ';')?;
-        if self.reader.eat(end) {
+        if self.reader.eat(terminator) {
             return Ok(Word { parts });
         }
         Err(self.unexpected())
     }
 
-    /// `$[…]` of bash.
+    /// Parses bash's old arithmetic syntax, `$[…]`.
     pub(super) fn old_arithmetic(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         self.bash_only();
         let start = self.reader.at();
@@ -75,7 +77,8 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// `offset` of `${NAME:offset:length}`, up to a colon or brace that does not belong to it.
+    /// Parses the offset or length of `${NAME:offset:length}`, up to a `}` or a `:` that is not part of a `?:`
+    /// operator.
     pub(super) fn slice(&mut self, opening: Opening) -> Result<Word> {
         let mut parts = Vec::new();
         let mut conditions = 0_usize;
@@ -93,7 +96,8 @@ impl Parser<'_> {
         Ok(Word { parts })
     }
 
-    /// Reads up to a parenthesis that closes none of the expression, or a character outside of parentheses that ends it.
+    /// Parses an arithmetic expression up to an unmatched `)`, or up to a character outside parentheses that `is_end`
+    /// accepts.
     fn expression(
         &mut self,
         opening: Opening,
@@ -121,7 +125,7 @@ impl Parser<'_> {
             .ok_or_else(|| SyntaxError::wrong(opening.line, format!("`{}` that does not end", opening.word)))
     }
 
-    /// A piece of an expression. Bash pairs single quotes in it, and keeps them.
+    /// Parses the next piece of an arithmetic expression. Bash matches single quotes there, and keeps them in the text.
     fn in_expression(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         if self.reader.peek() != Some('\'') {
             return self.paired_piece(parts);
@@ -136,22 +140,21 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// A piece of an expression that is not single-quoted text. Bash only pairs the parentheses in it, those in `${…}` too,
-    /// and reads it when it gets there.
+    /// Parses a piece of an arithmetic expression that is not in single quotes. Bash at first only matches the
+    /// parentheses, also inside `${…}`, and parses the piece when it runs the command, so errors are not certain.
     fn paired_piece(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         let start = self.reader.at();
         let result = self.piece(Quoting::Arithmetic, parts);
         result.map_err(|error| SyntaxError { is_certain: false, ..error })?;
-        let written = self.reader.since(start);
-        let is_escaped = written.starts_with('\\') && matches!(self.reader.peek(), Some('(' | ')'));
-        if is_escaped || written.starts_with("${") && !has_pairs(written) {
+        let source = self.reader.since(start);
+        let is_escaped = source.starts_with('\\') && matches!(self.reader.peek(), Some('(' | ')'));
+        if is_escaped || source.starts_with("${") && !has_pairs(source) {
             self.differs("unbalanced parentheses in arithmetic")?;
         }
         Ok(())
     }
 }
 
-/// Whether each parenthesis has its other half.
 fn has_pairs(text: &str) -> bool {
     let mut open = 0_usize;
     for character in text.chars() {

@@ -1,10 +1,10 @@
-//! `( … )` behind an assignment of bash.
+//! Parses bash's array literal, the `( … )` of `NAME=( … )`.
 
 use super::{Parser, Result};
 use crate::shell::syntax::Word;
 
 impl Parser<'_> {
-    /// The elements of an array, from the parenthesis on.
+    /// Parses an array literal, starting at the `(`. Returns each element as an optional index and a value.
     pub(super) fn array(&mut self) -> Result<Vec<(Option<Word>, Word)>> {
         let line = self.reader.line();
         self.reader.eat("(");
@@ -18,7 +18,7 @@ impl Parser<'_> {
                 return Err(super::SyntaxError::wrong(line, "`(` of an array without `)`"));
             }
             if !self.is_at_word() {
-                // Bash drops the command and goes on.
+                // Bash discards the command and continues, so this error is not certain to end the script.
                 return Err(self.unread("an operator inside an array"));
             }
             elements.push(self.element()?);
@@ -42,7 +42,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `value` or `[index]=value`.
+    /// Parses an array element: `value` or `[index]=value`.
     fn element(&mut self) -> Result<(Option<Word>, Word)> {
         if self.reader.peek() != Some('[') {
             return Ok((None, self.word()?));

@@ -1,4 +1,4 @@
-//! `case`.
+//! Parses the `case` command.
 
 use super::compound::Opening;
 use super::{Parser, Result};
@@ -28,7 +28,7 @@ impl Parser<'_> {
         }
     }
 
-    /// One branch, and whether nothing ends it, so that it is the last.
+    /// Parses one arm of a `case`. The flag is true if the arm has no terminator such as `;;`, and so must be the last.
     fn arm(&mut self) -> Result<(Arm, bool)> {
         let patterns = self.patterns()?;
         let body = self.list()?;
@@ -48,7 +48,7 @@ impl Parser<'_> {
         Ok((Arm { patterns, body, end }, is_last))
     }
 
-    /// `pattern | pattern)`, with or without a parenthesis before.
+    /// Parses `pattern | pattern)`, with an optional `(` before it.
     fn patterns(&mut self) -> Result<Vec<Word>> {
         self.reader.eat("(");
         let mut patterns = Vec::new();
@@ -65,7 +65,8 @@ impl Parser<'_> {
         }
     }
 
-    /// A word, which may be a reserved one. Bash takes a `}` for the end of a group around the `case`.
+    /// Parses the subject or a pattern of a `case`, which may be a reserved word. Bash treats a `}` there as the end of
+    /// an enclosing group.
     fn case_word(&mut self) -> Result<Word> {
         if self.reserved() == Some("}") {
             self.differs("a plain `}` in a `case`")?;

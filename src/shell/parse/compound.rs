@@ -1,9 +1,9 @@
-//! Commands, and those of them that hold others: groups, subshells and `if`.
+//! Parses a command of any kind, and the compound commands `{ … }`, `( … )` and `if`.
 
 use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::{Command, CommandKind, List};
 
-/// Where a construct begins, for the error when it does not end.
+/// The token that opens a construct, with its line, for the error message if the construct is not closed.
 #[derive(Clone, Copy)]
 pub(super) struct Opening {
     pub(super) word: &'static str,
@@ -11,7 +11,7 @@ pub(super) struct Opening {
 }
 
 impl Parser<'_> {
-    /// One command with its redirections.
+    /// Parses one command with its redirections.
     pub(super) fn command(&mut self) -> Result<Command> {
         self.blanks();
         let line = self.reader.line();
@@ -38,18 +38,18 @@ impl Parser<'_> {
         }
     }
 
-    /// A command that begins with a reserved word, with the redirections behind it.
+    /// Parses a command that begins with a reserved word, and the redirections after it.
     fn compound(
         &mut self,
         opening: Opening,
-        read: impl FnOnce(&mut Self, Opening) -> Result<CommandKind>,
+        parse_body: impl FnOnce(&mut Self, Opening) -> Result<CommandKind>,
     ) -> Result<Command> {
         self.reader.eat(opening.word);
-        let kind = self.nested(|parser| read(parser, opening))?;
+        let kind = self.nested(|parser| parse_body(parser, opening))?;
         self.redirected(kind, opening.line)
     }
 
-    /// Adds the redirections behind a compound command. No word may follow them, not even a reserved one.
+    /// Parses the redirections after a compound command. No word may follow them, not even a reserved word.
     fn redirected(&mut self, kind: CommandKind, line: u32) -> Result<Command> {
         let mut redirects = Vec::new();
         loop {
@@ -66,7 +66,7 @@ impl Parser<'_> {
         Ok(Command { kind, redirects, line })
     }
 
-    /// `( … )`, or `(( … ))` of bash.
+    /// Parses a subshell `( … )`, or bash's arithmetic command `(( … ))`.
     fn parentheses(&mut self, line: u32) -> Result<Command> {
         if self.reader.is_at("((")
             && let Some(expression) = self.arithmetic("((")?
@@ -101,26 +101,26 @@ impl Parser<'_> {
         Ok(CommandKind::If { branches, otherwise })
     }
 
-    /// At least one command, and the reserved word behind them.
-    pub(super) fn list_until(&mut self, end: &str, opening: Opening) -> Result<List> {
+    /// Parses at least one command, and then consumes the reserved word `closing_word`.
+    pub(super) fn list_until(&mut self, closing_word: &str, opening: Opening) -> Result<List> {
         let list = self.filled_list()?;
-        self.end(opening, end)?;
+        self.end(opening, closing_word)?;
         Ok(list)
     }
 
-    /// Passes over the reserved word that must come next.
-    pub(super) fn end(&mut self, opening: Opening, end: &str) -> Result<()> {
-        if self.eat_reserved(end) {
+    /// Consumes the reserved word `expected`, or returns an error if it does not come next.
+    pub(super) fn end(&mut self, opening: Opening, expected: &str) -> Result<()> {
+        if self.eat_reserved(expected) {
             return Ok(());
         }
-        Err(self.missing(end, opening))
+        Err(self.missing(expected, opening))
     }
 
-    /// What ends a construct does not come next.
-    pub(super) fn missing(&mut self, end: &str, opening: Opening) -> SyntaxError {
+    /// Returns the error for a construct whose closing token `expected` does not come next.
+    pub(super) fn missing(&mut self, expected: &str, opening: Opening) -> SyntaxError {
         if self.reader.peek().is_some() {
             return self.unexpected();
         }
-        SyntaxError::wrong(opening.line, format!("`{}` without `{end}`", opening.word))
+        SyntaxError::wrong(opening.line, format!("`{}` without `{expected}`", opening.word))
     }
 }

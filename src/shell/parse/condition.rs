@@ -1,4 +1,4 @@
-//! `[[ … ]]` of bash.
+//! Parses bash's conditional command, `[[ … ]]`.
 
 use super::compound::Opening;
 use super::name::ends_word;
@@ -6,9 +6,9 @@ use super::word::Style;
 use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::{CommandKind, Part, Word};
 
-/// The operators with one word behind them.
+/// The letters of the unary operators of `[[ … ]]`, such as the `f` of `-f`.
 const UNARY: &str = "abcdefghknoprstuvwxzGLNORS";
-/// The operators between two words that are written as words.
+/// The binary operators of `[[ … ]]` that are parsed as words, which `<` and `>` are not.
 const BINARY: [&str; 13] = ["=", "==", "!=", "=~", "-eq", "-ne", "-lt", "-le", "-gt", "-ge", "-nt", "-ot", "-ef"];
 
 impl Parser<'_> {
@@ -23,7 +23,7 @@ impl Parser<'_> {
         Ok(CommandKind::Condition(words))
     }
 
-    /// Terms with `&&` and `||` between them.
+    /// Parses the terms of `[[ … ]]` that are joined by `&&` and `||`, and appends their words to `words`.
     fn alternatives(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
         loop {
             self.term(words, opening)?;
@@ -61,7 +61,7 @@ impl Parser<'_> {
         self.second_operand(words, opening)
     }
 
-    /// The operator and the word behind it, where they follow the first word of a term.
+    /// Parses a binary operator and its right operand, if they follow the first word of a term in `[[ … ]]`.
     fn second_operand(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
         if let Some(operator @ ('<' | '>')) = self.reader.peek() {
             self.reader.next();
@@ -94,7 +94,7 @@ impl Parser<'_> {
         self.styled_word(style)
     }
 
-    /// Passes over `!` as a word.
+    /// Consumes a `!` that is a whole word, and returns true if it did.
     fn eat_negation(&mut self) -> bool {
         self.reader.look(1).is_none_or(ends_word) && self.reader.eat("!")
     }
@@ -103,7 +103,8 @@ impl Parser<'_> {
         self.newlines()
     }
 
-    /// Bash stops here too, but with the status 0, or drops the command alone.
+    /// Returns the error for a malformed `[[ … ]]`. The error is certain only at the end of the script: elsewhere bash
+    /// exits with status 0, or discards only this command.
     fn not_in_condition(&mut self, opening: Opening) -> SyntaxError {
         match self.reader.peek() {
             None => SyntaxError::wrong(opening.line, "`[[` without `]]`"),
@@ -112,7 +113,7 @@ impl Parser<'_> {
     }
 }
 
-/// Whether the letter behind the dash is an operator with one word behind it.
+/// Returns true if `-` followed by `letter` is a unary operator of `[[ … ]]`.
 fn is_unary(letter: &str) -> bool {
     letter.len() == 1 && UNARY.contains(letter)
 }

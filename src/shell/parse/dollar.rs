@@ -1,4 +1,4 @@
-//! What begins with a dollar, and backquotes.
+//! Parses the expansions that begin with `$`, and command substitutions in backquotes.
 
 use super::name::begins_name;
 use super::quotes::Quoting;
@@ -7,7 +7,7 @@ use crate::shell::syntax::{List, Operation, Parameter, Part};
 use std::sync::Arc;
 
 impl Parser<'_> {
-    /// `$…`, or a plain dollar.
+    /// Parses an expansion that begins with `$`, or a literal `$`.
     pub(super) fn dollar(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
         match self.reader.look(1) {
             Some('(') => self.substitution(parts),
@@ -53,7 +53,7 @@ impl Parser<'_> {
         super::quotes::push(quoting, parts, '$');
     }
 
-    /// `$((…))` or `$(…)`.
+    /// Parses an arithmetic expansion `$((…))` or a command substitution `$(…)`.
     fn substitution(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         if !self.reader.is_at("$((") {
             self.reader.next();
@@ -65,8 +65,8 @@ impl Parser<'_> {
             parts.push(Part::Arithmetic(Box::new(expression)));
             return Ok(());
         }
-        // Dash and busybox take it for arithmetic that does not end. Bash pairs the parentheses, and reads the commands
-        // between them only when it runs them.
+        // Dash and busybox treat this `$((` as unterminated arithmetic. Bash matches the parentheses, and parses the
+        // commands between them only when it runs them.
         self.bash_only();
         let end = self.paired_end()?;
         self.reader.next();
@@ -78,7 +78,8 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// The commands of a substitution, from the parenthesis on. Its here-documents are its own.
+    /// Parses the commands of a substitution, starting at the `(`. Its here-documents are kept apart from those of the
+    /// enclosing command.
     pub(super) fn substituted_list(&mut self) -> Result<Arc<List>> {
         let line = self.reader.line();
         self.reader.eat("(");
@@ -102,8 +103,9 @@ impl Parser<'_> {
         Ok(Arc::new(list))
     }
 
-    /// `` `…` ``: a text of its own, in which a backslash before some characters goes away, as do line continuations even
-    /// inside single quotes. Behind one the lines are counted too low.
+    /// Parses a command substitution in backquotes as a separate script. A backslash before some characters is removed
+    /// first, and so are line continuations, even inside single quotes. Line numbers after such a continuation are too
+    /// low.
     pub(super) fn backquotes(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
         let line = self.reader.line();
         self.reader.next();
@@ -120,15 +122,15 @@ impl Parser<'_> {
         if quoting == Quoting::Double && has_quoted_brace_list(self.reader.since(start)) {
             self.differs("a list in braces between quotes in quoted backquotes")?;
         }
-        let list = self.read_apart(&text, line, |apart| {
-            let mut list = apart.list()?;
-            if apart.reader.peek().is_some() {
-                return Err(apart.unexpected());
+        let list = self.read_apart(&text, line, |parser| {
+            let mut list = parser.list()?;
+            if parser.reader.peek().is_some() {
+                return Err(parser.unexpected());
             }
-            if !apart.pending.is_empty() {
-                return Err(apart.unread("a here-document without its text inside a substitution"));
+            if !parser.pending.is_empty() {
+                return Err(parser.unread("a here-document without its text inside a substitution"));
             }
-            apart.place_here_documents(&mut list);
+            parser.place_here_documents(&mut list);
             Ok(list)
         })?;
         parts.push(Part::Substitution(Arc::new(list)));
@@ -141,7 +143,7 @@ impl Parser<'_> {
             match quoting {
                 Quoting::Bare => text.push('\\'),
                 Quoting::Double | Quoting::DoubleWord | Quoting::Inner => {}
-                // Dash takes the backslash away.
+                // Dash removes this backslash, and bash keeps it.
                 Quoting::Here | Quoting::HereWord => {
                     self.bash_only();
                     text.push('\\');
@@ -161,9 +163,10 @@ impl Parser<'_> {
     }
 }
 
-/// Finds `"{a,b}"` in backquotes. Inside double quotes, bash takes its first quote for their end and expands the list.
-fn has_quoted_brace_list(written: &str) -> bool {
-    let plain = written.replace("\\\\", "").replace("\\\"", "").replace("\\$", "").replace("${", "");
+/// Returns true if text in backquotes has a quoted brace list such as `"{a,b}"`. If the backquotes are inside double
+/// quotes, bash treats the list's first quote as their end, and expands the list.
+fn has_quoted_brace_list(source: &str) -> bool {
+    let plain = source.replace("\\\\", "").replace("\\\"", "").replace("\\$", "").replace("${", "");
     for quoted in plain.split('"').skip(1).step_by(2) {
         let braced = quoted.split_once('{').and_then(|(_, rest)| rest.rsplit_once('}'));
         if braced.is_some_and(|(list, _)| list.contains(',') || list.contains("..")) {
@@ -173,11 +176,11 @@ fn has_quoted_brace_list(written: &str) -> bool {
     false
 }
 
-/// Whether the character alone is a parameter.
+/// Returns true if `character` names a special parameter, as in `$@` or `$?`.
 pub(super) fn is_special(character: char) -> bool {
     matches!(character, '@' | '*' | '#' | '?' | '-' | '$' | '!')
 }
 
-fn value_of(name: String) -> Part {
-    Part::Parameter(Box::new(Parameter { name, index: None, operation: Operation::Value }))
+fn value_of(parameter_name: String) -> Part {
+    Part::Parameter(Box::new(Parameter { name: parameter_name, index: None, operation: Operation::Value }))
 }

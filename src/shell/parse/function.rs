@@ -1,18 +1,18 @@
-//! Definitions of functions.
+//! Parses the definitions of shell functions.
 
 use super::name::is_name;
 use super::{Parser, Result};
 use crate::shell::syntax::{Command, CommandKind, Word};
 use std::sync::Arc;
 
-/// The special builtins, after which bash and no other shell lets a function be named.
+/// The special builtins. Only bash allows a function to have one of these names.
 const SPECIAL: [&str; 15] = [
     ".", ":", "break", "continue", "eval", "exec", "exit", "export", "readonly", "return", "set", "shift", "times",
     "trap", "unset",
 ];
 
 impl Parser<'_> {
-    /// `NAME() …`, from the parenthesis on.
+    /// Parses the function definition `NAME() …`, starting at the `(`.
     pub(super) fn function(&mut self, name: &Word, line: u32) -> Result<Command> {
         self.reader.eat("(");
         self.blanks();
@@ -23,7 +23,7 @@ impl Parser<'_> {
         self.function_body(name, false, line)
     }
 
-    /// `function NAME …` and `function NAME() …` of bash.
+    /// Parses bash's `function NAME …` and `function NAME() …`.
     pub(super) fn function_keyword(&mut self, line: u32) -> Result<Command> {
         self.eat_reserved("function");
         self.blanks();
@@ -51,7 +51,8 @@ impl Parser<'_> {
         Ok(name.to_owned())
     }
 
-    /// The command that a function runs. In dash and busybox it may be a simple one.
+    /// Parses the body of a function, which must be a compound command. Dash and busybox also accept a simple command,
+    /// which this parser does not support.
     fn function_body(&mut self, name: String, is_keyword: bool, line: u32) -> Result<Command> {
         self.newlines()?;
         let is_compound = self.reader.peek() == Some('(')

@@ -1,22 +1,22 @@
-//! Here-documents. Their texts begin behind the next line break, so they are put into their commands afterwards.
+//! Parses here-documents. A body begins after the next line break, so it is attached to its command afterwards.
 
 use super::{Parser, Result};
 use crate::shell::syntax::{Command, CommandKind, List, Part, RedirectKind, Word};
 
-/// More here-documents on one line bash does not take.
+/// Bash does not accept more here-documents on one line.
 const MAX_PENDING: usize = 16;
 
-/// A here-document whose text is still to come.
+/// A here-document whose body has not been read yet.
 pub(super) struct Pending {
-    /// The line that ends it.
+    /// The line that ends the here-document, such as `EOF`.
     end: String,
     is_quoted: bool,
-    /// Whether tabs at the start of a line are dropped.
+    /// True for `<<-`, which removes the tabs at the start of each line.
     drops_tabs: bool,
 }
 
 impl<'a> Parser<'a> {
-    /// A here-document, from its end word on. Its text is put in later.
+    /// Parses the delimiter after `<<` or `<<-`, and returns a redirection whose body is attached later.
     pub(super) fn here(&mut self, drops_tabs: bool) -> Result<RedirectKind> {
         self.blanks();
         if !self.is_at_word() {
@@ -30,7 +30,8 @@ impl<'a> Parser<'a> {
         Ok(RedirectKind::Here(Word::default()))
     }
 
-    /// The end word without its quotes, and whether it had some. Nothing in it is expanded.
+    /// Returns the delimiter of a here-document without quotes, and true if it was quoted. The delimiter is not
+    /// expanded.
     fn end_word(&mut self) -> Result<(String, bool)> {
         let mut end = String::new();
         let word = self.word()?;
@@ -57,7 +58,7 @@ impl<'a> Parser<'a> {
         Ok((end, is_quoted))
     }
 
-    /// Reads the texts of the here-documents on the line that has just ended.
+    /// Parses the bodies of the here-documents that were started on the line that has just ended.
     pub(super) fn here_documents(&mut self) -> Result<()> {
         for pending in std::mem::take(&mut self.pending) {
             let word = self.nested(|parser| parser.here_text(&pending))?;
@@ -72,8 +73,8 @@ impl<'a> Parser<'a> {
         loop {
             let line = self.here_line(pending)?;
             let content = if pending.drops_tabs { line.trim_start_matches('\t') } else { line };
-            let behind = content.strip_prefix(&pending.end);
-            let is_end = matches!(behind, Some("" | "\n"));
+            let after_delimiter = content.strip_prefix(&pending.end);
+            let is_end = matches!(after_delimiter, Some("" | "\n"));
             if is_end || line.is_empty() {
                 break;
             }
@@ -81,7 +82,7 @@ impl<'a> Parser<'a> {
             if pending.drops_tabs && !pending.is_quoted && content.starts_with("\\\n") {
                 self.differs("nothing but tabs before a backslash at the end of a line")?;
             }
-            if self.is_in_substitution && behind.is_some_and(|behind| behind.contains(')')) {
+            if self.is_in_substitution && after_delimiter.is_some_and(|after_delimiter| after_delimiter.contains(')')) {
                 self.differs("a line that bash takes for the end of a here-document and of its substitution")?;
             }
         }
@@ -91,16 +92,17 @@ impl<'a> Parser<'a> {
         if pending.is_quoted {
             return Ok(Word { parts: vec![Part::Quoted(text)] });
         }
-        self.read_apart(&text, first_line, |apart| {
+        self.read_apart(&text, first_line, |parser| {
             let mut parts = Vec::new();
-            while apart.reader.peek().is_some() {
-                apart.piece(super::quotes::Quoting::Here, &mut parts)?;
+            while parser.reader.peek().is_some() {
+                parser.piece(super::quotes::Quoting::Here, &mut parts)?;
             }
             Ok(Word { parts })
         })
     }
 
-    /// The next line with its line break; in a text with expansions the next one too behind a backslash.
+    /// Reads the next line of a here-document, with its line break. If the delimiter is unquoted, a final backslash
+    /// joins the following line.
     fn here_line(&mut self, pending: &Pending) -> Result<&'a str> {
         let start = self.reader.at();
         let mut is_joined = false;
@@ -121,7 +123,7 @@ impl<'a> Parser<'a> {
         Ok(self.reader.since(start))
     }
 
-    /// Puts the texts of here-documents into the commands of a list, which are in the same order.
+    /// Attaches the parsed here-document bodies to the redirections in `list`, which are in the same order.
     pub(super) fn place_here_documents(&mut self, list: &mut List) {
         if self.here_texts.is_empty() {
             return;
@@ -174,7 +176,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Whether the lines, joined, are the line that ends the here-document.
+/// Returns true if `lines`, without their line continuations, are the delimiter of the here-document.
 fn is_joined_end(lines: &str, pending: &Pending) -> bool {
     let joined = lines.replace("\\\n", "");
     let joined = if pending.drops_tabs { joined.trim_start_matches('\t') } else { &joined };

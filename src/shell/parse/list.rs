@@ -1,10 +1,11 @@
-//! Lines, lists and pipelines.
+//! Parses command lines, command lists and pipelines.
 
 use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::{Command, CommandKind, Connector, Item, List, Part, Pipeline, Redirect, RedirectKind, Word};
 
 impl Parser<'_> {
-    /// The commands that a shell reads before it runs any of them: those up to the line break that ends the last one.
+    /// Parses the commands that a shell reads before it runs any of them, up to the line break that ends the last
+    /// command. Returns `None` at the end of the script.
     pub(super) fn line_of_commands(&mut self) -> Result<Option<List>> {
         self.newlines()?;
         if self.reader.peek().is_none() {
@@ -28,7 +29,8 @@ impl Parser<'_> {
         Ok(Some(list))
     }
 
-    /// Commands up to something that can't begin one: a reserved word, a parenthesis, `;;` or the end. May be empty.
+    /// Parses commands up to a token that can't begin a command: a closing reserved word, `)`, `;;` or the end of the
+    /// script. The list may be empty.
     pub(super) fn list(&mut self) -> Result<List> {
         let mut list = List::new();
         loop {
@@ -45,7 +47,7 @@ impl Parser<'_> {
         }
     }
 
-    /// The same with at least one command.
+    /// Parses a list of commands, and returns an error if the list is empty.
     pub(super) fn filled_list(&mut self) -> Result<List> {
         let list = self.list()?;
         if list.is_empty() {
@@ -64,7 +66,7 @@ impl Parser<'_> {
         }
     }
 
-    /// One command of a list, and whether `;` or `&` follows it.
+    /// Parses pipelines that are joined by `&&` and `||`. The flag is true if `;` or `&` follows them.
     fn item(&mut self) -> Result<(Item, bool)> {
         let first = self.pipeline()?;
         let mut rest = Vec::new();
@@ -85,7 +87,7 @@ impl Parser<'_> {
         Ok((Item { first, rest, is_background }, is_separated))
     }
 
-    /// Passes over a `;` that does not belong to `;;` or `;&`.
+    /// Consumes a `;` that is not part of `;;` or `;&`, and returns true if it did.
     fn eat_semicolon(&mut self) -> bool {
         !matches!(self.reader.look(1), Some(';' | '&')) && self.reader.eat(";")
     }
@@ -116,7 +118,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `!` and `time` before a pipeline. In bash nothing needs to follow them.
+    /// Parses `!` and `time` before a pipeline. Bash accepts them without a following command.
     fn prefixes(&mut self, pipeline: &mut Pipeline) -> Result<()> {
         let mut count = 0;
         loop {
@@ -157,7 +159,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Blanks and a comment, which may appear between words.
+    /// Skips spaces, tabs and a comment, up to the next token or line break.
     pub(super) fn blanks(&mut self) {
         while let Some(next) = self.reader.peek() {
             match next {
@@ -172,7 +174,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Line breaks, blanks and comments, which may appear where a command begins. Here-documents begin behind the first.
+    /// Skips line breaks, blanks and comments before a command. Pending here-documents are read after the first line
+    /// break.
     pub(super) fn newlines(&mut self) -> Result<()> {
         loop {
             self.blanks();
@@ -184,7 +187,8 @@ impl Parser<'_> {
         }
     }
 
-    /// The next token is not allowed here. Plain words are not repeated: they may be secret.
+    /// Returns the error for a next token that is not allowed. The message never quotes an ordinary word, which may be
+    /// a secret.
     pub(super) fn unexpected(&self) -> SyntaxError {
         if let Some(reserved) = self.reserved() {
             let is_certain = reserved != "]]" || self.is_bash();
@@ -204,18 +208,18 @@ impl Parser<'_> {
         }
     }
 
-    /// Whether bash alone is spoken of.
+    /// Returns true if the script is known to be run by bash.
     pub(super) fn is_bash(&self) -> bool {
         self.dialect == crate::shell::dialect::Dialect::Bash
     }
 }
 
-/// `2>&1`, which `|&` stands for.
+/// Returns the redirection `2>&1`, which bash's `|&` implies.
 fn errors_too() -> Redirect {
     Redirect { descriptor: Some(2), kind: RedirectKind::Duplicate(Word { parts: vec![Part::Bare("1".to_owned())] }) }
 }
 
-/// Whether the command is `shopt -s extglob`.
+/// Returns true if the command is `shopt -s extglob`.
 fn turns_extended_patterns_on(item: &Item) -> bool {
     let [Command { kind: CommandKind::Simple { words, .. }, .. }] = item.first.commands.as_slice() else {
         return false;

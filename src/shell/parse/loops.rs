@@ -1,4 +1,4 @@
-//! `while`, `until` and `for`.
+//! Parses the loops `while`, `until` and `for`.
 
 use super::compound::Opening;
 use super::name::is_name;
@@ -36,7 +36,8 @@ impl Parser<'_> {
         Ok(CommandKind::For { name, words, body })
     }
 
-    /// The variable of a `for`. Bash takes any word here, and refuses it when it gets there.
+    /// Parses the variable name of a `for` loop. Bash parses any word here, and rejects an invalid name only at run
+    /// time.
     fn for_name(&mut self) -> Result<String> {
         if self.reader.peek().is_none_or(super::name::ends_word) {
             return Err(self.unexpected());
@@ -48,7 +49,7 @@ impl Parser<'_> {
         }
     }
 
-    /// The words behind `in`, with the `;` or line break that ends them.
+    /// Parses the words after `for NAME in`, up to the `;` or line break that ends them.
     fn for_words(&mut self) -> Result<Vec<Word>> {
         let mut words = Vec::new();
         loop {
@@ -65,7 +66,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `for (( …; …; … ))` of bash.
+    /// Parses bash's `for (( …; …; … ))`.
     fn arithmetic_for(&mut self, opening: Opening) -> Result<CommandKind> {
         self.bash_only();
         self.reader.eat("((");
@@ -79,9 +80,9 @@ impl Parser<'_> {
         Ok(CommandKind::ArithmeticFor { init, condition, step, body })
     }
 
-    /// `do … done`, or `{ … }` of bash, which needs a `;` or a line break before it.
-    fn loop_body(&mut self, opening: Opening, is_separated: bool) -> Result<List> {
-        if is_separated && self.eat_reserved("{") {
+    /// Parses `do … done`, or bash's `{ … }`, which is allowed only after a `;` or a line break.
+    fn loop_body(&mut self, opening: Opening, follows_separator: bool) -> Result<List> {
+        if follows_separator && self.eat_reserved("{") {
             self.bash_only();
             return self.list_until("}", Opening { word: "{", ..opening });
         }

@@ -1,13 +1,15 @@
-//! Reads the text of a shell script: POSIX `sh`, and what start scripts use of bash.
+//! Parses shell scripts: POSIX `sh`, and the features of bash that start scripts use.
 //!
-//! A shell reads a script line by line and dies at the first line that it can't read, after it has run those before. So
-//! a script is never refused as a whole: what precedes the broken line is returned beside the error.
+//! A shell parses a script line by line, and exits at the first line with a syntax error after it has run the earlier
+//! lines. So a script is never rejected as a whole: the commands before the error are returned together with the error.
 //!
-//! What bash alone reads, or reads another way than dash and busybox's ash, is read as bash does and its first line is
-//! noted. Where a shell is known to refuse a text, the error is certain; where it is only this parser that does not read
-//! it (`coproc`, `select`, a function's name with an expansion, more than 64 nested constructs …), it is not.
+//! Syntax that only bash accepts, or that bash parses differently from dash and busybox's ash, is parsed as in bash,
+//! and the first such line is recorded. An error is *certain* if a shell is known to reject the text. It is not certain
+//! if only this parser lacks support (`coproc`, `select`, a function name with an expansion, more than 64 nested
+//! constructs …).
 //!
-//! Facts: POSIX.1-2017, Shell Command Language, and what bash 5.2, dash 0.5.12 and busybox 1.35 do; the tests ask them.
+//! Sources: POSIX.1-2017, Shell Command Language, and the behaviour of bash 5.2, dash 0.5.12 and busybox 1.35, with
+//! which the tests compare this parser.
 
 mod ansi;
 mod arithmetic;
@@ -38,38 +40,39 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::ops::Range;
 
-/// Bytes of the longest script that is read.
+/// The length in bytes of the longest script that is parsed.
 const MAX_TEXT: usize = 256 * 1024;
-/// How many constructs may be nested: commands, substitutions, quotes, parameters and words in them.
+/// The nesting limit for commands, substitutions, quotes, parameters and the words in them.
 const MAX_DEPTH: usize = 64;
-/// Bytes that may be read more than once: here-documents, backquotes, and parentheses that could be arithmetic.
+/// The limit on bytes that are parsed more than once: here-documents, backquotes, and parentheses that could be
+/// arithmetic.
 const MAX_REREAD: usize = 4 * MAX_TEXT;
-/// Bytes of the tree that a command, a word and what holds others take, beside their characters.
+/// The estimated bytes that a command, a word and a nested construct take in the syntax tree, without their characters.
 const COMMAND: usize = 320;
 const WORD: usize = 96;
 const CONSTRUCT: usize = 256;
 
-/// A script as far as it can be read.
+/// The syntax tree of a script, up to the first syntax error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Parsed {
-    /// The commands of all lines before the broken one.
+    /// The commands of all lines before the first syntax error.
     pub(crate) list: List,
     /// The first line that bash, dash and busybox's ash do not all parse alike.
     pub(crate) bash_only: Option<u32>,
-    /// Why the lines from some line on are not read.
+    /// The error at which parsing stopped; `None` if the whole script was parsed.
     pub(crate) broken: Option<SyntaxError>,
-    /// About how many bytes the tree takes.
+    /// The estimated memory of the syntax tree, in bytes.
     pub(crate) size: usize,
 }
 
-/// Why a script is not read from some line on.
+/// The reason why a script can't be parsed from some line on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SyntaxError {
-    /// The line, from 1.
+    /// The line number, from 1.
     pub(crate) line: u32,
-    /// What is wrong with it, without the line.
+    /// The description of the error, without the line number.
     pub(crate) message: String,
-    /// Whether the shell is known to refuse it too, and so to die here. Otherwise it may well read it.
+    /// True if a real shell is known to reject the line too, and so exits there. If false, a shell may accept the line.
     pub(crate) is_certain: bool,
 }
 
@@ -81,16 +84,16 @@ impl fmt::Display for SyntaxError {
 
 type Result<T> = std::result::Result<T, SyntaxError>;
 
-/// Reads a script, up to where its tree takes more than so many bytes. It never fails as a whole, and takes time in
-/// proportion to the text.
-pub(crate) fn parse_within(room: usize, script: &str, dialect: Dialect) -> Parsed {
+/// Parses a script, and stops with an error once the syntax tree exceeds `max_tree_bytes`. The commands before an error
+/// are always returned. The time is linear in the length of the script.
+pub(crate) fn parse_within(max_tree_bytes: usize, script: &str, dialect: Dialect) -> Parsed {
     let mut parsed = Parsed { list: List::new(), bash_only: None, broken: None, size: script.len() };
     if script.len() > MAX_TEXT {
         parsed.broken = Some(SyntaxError::unread(1, format!("longer than {} KiB", MAX_TEXT / 1024)));
         return parsed;
     }
     let mut parser = Parser::new(script, 1, dialect, 0);
-    parser.room = room;
+    parser.room = max_tree_bytes;
     parser.size = script.len();
     parsed.broken = loop {
         match parser.line_of_commands() {
@@ -107,8 +110,8 @@ pub(crate) fn parse_within(room: usize, script: &str, dialect: Dialect) -> Parse
     parsed
 }
 
-/// Finds the simple commands whose words `is_wanted` accepts, each up to the end of its last word. Those in substitutions
-/// and here-documents are left out. Returns `None` if the script can't be read to its end.
+/// Returns the byte range, up to the end of the last word, of each simple command whose words `is_wanted` accepts.
+/// Commands in substitutions and here-documents are omitted. Returns `None` if the script can't be parsed to its end.
 pub(crate) fn find_commands(
     script: &str,
     dialect: Dialect,
@@ -117,26 +120,26 @@ pub(crate) fn find_commands(
     let mut parser = Parser::new(script, 1, dialect, 0);
     parser.is_wanted = Some(is_wanted);
     while parser.line_of_commands().ok()?.is_some() {}
-    let mut found = parser.wanted;
-    // Parentheses that could be arithmetic are read twice.
-    found.sort_by_key(|command| command.start);
-    found.dedup();
-    Some(found)
+    let mut ranges = parser.wanted;
+    // Parentheses that could be arithmetic are parsed twice, so a command may have been recorded twice.
+    ranges.sort_by_key(|command| command.start);
+    ranges.dedup();
+    Some(ranges)
 }
 
-/// Reads a script, however long its tree gets.
+/// Parses a script without a memory limit.
 #[cfg(test)]
 fn parse(script: &str, dialect: Dialect) -> Parsed {
     parse_within(usize::MAX, script, dialect)
 }
 
 impl SyntaxError {
-    /// What the shell is known to refuse.
+    /// Creates an error for syntax that a real shell is known to reject.
     fn wrong(line: u32, message: impl Into<String>) -> Self {
         Self { line, message: message.into(), is_certain: true }
     }
 
-    /// What this parser does not read.
+    /// Creates an error for syntax that this parser does not support, but that a real shell may accept.
     fn unread(line: u32, message: impl Into<String>) -> Self {
         Self { line, message: message.into(), is_certain: false }
     }
@@ -146,24 +149,25 @@ impl SyntaxError {
 struct Parser<'a> {
     reader: Reader<'a>,
     dialect: Dialect,
-    /// How many constructs are open.
+    /// The number of nested constructs that are open.
     depth: usize,
     bash_only: Option<u32>,
-    /// The here-documents whose texts begin behind the next line break.
+    /// The here-documents whose bodies begin after the next line break.
     pending: Vec<here::Pending>,
-    /// The texts of here-documents, in order, until they are put into their commands.
+    /// The parsed bodies of here-documents, in order, until they are attached to their commands.
     here_texts: VecDeque<Word>,
-    /// Bytes that had to be read more than once.
+    /// The number of bytes that were parsed more than once.
     reread: usize,
-    /// About how many bytes the tree takes, and how many it may.
+    /// The estimated memory of the syntax tree so far, in bytes.
     size: usize,
     room: usize,
-    /// Whether an earlier line has `shopt -s extglob`.
+    /// True if an earlier line has `shopt -s extglob`.
     has_extended_patterns: bool,
     is_in_substitution: bool,
-    /// Whether bash 5.2 loses backslashes here: it writes an array inside `$(…)` down again, and wrong.
+    /// True in an array inside `$(…)`, where bash 5.2 loses backslashes because it serializes the array again
+    /// incorrectly.
     loses_backslashes: bool,
-    /// The test and the result of [`find_commands`].
+    /// The predicate that selects the commands for [`find_command_ranges`].
     is_wanted: Option<fn(&[Word]) -> bool>,
     wanted: Vec<Range<usize>>,
 }
@@ -188,27 +192,28 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a text taken out of this one, as that of a here-document. What goes wrong in it is not certain: bash reads
-    /// it only when it gets there, and goes on after an error.
+    /// Parses an embedded text, such as the body of a here-document, with a new parser. Errors in the text are not
+    /// certain to end the script: bash parses the text only when it runs the command, and continues after an error.
     fn read_apart<T>(
         &mut self,
         text: &str,
         first_line: u32,
-        read: impl FnOnce(&mut Parser<'_>) -> Result<T>,
+        parse_inner: impl FnOnce(&mut Parser<'_>) -> Result<T>,
     ) -> Result<T> {
         self.reread(text.len())?;
-        let mut apart = Parser::new(text, first_line, self.dialect, self.depth);
-        apart.has_extended_patterns = self.has_extended_patterns;
-        (apart.reread, apart.size, apart.room) = (self.reread, self.size, self.room);
-        let result = apart.nested(read);
-        (self.reread, self.size) = (apart.reread, apart.size);
-        if let Some(line) = apart.bash_only {
+        let mut inner_parser = Parser::new(text, first_line, self.dialect, self.depth);
+        inner_parser.has_extended_patterns = self.has_extended_patterns;
+        (inner_parser.reread, inner_parser.size, inner_parser.room) = (self.reread, self.size, self.room);
+        let result = inner_parser.nested(parse_inner);
+        (self.reread, self.size) = (inner_parser.reread, inner_parser.size);
+        if let Some(line) = inner_parser.bash_only {
             self.mark_bash_only(line);
         }
         result.map_err(|error| SyntaxError { is_certain: false, ..error })
     }
 
-    /// Counts bytes that are read once more. Without a bound, texts inside texts would take time without end.
+    /// Counts bytes that are parsed again, and fails above the limit. Without a limit, nested texts could take
+    /// unbounded time.
     fn reread(&mut self, bytes: usize) -> Result<()> {
         self.reread += bytes;
         if self.reread > MAX_REREAD {
@@ -217,25 +222,25 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// Reads something inside another construct.
-    fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    /// Runs `parse_inner` one nesting level deeper. Fails if the depth limit or the memory limit is exceeded.
+    fn nested<T>(&mut self, parse_inner: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         if self.depth >= MAX_DEPTH {
             return Err(self.unread(format!("nested deeper than {MAX_DEPTH}")));
         }
         self.grow(CONSTRUCT)?;
         self.depth += 1;
-        let result = read(self);
+        let result = parse_inner(self);
         self.depth -= 1;
         result
     }
 
-    /// Counts bytes of the tree.
+    /// Adds `bytes` to the estimated memory of the syntax tree, and fails above the limit.
     fn grow(&mut self, bytes: usize) -> Result<()> {
         self.size += bytes;
         if self.size > self.room { Err(self.unread("longer than what is read")) } else { Ok(()) }
     }
 
-    /// Records that shells parse this construct differently.
+    /// Records that bash, dash and busybox do not all parse the current line alike.
     fn bash_only(&mut self) {
         let line = self.reader.line();
         self.mark_bash_only(line);
@@ -245,7 +250,8 @@ impl<'a> Parser<'a> {
         self.bash_only = Some(self.bash_only.map_or(line, |first| first.min(line)));
     }
 
-    /// Notes something that bash reads in a way this parser doesn't follow, and other shells in another one.
+    /// Records a construct on which the shells differ, and for which this parser does not implement bash's behaviour.
+    /// Returns an error if the script is run by bash.
     fn differs(&mut self, message: &str) -> Result<()> {
         self.bash_only();
         match self.dialect {
@@ -254,12 +260,12 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// What the shell refuses here.
+    /// Returns an error at the current line for syntax that a real shell rejects.
     fn wrong(&self, message: impl Into<String>) -> SyntaxError {
         SyntaxError::wrong(self.reader.line(), message)
     }
 
-    /// What this parser does not read here.
+    /// Returns an error at the current line for syntax that this parser does not support.
     fn unread(&self, message: impl Into<String>) -> SyntaxError {
         SyntaxError::unread(self.reader.line(), message)
     }

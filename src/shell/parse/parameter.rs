@@ -1,4 +1,4 @@
-//! `${…}`.
+//! Parses parameter expansions in braces, `${…}`.
 
 use super::compound::Opening;
 use super::dollar::is_special;
@@ -8,7 +8,7 @@ use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::{Index, Operation, Parameter, Part, ReplacePlace, Word};
 
 impl Parser<'_> {
-    /// `${…}`, from the dollar on.
+    /// Parses `${…}`, starting at the `$`.
     pub(super) fn braces(&mut self, quoting: Quoting) -> Result<Parameter> {
         let opening = Opening { word: "${", line: self.reader.line() };
         self.reader.eat("${");
@@ -46,8 +46,8 @@ impl Parser<'_> {
         } else if is_indirect {
             self.indirect(index.as_ref())
         } else {
-            let is_list = matches!(name.as_str(), "@" | "*");
-            self.operation(opening, quoting, is_list)?
+            let is_all_arguments = matches!(name.as_str(), "@" | "*");
+            self.operation(opening, quoting, is_all_arguments)?
         };
         let operation = if self.reader.peek() == Some('}') { operation } else { Operation::Other };
         if operation == Operation::Other {
@@ -57,7 +57,7 @@ impl Parser<'_> {
         Ok(Parameter { name, index, operation })
     }
 
-    /// Whether the `#` behind the brace asks for a length. Otherwise it is the parameter `#`.
+    /// Returns true if the `#` after `${` is the length operator, as in `${#NAME}`, and not the parameter `#`.
     fn is_length(&self) -> bool {
         match self.reader.look(1) {
             Some(next) if begins_name(next) || next.is_ascii_digit() => true,
@@ -66,7 +66,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Whether the `!` behind the brace precedes a name. Otherwise it is the parameter `!`.
+    /// Returns true if the `!` after `${` precedes a name, as in `${!NAME}`, and is not the parameter `!`.
     fn is_indirect(&self) -> bool {
         match self.reader.look(1) {
             Some(next) if begins_name(next) || next.is_ascii_digit() => true,
@@ -75,7 +75,7 @@ impl Parser<'_> {
         }
     }
 
-    /// A name, a number, a special parameter, or an empty text.
+    /// Parses a variable name, a number or a special parameter; an empty string if none of them comes next.
     fn parameter_name(&mut self) -> String {
         let mut name = self.name();
         if !name.is_empty() {
@@ -100,7 +100,7 @@ impl Parser<'_> {
                 return Ok(index);
             }
         }
-        // Bash reads an index only when it gets there, and looks for the brace alone before.
+        // Bash at first looks only for the closing brace, and parses the index at run time, so an error is not certain.
         let index = self.index().map_err(|error| SyntaxError { is_certain: false, ..error })?;
         if index.parts.iter().any(|part| matches!(part, Part::Bare(text) if text.contains('}'))) {
             return Err(self.unread("`}` in the index of an array"));
@@ -108,7 +108,7 @@ impl Parser<'_> {
         Ok(Index::At(index))
     }
 
-    /// The index of an array, from behind the bracket on, with the bracket that closes it.
+    /// Parses an array index, starting after the `[`, and consumes the closing `]`.
     pub(super) fn index(&mut self) -> Result<Word> {
         let line = self.reader.line();
         self.nested(|parser| {
@@ -129,7 +129,7 @@ impl Parser<'_> {
         })
     }
 
-    /// What follows `${!NAME`.
+    /// Parses the operation after `${!NAME`: the keys of an array, the names with a prefix, or an indirect expansion.
     fn indirect(&mut self, index: Option<&Index>) -> Operation {
         match index {
             Some(Index::Each | Index::Joined) => Operation::Keys,
@@ -141,8 +141,8 @@ impl Parser<'_> {
         }
     }
 
-    /// What follows the name.
-    fn operation(&mut self, opening: Opening, quoting: Quoting, is_list: bool) -> Result<Operation> {
+    /// Parses the operator and the operands after the name in `${NAME…}`, such as `:-default`.
+    fn operation(&mut self, opening: Opening, quoting: Quoting, is_all_arguments: bool) -> Result<Operation> {
         let with_colon = self.reader.peek() == Some(':');
         let operator = self.reader.look(usize::from(with_colon));
         if matches!(operator, Some('-' | '=' | '?' | '+')) {
@@ -159,7 +159,7 @@ impl Parser<'_> {
             Some('}') => Ok(Operation::Value),
             Some(':') => self.substring(opening),
             Some(operator @ ('#' | '%')) => {
-                if is_list {
+                if is_all_arguments {
                     self.bash_only();
                 }
                 self.reader.next();
@@ -185,7 +185,8 @@ impl Parser<'_> {
         }
     }
 
-    /// Bash finds out only when it gets there, if there is a brace.
+    /// Returns the error for a `${` without a valid name or operator. If a `}` follows, the error is not certain,
+    /// because bash detects it only at run time.
     fn no_operation(&self, opening: Opening) -> SyntaxError {
         if self.reader.rest().contains('}') {
             return self.unread("`${` without a name, or without an operator after the name");
@@ -193,7 +194,7 @@ impl Parser<'_> {
         SyntaxError::wrong(opening.line, "`${` without `}`")
     }
 
-    /// `${NAME:offset:length}` of bash.
+    /// Parses bash's `${NAME:offset:length}`, starting at the first `:`.
     fn substring(&mut self, opening: Opening) -> Result<Operation> {
         self.bash_only();
         self.reader.next();
@@ -202,7 +203,7 @@ impl Parser<'_> {
         Ok(Operation::Substring { offset, length })
     }
 
-    /// `${NAME/pattern/with}` of bash.
+    /// Parses bash's `${NAME/pattern/with}`, starting at the first `/`.
     fn replacement(&mut self, opening: Opening, quoting: Quoting) -> Result<Operation> {
         self.bash_only();
         self.reader.next();
@@ -222,17 +223,17 @@ impl Parser<'_> {
         Ok(Operation::Replace { place, pattern, with })
     }
 
-    /// A word up to the brace that ends the parameter, or up to another character; both stay.
-    fn word_in_braces(&mut self, opening: Opening, quoting: Quoting, stop: Option<char>) -> Result<Word> {
+    /// Parses a word inside `${…}`, up to the closing `}` or the `terminator`, neither of which is consumed.
+    fn word_in_braces(&mut self, opening: Opening, quoting: Quoting, terminator: Option<char>) -> Result<Word> {
         let start = self.reader.at();
-        let word = self.paired_word(opening, quoting, stop)?;
+        let word = self.paired_word(opening, quoting, terminator)?;
         if quoting == Quoting::HerePattern && self.reader.since(start).contains(['(', '`']) {
             self.differs("a substitution in a pattern in a here-document, at which bash fails")?;
         }
         Ok(word)
     }
 
-    fn paired_word(&mut self, opening: Opening, quoting: Quoting, stop: Option<char>) -> Result<Word> {
+    fn paired_word(&mut self, opening: Opening, quoting: Quoting, terminator: Option<char>) -> Result<Word> {
         let mut parts = Vec::new();
         let mut is_paired = true;
         loop {
@@ -243,11 +244,12 @@ impl Parser<'_> {
             match next {
                 None => return Err(SyntaxError::wrong(opening.line, "`${` without `}`")),
                 Some('}') => return Ok(Word { parts }),
-                Some(next) if Some(next) == stop => return Ok(Word { parts }),
+                Some(next) if Some(next) == terminator => return Ok(Word { parts }),
                 Some('<' | '>') if quoting.is_bare() && self.is_at_word() => self.process(&mut parts)?,
                 Some(next) => {
                     let start = self.reader.at();
-                    // Bash may take what is wrong here for a part of the text between two single quotes.
+                    // After an unmatched single quote an error is not certain, because bash may treat this text as
+                    // quoted.
                     let result = self.piece(quoting, &mut parts);
                     result.map_err(|error| SyntaxError { is_certain: error.is_certain && is_paired, ..error })?;
                     if next == '\'' && !quoting.is_bare() {

@@ -1,4 +1,4 @@
-//! Joins the parts of a word, merging parts of the same kind.
+//! Appends to the parts of a shell word, and merges adjacent literal parts of the same kind.
 
 use crate::shell::syntax::Part;
 
@@ -18,7 +18,7 @@ pub(super) fn push_quoted(parts: &mut Vec<Part>, character: char) {
     }
 }
 
-/// Appends a part.
+/// Appends `part`, or merges it into the last part if both are unquoted text or both are quoted text.
 pub(super) fn push(parts: &mut Vec<Part>, part: Part) {
     match (parts.last_mut(), part) {
         (Some(Part::Bare(text)), Part::Bare(more)) | (Some(Part::Quoted(text)), Part::Quoted(more)) => {

@@ -1,40 +1,40 @@
-//! Quotes, backslashes and unquoted text: the pieces of a word.
+//! Parses the pieces of a shell word: quoted strings, backslash escapes and unquoted text.
 
 use super::name::is_of_name;
 use super::parts::push_quoted;
 use super::{Parser, Result, SyntaxError};
 use crate::shell::syntax::Part;
 
-/// Which rules hold for quotes and backslashes.
+/// The syntactic context that decides how quotes and backslashes are parsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Quoting {
     /// Outside of quotes.
     Bare,
-    /// The pattern of `"${NAME#pattern}"`, inside double quotes: quotes begin anew.
+    /// In the pattern of `"${NAME#pattern}"`, where quoting starts afresh despite the outer double quotes.
     Pattern,
-    /// The same inside a here-document.
+    /// In the pattern of `${NAME#pattern}` inside a here-document.
     HerePattern,
     /// Inside `"…"`.
     Double,
-    /// The word of `"${NAME-word}"`, inside double quotes.
+    /// In the `word` of `"${NAME-word}"`, inside double quotes.
     DoubleWord,
-    /// Inside quotes in the word of `"${NAME-word}"`.
+    /// Inside nested double quotes in the `word` of `"${NAME-word}"`.
     Inner,
-    /// The text of a here-document.
+    /// In the body of a here-document.
     Here,
-    /// The word of `${NAME-word}` in the text of a here-document.
+    /// In the `word` of `${NAME-word}` in the body of a here-document.
     HereWord,
     /// Inside `$((…))`.
     Arithmetic,
 }
 
 impl Quoting {
-    /// Whether patterns, single quotes and the like mean something.
+    /// Returns true if glob patterns and single quotes have their special meaning, as they do outside quotes.
     pub(super) fn is_bare(self) -> bool {
         matches!(self, Self::Bare | Self::Pattern | Self::HerePattern)
     }
 
-    /// The rules for the word of `${NAME-word}`.
+    /// Returns the quoting context for the `word` of a `${NAME-word}` that appears in this context.
     pub(super) fn of_word(self) -> Self {
         match self {
             Self::Bare | Self::Pattern | Self::HerePattern => self,
@@ -43,7 +43,7 @@ impl Quoting {
         }
     }
 
-    /// The rules for the pattern of `${NAME#pattern}`.
+    /// Returns the quoting context for the pattern of a `${NAME#pattern}` that appears in this context.
     pub(super) fn of_pattern(self) -> Self {
         match self {
             Self::Bare => Self::Bare,
@@ -52,7 +52,7 @@ impl Quoting {
         }
     }
 
-    /// The rules inside double quotes.
+    /// Returns the quoting context inside double quotes that open in this context.
     fn of_double_quotes(self) -> Self {
         match self {
             Self::DoubleWord | Self::HereWord => Self::Inner,
@@ -60,7 +60,7 @@ impl Quoting {
         }
     }
 
-    /// Whether a backslash makes the character behind it a plain one, and goes away.
+    /// Returns true if a backslash before `character` makes it literal, and is itself removed.
     fn escapes(self, character: char) -> bool {
         match character {
             '$' | '`' | '\\' => true,
@@ -73,8 +73,8 @@ impl Quoting {
 }
 
 impl Parser<'_> {
-    /// Reads a quoted text, an expansion, letters and digits, or one other character.
-    /// The caller has seen that there is one and that it ends nothing.
+    /// Parses the next piece of a word: a quoted string, an expansion, a run of letters and digits, or one other
+    /// character. The caller must have checked that the next character does not end the enclosing construct.
     pub(super) fn piece(&mut self, quoting: Quoting, parts: &mut Vec<Part>) -> Result<()> {
         let Some(next) = self.reader.peek() else {
             return Ok(());
@@ -139,7 +139,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// `"…"`, from the first quote on.
+    /// Parses `"…"`, starting at the opening quote.
     pub(super) fn double_quotes(&mut self, quoting: Quoting) -> Result<Vec<Part>> {
         let line = self.reader.line();
         self.reader.next();
@@ -158,15 +158,15 @@ impl Parser<'_> {
     }
 }
 
-/// Appends a character as what it is under the rules.
+/// Appends a literal character to `parts`, as unquoted or quoted text according to `quoting`.
 pub(super) fn push(quoting: Quoting, parts: &mut Vec<Part>, character: char) {
     push_text(quoting, parts, character.encode_utf8(&mut [0; 4]));
 }
 
-fn push_text(quoting: Quoting, parts: &mut Vec<Part>, more: &str) {
+fn push_text(quoting: Quoting, parts: &mut Vec<Part>, literal: &str) {
     match (parts.last_mut(), quoting.is_bare()) {
-        (Some(Part::Bare(text)), true) | (Some(Part::Quoted(text)), false) => text.push_str(more),
-        (_, true) => parts.push(Part::Bare(more.to_owned())),
-        (_, false) => parts.push(Part::Quoted(more.to_owned())),
+        (Some(Part::Bare(text)), true) | (Some(Part::Quoted(text)), false) => text.push_str(literal),
+        (_, true) => parts.push(Part::Bare(literal.to_owned())),
+        (_, false) => parts.push(Part::Quoted(literal.to_owned())),
     }
 }

@@ -1,11 +1,11 @@
-//! A place in a text. A backslash before a line break joins two lines, and is passed over.
+//! A cursor over the text of a script. The cursor skips line continuations (a backslash before a line break).
 
-/// A place in a text.
+/// A cursor over the text of a script, which skips line continuations.
 pub(super) struct Reader<'a> {
     text: &'a str,
-    /// Bytes before the place.
+    /// The byte offset of the cursor.
     at: usize,
-    /// The positions of the line breaks.
+    /// The byte offsets of the line breaks.
     breaks: Vec<usize>,
     first_line: u32,
 }
@@ -16,65 +16,66 @@ impl<'a> Reader<'a> {
         Self { text, at: 0, breaks, first_line }
     }
 
-    /// Bytes before the place.
+    /// Returns the byte offset of the cursor.
     pub(super) fn at(&self) -> usize {
         self.at
     }
 
-    /// Goes back to a place that `at` gave.
-    pub(super) fn go_back(&mut self, at: usize) {
-        self.at = at;
+    /// Moves the cursor back to an earlier byte offset.
+    pub(super) fn go_back(&mut self, offset: usize) {
+        self.at = offset;
     }
 
-    /// The line of the place.
+    /// Returns the number of the line that the cursor is on.
     pub(super) fn line(&self) -> u32 {
         let before = self.breaks.partition_point(|at| *at < self.at);
         self.first_line.saturating_add(u32::try_from(before).unwrap_or(u32::MAX))
     }
 
-    /// What is left, with its line continuations.
+    /// Returns the text after the cursor, including line continuations.
     pub(super) fn rest(&self) -> &'a str {
         self.text.get(self.at..).unwrap_or_default()
     }
 
-    /// The text since a place that `at` gave.
-    pub(super) fn since(&self, at: usize) -> &'a str {
-        self.text.get(at..self.at).unwrap_or_default()
+    /// Returns the text from the byte offset `start` up to the cursor.
+    pub(super) fn since(&self, start: usize) -> &'a str {
+        self.text.get(start..self.at).unwrap_or_default()
     }
 
-    /// The next raw character.
+    /// Consumes the next character, even if it is the backslash of a line continuation.
     pub(super) fn next_raw(&mut self) -> Option<char> {
         let next = self.rest().chars().next()?;
         self.at += next.len_utf8();
         Some(next)
     }
 
-    /// Passes over bytes, up to a border of characters.
-    pub(super) fn skip_raw(&mut self, bytes: usize) {
-        self.at = self.text.len().min(self.at + bytes);
+    /// Advances the cursor by `byte_count`, which must end on a character boundary.
+    pub(super) fn skip_raw(&mut self, byte_count: usize) {
+        self.at = self.text.len().min(self.at + byte_count);
     }
 
-    /// The next character, which stays.
+    /// Skips line continuations, and returns the next character without consuming it.
     pub(super) fn peek(&mut self) -> Option<char> {
         let bytes = self.text.as_bytes();
         while bytes.get(self.at) == Some(&b'\\') && bytes.get(self.at + 1) == Some(&b'\n') {
             self.at += 2;
         }
-        // Nearly all scripts are ASCII.
+        // This fast path avoids UTF-8 decoding, because nearly all scripts are ASCII.
         match bytes.get(self.at) {
             Some(byte) if byte.is_ascii() => Some(char::from(*byte)),
             _ => self.rest().chars().next(),
         }
     }
 
-    /// The next character.
+    /// Skips line continuations, and consumes the next character.
     pub(super) fn next(&mut self) -> Option<char> {
         let next = self.peek()?;
         self.at += next.len_utf8();
         Some(next)
     }
 
-    /// Passes over the ASCII characters of which `is_wanted` holds, up to a line continuation.
+    /// Consumes and returns the ASCII characters that `is_wanted` accepts. Stops at a backslash, which may continue the
+    /// line.
     pub(super) fn take_ascii(&mut self, is_wanted: impl Fn(char) -> bool) -> &'a str {
         let start = self.at;
         let bytes = self.rest().bytes();
@@ -82,23 +83,23 @@ impl<'a> Reader<'a> {
         self.since(start)
     }
 
-    /// The characters from here on, without line continuations.
+    /// Returns an iterator over the characters after the cursor, without line continuations.
     pub(super) fn ahead(&self) -> Ahead<'a> {
         Ahead { rest: self.rest() }
     }
 
-    /// The character that is so many characters away.
+    /// Returns the character `distance` characters after the cursor, without consuming it; 0 is the next character.
     pub(super) fn look(&self, distance: usize) -> Option<char> {
         self.ahead().nth(distance)
     }
 
-    /// Whether this text comes next.
+    /// Returns true if `text` comes next.
     pub(super) fn is_at(&self, text: &str) -> bool {
         let mut ahead = self.ahead();
         text.chars().all(|wanted| ahead.next() == Some(wanted))
     }
 
-    /// Passes over this text, if it comes next.
+    /// Consumes `text` if it comes next, and returns true if it did.
     pub(super) fn eat(&mut self, text: &str) -> bool {
         let is_here = self.is_at(text);
         if is_here {
@@ -107,20 +108,20 @@ impl<'a> Reader<'a> {
         is_here
     }
 
-    /// Whether one of these characters directly precedes the position.
+    /// Returns true if one of `characters` directly precedes the cursor.
     pub(super) fn is_behind<const N: usize>(&self, characters: [char; N]) -> bool {
         self.text.get(..self.at).is_some_and(|before| before.ends_with(characters))
     }
 
-    /// Passes over so many characters.
-    pub(super) fn skip(&mut self, characters: usize) {
-        for _ in 0..characters {
+    /// Skips `count` characters, not counting line continuations.
+    pub(super) fn skip(&mut self, count: usize) {
+        for _ in 0..count {
             self.next();
         }
     }
 }
 
-/// The characters from a place on, without line continuations.
+/// An iterator over the remaining characters of a script, without line continuations.
 pub(super) struct Ahead<'a> {
     rest: &'a str,
 }

@@ -1,12 +1,13 @@
-//! Redirections.
+//! Parses shell redirections, such as `>file` and `2>&1`.
 
 use super::name::{begins_name, is_of_name};
 use super::{Parser, Result};
 use crate::shell::syntax::{Part, Redirect, RedirectKind, Word};
 
-/// An operator, what it does, and whether it is for input. Longer ones come first.
+/// The text of a redirection operator, the constructor of its kind, and true if it redirects input.
 type Operator = (&'static str, fn(Word) -> RedirectKind, bool);
 
+/// The redirection operators. An operator comes before any shorter one that it starts with.
 const OPERATORS: [Operator; 7] = [
     ("<>", RedirectKind::ReadWrite, true),
     ("<&", RedirectKind::Duplicate, true),
@@ -17,18 +18,18 @@ const OPERATORS: [Operator; 7] = [
     (">", RedirectKind::Write, false),
 ];
 
-/// What precedes the operator of a redirection.
+/// The file descriptor that is written before a redirection operator, such as the `2` of `2>`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
-    /// So many digits.
+    /// A number with this many digits.
     Digits(usize),
-    /// `{NAME}` of bash, of so many characters.
+    /// Bash's `{NAME}`, with its length in characters.
     Variable(usize),
 }
 
 impl Parser<'_> {
-    /// The redirection that comes next, if one does.
+    /// Parses the next redirection; `None` if no redirection comes next.
     pub(super) fn redirect(&mut self) -> Result<Option<Redirect>> {
         if self.reader.is_at("<path:") {
             return Err(self.unread("`<path:…>`, which argocd-vault-plugin fills in"));
@@ -36,14 +37,14 @@ impl Parser<'_> {
         if self.reader.is_at("&>") {
             return self.redirect_both().map(Some);
         }
-        let Some(before) = self.before_operator() else {
+        let Some(prefix) = self.before_operator() else {
             return Ok(None);
         };
-        let descriptor = match before {
+        let descriptor = match prefix {
             Before::Nothing => None,
             Before::Digits(count) => {
                 let digits: String = self.reader.ahead().take(count).collect();
-                // A number that is none to bash is a word.
+                // Bash treats a number that is too large for a file descriptor as an ordinary word.
                 let Some(number) = digits.parse::<u32>().ok().filter(|number| i32::try_from(*number).is_ok()) else {
                     self.bash_only();
                     return Ok(None);
@@ -60,7 +61,7 @@ impl Parser<'_> {
                 None
             }
         };
-        let kind = self.redirect_kind(before)?;
+        let kind = self.redirect_kind(prefix)?;
         let descriptor = match (&kind, descriptor) {
             ((RedirectKind::Duplicate(_), is_input), None) => Some(u32::from(!*is_input)),
             (_, descriptor) => descriptor,
@@ -68,12 +69,13 @@ impl Parser<'_> {
         Ok(Some(Redirect { descriptor, kind: kind.0 }))
     }
 
-    /// What precedes the operator, where one comes next. `<(` and `>(` of bash are words.
+    /// Returns the descriptor prefix of the next redirection without consuming it; `None` if no redirection comes next.
+    /// Bash's `<(` and `>(` are words, not redirections.
     fn before_operator(&self) -> Option<Before> {
         let mut ahead = self.reader.ahead();
         let mut count = 0;
         let mut next = ahead.next();
-        let mut before = Before::Nothing;
+        let mut prefix = Before::Nothing;
         if next == Some('{') {
             count = 1;
             next = ahead.next();
@@ -85,21 +87,21 @@ impl Parser<'_> {
             if !is_name || next != Some('}') {
                 return None;
             }
-            before = Before::Variable(count + 1);
+            prefix = Before::Variable(count + 1);
             next = ahead.next();
         } else {
             while next.is_some_and(|next| next.is_ascii_digit()) {
                 count += 1;
-                before = Before::Digits(count);
+                prefix = Before::Digits(count);
                 next = ahead.next();
             }
         }
         let is_operator = matches!(next, Some('<' | '>')) && ahead.next() != Some('(');
-        is_operator.then_some(before)
+        is_operator.then_some(prefix)
     }
 
-    /// The operator and its word, and whether it is for input.
-    fn redirect_kind(&mut self, before: Before) -> Result<(RedirectKind, bool)> {
+    /// Parses a redirection operator and its target. The flag is true if the operator redirects input.
+    fn redirect_kind(&mut self, prefix: Before) -> Result<(RedirectKind, bool)> {
         if self.reader.is_at("<<<") {
             self.bash_only();
             self.reader.skip(3);
@@ -116,7 +118,7 @@ impl Parser<'_> {
                 continue;
             }
             let word = if operator.ends_with('&') { self.copied()? } else { self.target()? };
-            if operator == ">&" && before == Before::Nothing && names_file(&word) {
+            if operator == ">&" && prefix == Before::Nothing && names_file(&word) {
                 self.bash_only();
                 return Ok((RedirectKind::WriteBoth(word), false));
             }
@@ -128,7 +130,8 @@ impl Parser<'_> {
         Err(self.unexpected())
     }
 
-    /// The word behind `<&` and `>&`. In `2>&1>file` only bash doesn't take the `1` for the next redirection's.
+    /// Parses the word after `<&` or `>&`. In `2>&1>file`, every shell but bash treats the `1` as part of the next
+    /// redirection.
     fn copied(&mut self) -> Result<Word> {
         self.blanks();
         if matches!(self.before_operator(), Some(Before::Digits(_) | Before::Variable(_))) {
@@ -137,7 +140,7 @@ impl Parser<'_> {
         self.needed_word()
     }
 
-    /// `&>` and `&>>` of bash.
+    /// Parses bash's `&>` and `&>>`, which redirect both standard output and standard error.
     fn redirect_both(&mut self) -> Result<Redirect> {
         self.bash_only();
         self.reader.eat("&>");
@@ -149,7 +152,7 @@ impl Parser<'_> {
         Ok(Redirect { descriptor: None, kind })
     }
 
-    /// The word behind an operator.
+    /// Parses the word after a redirection operator, such as a file name.
     fn target(&mut self) -> Result<Word> {
         self.blanks();
         if matches!(self.before_operator(), Some(Before::Digits(_) | Before::Variable(_))) {
@@ -162,7 +165,7 @@ impl Parser<'_> {
     }
 }
 
-/// Whether the word behind `>&` is certainly no descriptor.
+/// Returns true if the word after `>&` is certainly a file name, and not a file descriptor.
 fn names_file(word: &Word) -> bool {
     let has_expansions = word.parts.iter().any(|part| !matches!(part, Part::Bare(_) | Part::Quoted(_)));
     let is_descriptor = word.bare().is_some_and(|text| {
@@ -172,7 +175,7 @@ fn names_file(word: &Word) -> bool {
     !has_expansions && !is_descriptor
 }
 
-/// Whether all shells take the word for the same descriptor, or leave it to its expansions.
+/// Returns true if all shells parse `word` as the same file descriptor, or if the descriptor comes from an expansion.
 fn is_plain_descriptor(word: &Word) -> bool {
     match word.bare() {
         Some(text) => text == "-" || text.len() == 1 && text.starts_with(|digit: char| digit.is_ascii_digit()),
