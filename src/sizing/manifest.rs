@@ -38,7 +38,9 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
     }
     let pod = json!({"terminationGracePeriodSeconds": sizes.grace_seconds, "containers": containers});
     let mut spec = json!({"replicas": load.pods(), "template": {"spec": pod}});
-    if let Some(spec) = spec.as_object_mut().filter(|_| !claims.is_empty()) {
+    if !claims.is_empty()
+        && let Some(spec) = spec.as_object_mut()
+    {
         spec.insert("volumeClaimTemplates".to_owned(), claims.into());
     }
     let metadata = match load.purpose {

@@ -126,7 +126,10 @@ fn take_list_items(value: &mut Value) -> Option<Vec<Value>> {
     let Some(Value::Array(mut items)) = value.get_mut("items").filter(|items| items.is_array()).map(Value::take) else {
         return None;
     };
-    for item in items.iter_mut().filter_map(Value::as_object_mut).filter(|_| !kind.is_empty()) {
+    if kind.is_empty() {
+        return Some(items);
+    }
+    for item in items.iter_mut().filter_map(Value::as_object_mut) {
         if !item.contains_key("kind") && !item.contains_key("apiVersion") {
             item.insert("apiVersion".to_owned(), version.as_str().into());
             item.insert("kind".to_owned(), kind.as_str().into());

@@ -27,7 +27,7 @@ impl Parser<'_> {
     fn alternatives(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
         loop {
             self.term(words, opening)?;
-            self.blanks_and_line_breaks()?;
+            self.newlines()?;
             let Some(connector) = ["&&", "||"].into_iter().find(|connector| self.reader.eat(connector)) else {
                 return Ok(());
             };
@@ -36,10 +36,10 @@ impl Parser<'_> {
     }
 
     fn term(&mut self, words: &mut Vec<Word>, opening: Opening) -> Result<()> {
-        self.blanks_and_line_breaks()?;
+        self.newlines()?;
         while self.eat_negation() {
             words.push(make_bare_word("!"));
-            self.blanks_and_line_breaks()?;
+            self.newlines()?;
         }
         if self.reader.eat("(") {
             words.push(make_bare_word("("));
@@ -97,10 +97,6 @@ impl Parser<'_> {
     /// Consumes a `!` that is a whole word, and returns true if it did.
     fn eat_negation(&mut self) -> bool {
         self.reader.look(1).is_none_or(ends_word) && self.reader.eat("!")
-    }
-
-    fn blanks_and_line_breaks(&mut self) -> Result<()> {
-        self.newlines()
     }
 
     /// Returns the error for a malformed `[[ … ]]`. The error is certain only at the end of the script: elsewhere bash

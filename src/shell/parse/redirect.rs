@@ -61,12 +61,12 @@ impl Parser<'_> {
                 None
             }
         };
-        let kind = self.redirect_kind(prefix)?;
+        let (kind, is_input) = self.redirect_kind(prefix)?;
         let descriptor = match (&kind, descriptor) {
-            ((RedirectKind::Duplicate(_), is_input), None) => Some(u32::from(!*is_input)),
+            (RedirectKind::Duplicate(_), None) => Some(u32::from(!is_input)),
             (_, descriptor) => descriptor,
         };
-        Ok(Some(Redirect { descriptor, kind: kind.0 }))
+        Ok(Some(Redirect { descriptor, kind }))
     }
 
     /// Returns the descriptor prefix of the next redirection without consuming it; `None` if no redirection comes next.

@@ -176,7 +176,10 @@ impl<'a> Editor<'a> {
                 _ => self.remove_member(&members, index, style)?,
             }
         }
-        let Some((last, _)) = entries.last().filter(|_| !added.is_empty()) else { return Ok(()) };
+        if added.is_empty() {
+            return Ok(());
+        }
+        let Some((last, _)) = entries.last() else { return Ok(()) };
         if style == StructureStyle::Flow {
             let lines = self.own_lines(last.range.start);
             let members = added.into_iter().map(|member| self.layout.flow_member(member, ScalarStyle::Plain, lines));
@@ -208,7 +211,10 @@ impl<'a> Editor<'a> {
         index: usize,
         style: StructureStyle,
     ) -> Result<(), EditError> {
-        let removed = members.get(index).filter(|_| members.len() > 1).ok_or(EditError::Layout)?;
+        if members.len() < 2 {
+            return Err(EditError::Layout);
+        }
+        let removed = members.get(index).ok_or(EditError::Layout)?;
         let previous = index.checked_sub(1).and_then(|previous| members.get(previous));
         let cut = match (previous, style) {
             (Some(previous), StructureStyle::Flow) => previous.end..removed.end,
@@ -225,14 +231,20 @@ impl<'a> Editor<'a> {
 
     /// Returns true if the multi-line `text` can be written as a literal block scalar (`|`) under the key of `slot`.
     fn takes_block(&self, slot: Slot, text: &str) -> bool {
-        let Some(key) = slot.key.filter(|_| !slot.is_in_flow && fits_literal(text)) else { return false };
+        let Some(key) = slot.key else { return false };
+        if slot.is_in_flow || !fits_literal(text) {
+            return false;
+        }
         let indent = self.indent_to(key.range.start);
         let (end, lines) = self.lines_after(self.end_of(slot.node), &indent);
         lines.allows_block && end == self.end_of(slot.node)
     }
 
     fn add_items(&mut self, sequence: &Node, (items, style): (&[Node], StructureStyle), added: &[Value]) {
-        let Some(last) = items.last().filter(|_| !added.is_empty()) else { return };
+        if added.is_empty() {
+            return;
+        }
+        let Some(last) = items.last() else { return };
         let quotes = usual_quotes(items);
         if style == StructureStyle::Flow {
             let lines = self.own_lines(last.range.start);
@@ -288,7 +300,10 @@ impl<'a> Editor<'a> {
         }
         let range = if written.is_empty() { self.end_of(node)..self.end_of(node) } else { node.range.clone() };
         let is_lines = new.as_str().is_some_and(|text| self.takes_block(slot, text));
-        if let Some(key) = key.filter(|_| !is_in_flow && (has_members(new) || is_lines)) {
+        if let Some(key) = key
+            && !is_in_flow
+            && (has_members(new) || is_lines)
+        {
             let indent = self.indent_to(key.range.start);
             let (at, lines) = self.lines_after(range.end, &indent);
             let start = before(self.text, range.start).trim_end_matches([' ', '\t']).len();

@@ -74,7 +74,10 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     fn read_node(&mut self, (event, span): Placed<'a>, depth: usize) -> Option<Node<'a>> {
-        let range = span.byte_range().filter(|_| depth <= MAX_DEPTH)?;
+        if depth > MAX_DEPTH {
+            return None;
+        }
+        let range = span.byte_range()?;
         let node = match event {
             Event::Scalar(text, style, anchor, _) => {
                 let mut scalar = Scalar { text, style, header: None };
