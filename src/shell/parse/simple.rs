@@ -7,20 +7,20 @@ use crate::shell::syntax::{Argument, AssignedValue, Assignment, Command, Command
 /// The commands whose arguments may be assignments.
 const DECLARING: [&str; 5] = ["declare", "export", "local", "readonly", "typeset"];
 
-/// What has been read of a simple command.
+/// The parts of a simple command that have been parsed so far.
 #[derive(Default)]
 struct Simple {
     assignments: Vec<Assignment>,
     words: Vec<Word>,
-    /// The words behind a command that declares variables.
+    /// The arguments of a builtin that declares variables, such as `export`.
     arguments: Vec<Argument>,
     redirects: Vec<Redirect>,
-    /// Whether a redirection follows the first word.
+    /// True if a redirection follows the first word.
     is_redirected: bool,
 }
 
 impl Simple {
-    /// The command that declares variables, if it is one.
+    /// Returns the command's name if it is a builtin that declares variables, such as `export`.
     fn declaring(&self) -> Option<&str> {
         self.words.first()?.bare().filter(|program| DECLARING.contains(program))
     }
@@ -74,17 +74,17 @@ impl Parser<'_> {
         Ok(simple.into_command(line))
     }
 
-    /// Reads one word of a simple command.
-    fn word_of(&mut self, simple: &mut Simple) -> Result<()> {
-        let is_declaring = simple.declaring().is_some();
-        if !simple.words.is_empty() && !is_declaring {
-            simple.words.push(self.split_word()?);
+    /// Parses the next word or assignment, and adds it to `command`.
+    fn word_of(&mut self, command: &mut Simple) -> Result<()> {
+        let is_declaring = command.declaring().is_some();
+        if !command.words.is_empty() && !is_declaring {
+            command.words.push(self.split_word()?);
             return Ok(());
         }
         let start = self.reader.at();
         let argument = self.argument()?;
         match argument {
-            Argument::Assignment(Assignment { value: AssignedValue::Array(_), .. }) if simple.is_redirected => {
+            Argument::Assignment(Assignment { value: AssignedValue::Array(_), .. }) if command.is_redirected => {
                 return Err(self.wrong("unexpected `(`"));
             }
             Argument::Assignment(assignment) if is_declaring => {
@@ -92,22 +92,23 @@ impl Parser<'_> {
                 if let Argument::Word(word) = &argument {
                     self.check_fields(word, start)?;
                 }
-                simple.arguments.push(argument);
+                command.arguments.push(argument);
             }
-            Argument::Assignment(assignment) => simple.assignments.push(assignment),
+            Argument::Assignment(assignment) => command.assignments.push(assignment),
             Argument::Word(word) => {
                 self.check_fields(&word, start)?;
                 if is_declaring {
-                    simple.arguments.push(Argument::Word(word));
+                    command.arguments.push(Argument::Word(word));
                 } else {
-                    simple.words.push(word);
+                    command.words.push(word);
                 }
             }
         }
         Ok(())
     }
 
-    /// An assignment behind a command that declares variables. Bash expands braces in it first.
+    /// Converts an assignment after a builtin such as `export` to an argument. An assignment with braces becomes a
+    /// plain word, because bash expands the braces first.
     fn declared(&mut self, assignment: Assignment) -> Argument {
         match &assignment {
             Assignment { name, index: None, is_append, value: AssignedValue::Word(value) }
@@ -125,26 +126,27 @@ impl Parser<'_> {
         }
     }
 
-    /// Dash and busybox have no `declare`, and an `alias` changes how they read the lines behind it.
-    fn mark_programs(&mut self, simple: &Simple, line: u32) {
-        let program = simple.words.first().and_then(Word::bare);
+    /// Marks the line as bash-only if it runs `declare` or `typeset`, which dash and busybox lack, or `alias` or
+    /// `unalias`, which change how those shells parse later lines.
+    fn mark_programs(&mut self, command: &Simple, line: u32) {
+        let program = command.words.first().and_then(Word::bare);
         if matches!(program, Some("alias" | "unalias" | "declare" | "typeset")) {
             self.mark_bash_only(line);
         }
     }
 
-    /// An assignment, or else a word.
+    /// Parses an assignment if one comes next, or else a word.
     fn argument(&mut self) -> Result<Argument> {
         let mut ahead = self.reader.ahead();
         let mut length = 0;
-        let behind = loop {
+        let after_name = loop {
             match ahead.next() {
                 Some(next) if length == 0 && !begins_name(next) => break None,
                 Some(next) if is_of_name(next) => length += 1,
-                behind => break behind,
+                after_name => break after_name,
             }
         };
-        match (behind, ahead.next()) {
+        match (after_name, ahead.next()) {
             (Some('='), _) | (Some('+'), Some('=')) => {
                 let name = self.name();
                 Ok(Argument::Assignment(self.assigned(name, None)?))
@@ -154,7 +156,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `NAME[index]=value` of bash, or a word that begins like one.
+    /// Parses bash's `NAME[index]=value`, or an ordinary word that begins with `NAME[`.
     fn indexed_argument(&mut self) -> Result<Argument> {
         let start = self.reader.at();
         let name = self.name();
@@ -170,7 +172,7 @@ impl Parser<'_> {
         Ok(Argument::Word(self.word_behind_brackets(&format!("{name}["), index)?))
     }
 
-    /// The value of an assignment, from its operator on.
+    /// Parses the `=` or `+=` and the value of an assignment whose name has been read.
     fn assigned(&mut self, name: String, index: Option<Word>) -> Result<Assignment> {
         let is_append = self.reader.is_at("+=");
         if is_append {
@@ -182,9 +184,9 @@ impl Parser<'_> {
             if index.is_some() {
                 return Err(self.unread("a list for one element of an array"));
             }
-            let did_lose = std::mem::replace(&mut self.loses_backslashes, self.is_in_substitution);
+            let outer_loses_backslashes = std::mem::replace(&mut self.loses_backslashes, self.is_in_substitution);
             let elements = self.nested(Self::array)?;
-            self.loses_backslashes = did_lose;
+            self.loses_backslashes = outer_loses_backslashes;
             AssignedValue::Array(elements)
         } else {
             AssignedValue::Word(self.word()?)
@@ -192,7 +194,8 @@ impl Parser<'_> {
         Ok(Assignment { name, index, is_append, value })
     }
 
-    /// An unexpected parenthesis, unless it belongs to a pattern of bash that was turned on unseen.
+    /// Returns the error for an unexpected `(`. After `?`, `*`, `+`, `@` or `!` the error is not certain, because
+    /// `extglob` may have been enabled outside the script.
     pub(super) fn unexpected_parenthesis(&self) -> SyntaxError {
         let is_pattern = self.reader.is_behind(['?', '*', '+', '@', '!']);
         if is_pattern && self.reader.is_at("(") {

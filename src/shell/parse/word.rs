@@ -1,4 +1,4 @@
-//! Words.
+//! Parses shell words.
 
 use super::name::{ends_word, is_of_name};
 use super::parts::push_bare;
@@ -6,38 +6,38 @@ use super::quotes::Quoting;
 use super::{Parser, Result};
 use crate::shell::syntax::{Part, Word};
 
-/// What a word may hold beside what every word may.
+/// The extra syntax that a word may contain, depending on where the word appears.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Style {
     Plain,
-    /// Patterns with parentheses: `@(a|b)`.
+    /// Extended glob patterns, such as `@(a|b)`.
     Pattern,
-    /// Parentheses and `|` of a regular expression.
+    /// The parentheses and `|` of a regular expression.
     Expression,
 }
 
 impl Parser<'_> {
-    /// Whether a word comes next.
+    /// Returns true if a word comes next in the input.
     pub(super) fn is_at_word(&mut self) -> bool {
         self.reader.peek().is_some_and(|next| !ends_word(next)) || self.is_at_process()
     }
 
-    /// Whether `<(` or `>(` of bash comes next.
+    /// Returns true if bash's process substitution, `<(` or `>(`, comes next in the input.
     fn is_at_process(&self) -> bool {
         self.reader.is_at("<(") || self.reader.is_at(">(")
     }
 
-    /// The word that comes next; empty where none does.
+    /// Parses the next word; the result is empty if no word comes next.
     pub(super) fn word(&mut self) -> Result<Word> {
         self.styled_word(Style::Plain)
     }
 
-    /// The word that must come next.
+    /// Parses the next word; returns a syntax error if no word comes next.
     pub(super) fn needed_word(&mut self) -> Result<Word> {
         if self.is_at_word() { self.word() } else { Err(self.unexpected()) }
     }
 
-    /// A word of which a command gets the fields.
+    /// Parses a word that undergoes field splitting, such as a command's argument.
     pub(super) fn split_word(&mut self) -> Result<Word> {
         let start = self.reader.at();
         let word = self.word()?;
@@ -45,12 +45,12 @@ impl Parser<'_> {
         Ok(word)
     }
 
-    /// Notes where bash makes other fields of a word than other shells: it expands braces, and does not split a word that
-    /// holds a plain dollar.
-    pub(super) fn check_fields(&mut self, word: &Word, start: usize) -> Result<()> {
+    /// Flags a word that bash splits into other fields than other shells do: bash expands braces, and does not split a
+    /// word that contains a literal `$`.
+    pub(super) fn check_fields(&mut self, word: &Word, start_offset: usize) -> Result<()> {
         if has_braces(word) {
             self.bash_only();
-            if adds_letters(self.reader.since(start)) {
+            if adds_letters(self.reader.since(start_offset)) {
                 self.differs("`$NAME` in a word with braces, to which bash may add letters")?;
             }
         }
@@ -61,17 +61,17 @@ impl Parser<'_> {
         Ok(())
     }
 
-    pub(super) fn styled_word(&mut self, style: Style) -> Result<Word> {
+    pub(super) fn styled_word(&mut self, syntax: Style) -> Result<Word> {
         self.grow(super::WORD)?;
         // Most words are a single part.
         let mut parts = Vec::with_capacity(1);
-        self.rest_of_word(style, &mut parts)?;
+        self.rest_of_word(syntax, &mut parts)?;
         Ok(Word { parts })
     }
 
-    /// A word of which something in brackets has been read.
-    pub(super) fn word_behind_brackets(&mut self, before: &str, index: Word) -> Result<Word> {
-        let mut parts = vec![Part::Bare(before.to_owned())];
+    /// Parses the rest of a word whose beginning, `prefix` (such as `NAME[`), `index` and `]`, has already been read.
+    pub(super) fn word_behind_brackets(&mut self, prefix: &str, index: Word) -> Result<Word> {
+        let mut parts = vec![Part::Bare(prefix.to_owned())];
         for part in index.parts {
             super::parts::push(&mut parts, part);
         }
@@ -80,12 +80,12 @@ impl Parser<'_> {
         Ok(Word { parts })
     }
 
-    fn rest_of_word(&mut self, style: Style, parts: &mut Vec<Part>) -> Result<()> {
-        let has_patterns = style == Style::Pattern || self.has_extended_patterns;
+    fn rest_of_word(&mut self, syntax: Style, parts: &mut Vec<Part>) -> Result<()> {
+        let has_patterns = syntax == Style::Pattern || self.has_extended_patterns;
         while let Some(next) = self.reader.peek() {
             match next {
-                '(' if style == Style::Expression => self.in_parentheses(parts)?,
-                '|' if style == Style::Expression => {
+                '(' if syntax == Style::Expression => self.in_parentheses(parts)?,
+                '|' if syntax == Style::Expression => {
                     push_bare(parts, next);
                     self.reader.next();
                 }
@@ -103,7 +103,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// Parentheses of a pattern or a regular expression, in which nothing ends a word.
+    /// Parses a parenthesized group of a glob pattern or regular expression, inside which no character ends the word.
     fn in_parentheses(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         let line = self.reader.line();
         self.nested(|parser| {
@@ -123,7 +123,7 @@ impl Parser<'_> {
         })
     }
 
-    /// `<(…)` and `>(…)` of bash.
+    /// Parses bash's process substitution, `<(…)` or `>(…)`.
     pub(super) fn process(&mut self, parts: &mut Vec<Part>) -> Result<()> {
         self.bash_only();
         self.reader.next();
@@ -133,7 +133,7 @@ impl Parser<'_> {
     }
 }
 
-/// Whether bash would make several words of braces in the word. It may say so of some where bash doesn't.
+/// Returns true if bash may expand braces in `word` to several words. False positives are possible.
 pub(super) fn has_braces(word: &Word) -> bool {
     let mut is_open = false;
     let mut is_list = false;
@@ -156,13 +156,13 @@ pub(super) fn has_braces(word: &Word) -> bool {
     false
 }
 
-/// Whether an alternative in braces could come right behind a `$NAME`, since bash expands braces first: `$x{a,b}` is
+/// Returns true if brace expansion may append characters to a `$NAME`. Bash expands braces first, so `$x{a,b}` becomes
 /// `$xa $xb`.
-fn adds_letters(written: &str) -> bool {
-    let is_name_behind_brace = written.split('}').skip(1).any(|behind| behind.starts_with(is_of_name));
-    written.split('$').skip(1).any(|behind| {
-        let behind_name = behind.trim_start_matches(is_of_name);
-        let has_name = behind_name.len() < behind.len();
-        has_name && (behind_name.starts_with('{') || is_name_behind_brace && behind_name.starts_with([',', '}']))
+fn adds_letters(word_source: &str) -> bool {
+    let has_name_after_brace = word_source.split('}').skip(1).any(|rest| rest.starts_with(is_of_name));
+    word_source.split('$').skip(1).any(|rest| {
+        let after_name = rest.trim_start_matches(is_of_name);
+        let has_name = after_name.len() < rest.len();
+        has_name && (after_name.starts_with('{') || has_name_after_brace && after_name.starts_with([',', '}']))
     })
 }

@@ -1,20 +1,20 @@
-//! Small scripts of which the shells themselves say whether they are right.
+//! Compares the parser with real shells on small valid and invalid scripts.
 
 use super::super::parse;
-use super::properties::{agrees_with_shells, survives_print};
-use super::shells::{BASH, accepts};
+use super::properties::{check_parser_agrees_with_shells, check_printed_script_is_equivalent};
+use super::shells::{BASH, shell_accepts_syntax};
 use crate::shell::dialect::Dialect;
 
-fn scripts(text: &str) -> impl Iterator<Item = &str> {
+fn split_scripts(text: &str) -> impl Iterator<Item = &str> {
     text.split("%%\n")
 }
 
 #[test]
-fn bash_takes_what_is_read_whole_and_nothing_else() {
+fn parser_accepts_exactly_the_scripts_that_bash_accepts() {
     let mut count = 0;
-    for script in scripts(include_str!("scripts.txt")) {
+    for script in split_scripts(include_str!("scripts.txt")) {
         let broken = parse(script, Dialect::Bash).broken;
-        assert_eq!(broken.is_none(), accepts(BASH, script), "{broken:?}:\n{script}");
+        assert_eq!(broken.is_none(), shell_accepts_syntax(BASH, script), "{broken:?}:\n{script}");
         assert!(broken.is_none_or(|broken| broken.is_certain), "{script}");
         count += 1;
     }
@@ -22,23 +22,23 @@ fn bash_takes_what_is_read_whole_and_nothing_else() {
 }
 
 #[test]
-fn all_shells_agree() {
-    for script in scripts(include_str!("scripts.txt")).chain(scripts(include_str!("unread.txt"))) {
-        agrees_with_shells(script).unwrap();
+fn parser_agrees_with_all_shells() {
+    for script in split_scripts(include_str!("scripts.txt")).chain(split_scripts(include_str!("unread.txt"))) {
+        check_parser_agrees_with_shells(script).unwrap();
     }
 }
 
 #[test]
-fn printed_scripts_do_the_same() {
-    for script in scripts(include_str!("scripts.txt")) {
-        survives_print(script).unwrap_or_else(|error| panic!("{error}"));
+fn printed_scripts_behave_like_the_originals() {
+    for script in split_scripts(include_str!("scripts.txt")) {
+        check_printed_script_is_equivalent(script).unwrap_or_else(|error| panic!("{error}"));
     }
 }
 
-/// What this parser does not read is never called broken for certain, in neither dialect.
+/// A script with unsupported syntax is never reported as certainly invalid, in either dialect.
 #[test]
-fn unread_scripts_are_not_certainly_broken() {
-    for script in scripts(include_str!("unread.txt")) {
+fn unsupported_syntax_is_not_a_certain_error() {
+    for script in split_scripts(include_str!("unread.txt")) {
         let bash = parse(script, Dialect::Bash);
         assert!(bash.broken.is_some_and(|broken| !broken.is_certain), "{script}");
         let posix = parse(script, Dialect::Posix);

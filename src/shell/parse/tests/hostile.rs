@@ -1,13 +1,13 @@
-//! Texts made to take long, or to overflow the stack.
+//! Inputs that are designed to make the parser slow or to overflow its stack.
 
 use super::super::{Parsed, parse};
 use crate::shell::dialect::Dialect;
 use proptest::prelude::*;
 use std::time::{Duration, Instant};
 
-/// Reads a text on a thread with a small stack, within a time that no slow machine needs.
+/// Parses `text` on a thread with a small stack, and asserts a time limit that even a slow machine meets.
 #[track_caller]
-fn read(text: &str) -> Parsed {
+fn parse_with_limits(text: &str) -> Parsed {
     let start = Instant::now();
     let parsed = std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(1024 * 1024);
@@ -18,7 +18,7 @@ fn read(text: &str) -> Parsed {
     parsed
 }
 
-/// What is repeated into a long text.
+/// Fragments that are repeated to build long inputs.
 const PIECES: &[&str] = &[
     "$(((((",
     "$((",
@@ -83,8 +83,8 @@ const PIECES: &[&str] = &[
 #[test]
 fn long_texts_take_little_time() {
     for piece in PIECES {
-        read(&piece.repeat(100_000 / piece.len()));
-        read(&format!("{}x{}", piece.repeat(20), "a ".repeat(40_000)));
+        parse_with_limits(&piece.repeat(100_000 / piece.len()));
+        parse_with_limits(&format!("{}x{}", piece.repeat(20), "a ".repeat(40_000)));
     }
 }
 
@@ -106,24 +106,24 @@ fn closed_constructs_take_little_time() {
     ] {
         for depth in [5, 31, 63, 1000] {
             let middle = "a ".repeat(20_000);
-            read(&format!("{}{middle}{}", opening.repeat(depth), closing.repeat(depth)));
-            read(&format!("x={}a{}", opening.repeat(depth), closing.repeat(depth)).repeat(10));
+            parse_with_limits(&format!("{}{middle}{}", opening.repeat(depth), closing.repeat(depth)));
+            parse_with_limits(&format!("x={}a{}", opening.repeat(depth), closing.repeat(depth)).repeat(10));
         }
     }
 }
 
 #[test]
 fn here_documents_take_little_time() {
-    let parsed = read(&format!("{}a\n", "cat <<E\na\nE\n".repeat(10_000)));
+    let parsed = parse_with_limits(&format!("{}a\n", "cat <<E\na\nE\n".repeat(10_000)));
     assert_eq!((parsed.broken, parsed.list.len()), (None, 10_001));
-    let broken = read(&format!("cat {}\n", "<<E ".repeat(10_000))).broken.unwrap();
+    let broken = parse_with_limits(&format!("cat {}\n", "<<E ".repeat(10_000))).broken.unwrap();
     assert_eq!(broken.message, "more than 16 here-documents on one line");
     let ends: String = (0..9_000).map(|number| format!("cat <<E{number}\n")).collect();
-    assert_eq!(read(&ends).broken, None);
+    assert_eq!(parse_with_limits(&ends).broken, None);
 }
 
 #[test]
-fn depth_has_a_bound() {
+fn rejects_nesting_deeper_than_the_limit() {
     for (start, opening, closing) in [
         (": ", "$(: ", ")"),
         (": ", "\"$(: ", ")\""),
@@ -136,8 +136,8 @@ fn depth_has_a_bound() {
     ] {
         let end = if start == "[[ " { "]]" } else { "" };
         let nested = |depth| format!("a\n{start}{}b{}{end}\n", opening.repeat(depth), closing.repeat(depth));
-        assert_eq!(read(&nested(15)).broken, None, "{}", nested(15));
-        let parsed = read(&nested(65));
+        assert_eq!(parse_with_limits(&nested(15)).broken, None, "{}", nested(15));
+        let parsed = parse_with_limits(&nested(65));
         let broken = parsed.broken.unwrap();
         assert_eq!((broken.message.as_str(), broken.is_certain, broken.line), ("nested deeper than 64", false, 2));
         assert_eq!(parsed.list.len(), 1, "the line before is read");
@@ -145,21 +145,21 @@ fn depth_has_a_bound() {
 }
 
 #[test]
-fn length_has_a_bound() {
-    let parsed = read(&"a\n".repeat(128 * 1024 + 1));
+fn rejects_a_script_longer_than_the_limit() {
+    let parsed = parse_with_limits(&"a\n".repeat(128 * 1024 + 1));
     assert_eq!((parsed.list.len(), parsed.broken.unwrap().to_string()), (0, "line 1: longer than 256 KiB".to_owned()));
-    assert_eq!(read(&"a\n".repeat(128 * 1024)).broken, None);
+    assert_eq!(parse_with_limits(&"a\n".repeat(128 * 1024)).broken, None);
 }
 
 proptest! {
     #[test]
-    fn any_text_comes_to_an_end(text in any::<String>()) {
+    fn parsing_arbitrary_text_terminates(text in any::<String>()) {
         parse(&text, Dialect::Bash);
         parse(&text, Dialect::Posix);
     }
 
     #[test]
-    fn any_soup_comes_to_an_end(text in "([a-c \n\t;&|<>(){}\\[\\]$`'\"\\\\#!=~*?@+:-]|if|do|done|case|esac|<<E|é){0,400}") {
+    fn parsing_random_tokens_terminates(text in "([a-c \n\t;&|<>(){}\\[\\]$`'\"\\\\#!=~*?@+:-]|if|do|done|case|esac|<<E|é){0,400}") {
         parse(&text, Dialect::Bash);
         parse(&text, Dialect::Posix);
     }

@@ -1,4 +1,4 @@
-//! Tests of the parser. The shells themselves say what is right: `bash`, `dash` and `busybox ash` must be installed.
+//! Tests of the parser. Real shells are the reference, so `bash`, `dash` and `busybox ash` must be installed.
 
 mod accepted;
 mod generate;

@@ -1,4 +1,4 @@
-//! Writes a tree as shell text, in one way of the many.
+//! Formats a syntax tree as shell text, in one of the many equivalent forms.
 
 use super::print_word::Place;
 use crate::shell::syntax::{
@@ -6,7 +6,7 @@ use crate::shell::syntax::{
     RedirectKind, Word,
 };
 
-/// The text of a list.
+/// Formats a command list as shell text.
 pub(super) fn print(list: &[Item]) -> String {
     let mut printer = Printer::default();
     printer.list(list);
@@ -16,7 +16,7 @@ pub(super) fn print(list: &[Item]) -> String {
 #[derive(Default)]
 pub(super) struct Printer {
     text: String,
-    /// The here-documents that begin behind the next line break.
+    /// The bodies of the here-documents that must be written after the next line break.
     pending: Vec<String>,
     ends: usize,
 }
@@ -154,11 +154,11 @@ impl Printer {
         }
     }
 
-    fn block(&mut self, opening: &str, list: &[Item], end: &str) {
+    fn block(&mut self, opening: &str, list: &[Item], closing: &str) {
         self.push(opening);
         self.line_break();
         self.list(list);
-        self.push(end);
+        self.push(closing);
     }
 
     fn case(&mut self, subject: &Word, arms: &[Arm]) {

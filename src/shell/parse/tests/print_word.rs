@@ -1,4 +1,4 @@
-//! Writes words as shell text, in one way of the many.
+//! Formats words as shell text, in one of the many equivalent forms.
 
 use super::print::Printer;
 use crate::shell::syntax::{Index, Operation, Parameter, Part, ReplacePlace, Word};
@@ -7,10 +7,10 @@ use crate::shell::syntax::{Index, Operation, Parameter, Part, ReplacePlace, Word
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
     Bare,
-    /// The pattern of a parameter inside quotes.
+    /// The pattern in a quoted expansion, as in `"${NAME#pattern}"`.
     Pattern,
     Double,
-    /// The word of a parameter inside quotes.
+    /// The word in a quoted expansion, as in `"${NAME:-word}"`.
     DoubleWord,
     Inner,
     Here,
@@ -87,9 +87,9 @@ impl Printer {
         }
     }
 
-    fn escaped(&mut self, text: &str, special: &str) {
+    fn escaped(&mut self, text: &str, special_characters: &str) {
         for character in text.chars() {
-            if special.contains(character) {
+            if special_characters.contains(character) {
                 self.push("\\");
             }
             self.push(character.encode_utf8(&mut [0; 4]));
@@ -99,7 +99,7 @@ impl Printer {
     fn parameter(&mut self, parameter: &Parameter, place: Place) {
         let is_special = !parameter.name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_');
         if is_special && parameter.operation == Operation::Value {
-            // Bash splits `${*}$` in another way than `$*$`.
+            // A special parameter is written without braces, because bash splits `${*}$` differently from `$*$`.
             return self.push(&format!("${}", parameter.name));
         }
         self.push("${");

@@ -1,31 +1,31 @@
-//! Laws that hold for scripts made up at random, asked of the real shells.
+//! Property tests that compare the parser with real shells on random scripts.
 
 use super::super::{Parsed, parse};
-use super::generate::{Language, damaged, script, soup};
+use super::generate::{Language, arbitrary_damaged_script, arbitrary_script, arbitrary_token_sequence};
 use super::print::print;
-use super::shells::{BASH, accepts, output, shells};
+use super::shells::{BASH, list_installed_shells, run_for_stdout_and_success, shell_accepts_syntax};
 use crate::shell::dialect::Dialect;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-/// What is whole is taken by the shells, and what is certainly broken by none of them.
-pub(super) fn agrees_with_shells(text: &str) -> Result<(), TestCaseError> {
+/// Checks that the shells accept a script that parses, and reject a script with a certain syntax error.
+pub(super) fn check_parser_agrees_with_shells(text: &str) -> Result<(), TestCaseError> {
     let bash = parse(text, Dialect::Bash);
     match &bash.broken {
-        None => prop_assert!(accepts(BASH, text), "whole, but bash refuses:\n{text}"),
+        None => prop_assert!(shell_accepts_syntax(BASH, text), "whole, but bash refuses:\n{text}"),
         Some(broken) if broken.is_certain => {
-            prop_assert!(!accepts(BASH, text), "{broken}, but bash takes:\n{text}");
+            prop_assert!(!shell_accepts_syntax(BASH, text), "{broken}, but bash takes:\n{text}");
         }
         Some(_) => {}
     }
     let posix = parse(text, Dialect::Posix);
-    for shell in shells() {
+    for shell in list_installed_shells() {
         match &posix {
             Parsed { broken: None, bash_only: None, .. } => {
-                prop_assert!(accepts(shell, text), "whole, but {shell:?} refuses:\n{text}");
+                prop_assert!(shell_accepts_syntax(shell, text), "whole, but {shell:?} refuses:\n{text}");
             }
             Parsed { broken: Some(broken), .. } if broken.is_certain => {
-                prop_assert!(!accepts(shell, text), "{broken}, but {shell:?} takes:\n{text}");
+                prop_assert!(!shell_accepts_syntax(shell, text), "{broken}, but {shell:?} takes:\n{text}");
             }
             _ => {}
         }
@@ -33,8 +33,8 @@ pub(super) fn agrees_with_shells(text: &str) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-/// What bash writes for the script, it writes for the text that its tree is written back as.
-pub(super) fn survives_print(text: &str) -> Result<(), TestCaseError> {
+/// Checks that bash gives the same output for a script and for the text that is printed from its syntax tree.
+pub(super) fn check_printed_script_is_equivalent(text: &str) -> Result<(), TestCaseError> {
     let parsed = parse(text, Dialect::Bash);
     if parsed.broken.is_some() {
         return Ok(());
@@ -42,70 +42,77 @@ pub(super) fn survives_print(text: &str) -> Result<(), TestCaseError> {
     let printed = print(&parsed.list);
     let again = parse(&printed, Dialect::Bash);
     if again.broken.as_ref().is_some_and(|broken| broken.message.contains("in an array inside `$(…)`")) {
-        return Ok(()); // It was in backquotes, where bash does not fail.
+        return Ok(()); // The original used backquotes, in which bash accepts this.
     }
     prop_assert_eq!(&again.broken, &None, "script:\n{}\nprinted:\n{}", text, printed);
     let twice = print(&again.list);
     prop_assert_eq!(&printed, &twice, "script:\n{}", text);
-    prop_assert_eq!(output(BASH, text), output(BASH, &printed), "script:\n{}\nprinted:\n{}", text, printed);
+    prop_assert_eq!(
+        run_for_stdout_and_success(BASH, text),
+        run_for_stdout_and_success(BASH, &printed),
+        "script:\n{}\nprinted:\n{}",
+        text,
+        printed
+    );
     Ok(())
 }
 
-/// How many scripts each law is tried with; `PROPTEST_CASES` for more.
-fn cases() -> u32 {
+/// Returns the number of scripts for each property. Set `PROPTEST_CASES` to test more.
+fn proptest_case_count() -> u32 {
     std::env::var("PROPTEST_CASES").ok().and_then(|cases| cases.parse().ok()).unwrap_or(24)
 }
 
-/// The same scripts each time, so that a test fails for what was changed; `PROPTEST_RNG_SEED` for others.
-fn seed() -> RngSeed {
+/// Returns a fixed seed, so that a test fails only because of a code change. Set `PROPTEST_RNG_SEED` to test other
+/// scripts.
+fn proptest_seed() -> RngSeed {
     std::env::var("PROPTEST_RNG_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(RngSeed::Fixed(3))
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: cases(), max_shrink_iters: 300, failure_persistence: None, rng_seed: seed(), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: proptest_case_count(), max_shrink_iters: 300, failure_persistence: None, rng_seed: proptest_seed(), ..ProptestConfig::default() })]
 
     #[test]
-    fn scripts_agree_with_shells(text in script(Language::Bash)) {
-        agrees_with_shells(&text)?;
+    fn scripts_agree_with_shells(text in arbitrary_script(Language::Bash)) {
+        check_parser_agrees_with_shells(&text)?;
     }
 
     #[test]
-    fn posix_scripts_agree_with_shells(text in script(Language::Posix)) {
-        agrees_with_shells(&text)?;
+    fn posix_scripts_agree_with_shells(text in arbitrary_script(Language::Posix)) {
+        check_parser_agrees_with_shells(&text)?;
     }
 
     #[test]
-    fn damaged_scripts_agree_with_shells(text in damaged(Language::Bash)) {
-        agrees_with_shells(&text)?;
+    fn damaged_scripts_agree_with_shells(text in arbitrary_damaged_script(Language::Bash)) {
+        check_parser_agrees_with_shells(&text)?;
     }
 
     #[test]
-    fn damaged_posix_scripts_agree_with_shells(text in damaged(Language::Posix)) {
-        agrees_with_shells(&text)?;
+    fn damaged_posix_scripts_agree_with_shells(text in arbitrary_damaged_script(Language::Posix)) {
+        check_parser_agrees_with_shells(&text)?;
     }
 
     #[test]
-    fn soups_agree_with_shells(text in soup()) {
-        agrees_with_shells(&text)?;
+    fn random_tokens_agree_with_shells(text in arbitrary_token_sequence()) {
+        check_parser_agrees_with_shells(&text)?;
     }
 
     #[test]
-    fn printed_scripts_do_the_same(text in script(Language::Bash)) {
-        survives_print(&text)?;
+    fn printed_scripts_behave_like_the_originals(text in arbitrary_script(Language::Bash)) {
+        check_printed_script_is_equivalent(&text)?;
     }
 
     #[test]
-    fn printed_posix_scripts_do_the_same(text in script(Language::Posix)) {
-        survives_print(&text)?;
+    fn printed_posix_scripts_behave_like_the_originals(text in arbitrary_script(Language::Posix)) {
+        check_printed_script_is_equivalent(&text)?;
     }
 
     #[test]
-    fn shells_do_the_same_with_what_is_not_only_of_bash(text in script(Language::Posix)) {
+    fn portable_scripts_give_the_same_output_in_all_shells(text in arbitrary_script(Language::Posix)) {
         let parsed = parse(&text, Dialect::Posix);
         if parsed.broken.is_none() && parsed.bash_only.is_none() {
-            let expected = output(BASH, &text);
-            for shell in shells() {
-                prop_assert_eq!(&output(shell, &text), &expected, "{:?}:\n{}", shell, text);
+            let expected = run_for_stdout_and_success(BASH, &text);
+            for shell in list_installed_shells() {
+                prop_assert_eq!(&run_for_stdout_and_success(shell, &text), &expected, "{:?}:\n{}", shell, text);
             }
         }
     }

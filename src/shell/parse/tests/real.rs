@@ -1,23 +1,23 @@
-//! Start scripts as charts and operators ship them.
+//! Parses the start scripts that real charts and operators ship.
 
 use super::super::parse;
 use crate::left_out::left_out;
 use crate::shell::dialect::Dialect;
 use std::path::{Path, PathBuf};
 
-fn yaml_files(folder: &Path, files: &mut Vec<PathBuf>) {
+fn collect_yaml_files(folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            yaml_files(&path, files);
+            collect_yaml_files(&path, files);
         } else if path.extension().is_some_and(|extension| extension == "yaml") {
             files.push(path);
         }
     }
 }
 
-/// The block scalars of a manifest that are scripts: under a key that ends in `.sh`, or in a list.
-fn scripts(manifest: &str) -> Vec<String> {
+/// Returns the YAML block scalars of a manifest that are scripts: values of keys that end in `.sh`, and list items.
+fn extract_scripts(manifest: &str) -> Vec<String> {
     let mut scripts = Vec::new();
     let mut lines = manifest.lines().peekable();
     while let Some(line) = lines.next() {
@@ -50,10 +50,10 @@ fn shipped_scripts_are_read_whole() {
         return left_out("shipped_scripts_are_read_whole", "../shared/corpus is absent");
     }
     let mut files = Vec::new();
-    yaml_files(corpus, &mut files);
+    collect_yaml_files(corpus, &mut files);
     let mut count = 0;
     for file in files {
-        for script in scripts(&std::fs::read_to_string(&file).unwrap()) {
+        for script in extract_scripts(&std::fs::read_to_string(&file).unwrap()) {
             let parsed = parse(&script, Dialect::Bash);
             assert_eq!(parsed.broken, None, "{}: {script}", file.display());
             assert!(!parsed.list.is_empty());
@@ -64,7 +64,7 @@ fn shipped_scripts_are_read_whole() {
 }
 
 #[test]
-fn case_scripts_are_read_whole() {
+fn scripts_of_start_cases_parse_without_errors() {
     let cases = include_str!("../../../../tests/data/starts/cases.json");
     let cases: serde_json::Value = serde_json::from_str(cases).unwrap();
     let mut count = 0;
@@ -72,10 +72,10 @@ fn case_scripts_are_read_whole() {
         let Some(command) = case["command"].as_array() else {
             continue;
         };
-        let Some(at) = command.iter().position(|word| word == "-c") else {
+        let Some(index) = command.iter().position(|word| word == "-c") else {
             continue;
         };
-        let script = command[at + 1].as_str().unwrap();
+        let script = command[index + 1].as_str().unwrap();
         for dialect in [Dialect::Posix, Dialect::Bash] {
             assert_eq!(parse(script, dialect).broken, None, "{name}: {script}");
         }

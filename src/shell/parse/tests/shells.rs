@@ -8,8 +8,8 @@ use crate::shell::testing::real_program;
 const PATH: &str = "/usr/bin:/bin";
 pub(super) const BASH: &[&str] = &["bash"];
 
-/// Lists the installed shells that a `sh` may be.
-pub(super) fn shells() -> Vec<&'static [&'static str]> {
+/// Lists the installed shells that `sh` may stand for.
+pub(super) fn list_installed_shells() -> Vec<&'static [&'static str]> {
     let path = std::env::split_paths(PATH).collect::<Vec<_>>();
     let mut installed = Vec::new();
     for shell in [BASH, &["bash", "--posix"], &["dash"], &["busybox", "ash"]] {
@@ -23,7 +23,7 @@ pub(super) fn shells() -> Vec<&'static [&'static str]> {
 }
 
 /// Runs a script in an empty folder and environment.
-fn run(shell: &[&str], options: &[&str], script: &str) -> Output {
+fn run_script_in_shell(shell: &[&str], options: &[&str], script: &str) -> Output {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("script");
     std::fs::write(&file, script).unwrap();
@@ -33,16 +33,18 @@ fn run(shell: &[&str], options: &[&str], script: &str) -> Output {
     command.output().unwrap()
 }
 
-/// Whether the shell takes every line of the script. Bash says of some errors that it does.
-pub(super) fn accepts(shell: &[&str], script: &str) -> bool {
-    let output = run(shell, &["-n"], script);
+/// Returns true if the shell accepts the script's syntax. Standard error is checked too, because bash exits with 0 for
+/// some syntax errors.
+pub(super) fn shell_accepts_syntax(shell: &[&str], script: &str) -> bool {
+    let output = run_script_in_shell(shell, &["-n"], script);
     let errors = String::from_utf8_lossy(&output.stderr);
     let has_error = ["syntax error", "conditional", "unexpected"].iter().any(|error| errors.contains(error));
     output.status.success() && !has_error
 }
 
-/// What the script writes, and whether it succeeds. No script may run for long or touch anything.
-pub(super) fn output(shell: &[&str], script: &str) -> (String, bool) {
-    let output = run(shell, &[], script);
+/// Runs a script and returns its standard output and whether it succeeded. The script must be quick and have no side
+/// effects.
+pub(super) fn run_for_stdout_and_success(shell: &[&str], script: &str) -> (String, bool) {
+    let output = run_script_in_shell(shell, &[], script);
     (String::from_utf8_lossy(&output.stdout).into_owned(), output.status.success())
 }

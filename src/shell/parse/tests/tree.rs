@@ -1,4 +1,4 @@
-//! What scripts are read as.
+//! Tests of the syntax trees that the parser produces.
 
 use super::super::parse;
 use super::print::print;
@@ -6,36 +6,36 @@ use crate::shell::dialect::Dialect;
 use crate::shell::syntax::{Argument, AssignedValue, Command, CommandKind, Operation, Part, RedirectKind, Word};
 
 #[track_caller]
-fn commands(script: &str) -> Vec<Command> {
+fn parse_commands(script: &str) -> Vec<Command> {
     let parsed = parse(script, Dialect::Bash);
     assert_eq!(parsed.broken, None, "{script}");
     parsed.list.into_iter().map(|item| item.first.commands.into_iter().next().unwrap()).collect()
 }
 
 #[track_caller]
-fn word(script: &str) -> Vec<Part> {
-    match commands(script).remove(0).kind {
+fn parse_first_argument(script: &str) -> Vec<Part> {
+    match parse_commands(script).remove(0).kind {
         CommandKind::Simple { mut words, .. } => words.remove(1).parts,
         other => panic!("{other:?}"),
     }
 }
 
-fn bare(text: &str) -> Part {
+fn bare_part(text: &str) -> Part {
     Part::Bare(text.to_owned())
 }
 
-fn quoted(text: &str) -> Part {
+fn quoted_part(text: &str) -> Part {
     Part::Quoted(text.to_owned())
 }
 
-/// The line of each command, here-documents, continuations and substitutions before it or not.
+/// Each command has its source line number, even after here-documents, line continuations and substitutions.
 #[test]
-fn lines_are_those_of_the_text() {
+fn commands_have_their_source_line_numbers() {
     let script = "a\n\n# c\nb \\\n c\nd <<E; e\n1\n2\\\n3\nE\nf \"\n\"\ng";
-    let lines: Vec<u32> = commands(script).iter().map(|command| command.line).collect();
+    let lines: Vec<u32> = parse_commands(script).iter().map(|command| command.line).collect();
     assert_eq!(lines, [1, 4, 6, 6, 11, 13]);
     for script in ["a\n: $(\n\nb)", "a\n: `\n\nb`", "cat <<E\n1\n$(\nb)\nE\n", "cat <<-E\n\t1\\\n\t$(b\n)\nE\n"] {
-        let list = match word_or_here(script) {
+        let list = match find_substitution_in_last_command(script) {
             Part::Substitution(list) => list,
             other => panic!("{other:?}"),
         };
@@ -44,8 +44,8 @@ fn lines_are_those_of_the_text() {
     }
 }
 
-fn word_or_here(script: &str) -> Part {
-    let command = commands(script).pop().unwrap();
+fn find_substitution_in_last_command(script: &str) -> Part {
+    let command = parse_commands(script).pop().unwrap();
     match (command.redirects.as_slice(), command.kind) {
         ([redirect], _) => match &redirect.kind {
             RedirectKind::Here(word) => {
@@ -60,44 +60,48 @@ fn word_or_here(script: &str) -> Part {
 
 #[test]
 fn quotes_are_distinguished() {
-    assert_eq!(word("a b'c'\\d\"e\"''"), [bare("b"), quoted("cd"), Part::DoubleQuoted(vec![quoted("e")]), quoted("")]);
-    assert_eq!(word("a \"\\$\\`\\\\\\\"\\a'\""), [Part::DoubleQuoted(vec![quoted("$`\\\"\\a'")])]);
-    assert_eq!(word("a $'\\n\\x41\\101\\'\\\\\\z'"), [Part::AnsiQuoted("\nAA'\\\\z".to_owned())]);
-    assert_eq!(word("a $'b\\0c'"), [Part::AnsiQuoted("b".to_owned())]);
-    assert_eq!(word("a ~/{b,c}*\\\n?"), [bare("~/{b,c}*?")]);
-    assert_eq!(word("a b\r\n"), [bare("b\r")]);
-    assert_eq!(word("a $ $"), [bare("$")]);
+    assert_eq!(
+        parse_first_argument("a b'c'\\d\"e\"''"),
+        [bare_part("b"), quoted_part("cd"), Part::DoubleQuoted(vec![quoted_part("e")]), quoted_part("")]
+    );
+    assert_eq!(parse_first_argument("a \"\\$\\`\\\\\\\"\\a'\""), [Part::DoubleQuoted(vec![quoted_part("$`\\\"\\a'")])]);
+    assert_eq!(parse_first_argument("a $'\\n\\x41\\101\\'\\\\\\z'"), [Part::AnsiQuoted("\nAA'\\\\z".to_owned())]);
+    assert_eq!(parse_first_argument("a $'b\\0c'"), [Part::AnsiQuoted("b".to_owned())]);
+    assert_eq!(parse_first_argument("a ~/{b,c}*\\\n?"), [bare_part("~/{b,c}*?")]);
+    assert_eq!(parse_first_argument("a b\r\n"), [bare_part("b\r")]);
+    assert_eq!(parse_first_argument("a $ $"), [bare_part("$")]);
 }
 
 #[test]
 fn operations_are_distinguished() {
-    let operation = |script: &str| match word(&format!("a {script}")).remove(0) {
+    let operation = |script: &str| match parse_first_argument(&format!("a {script}")).remove(0) {
         Part::Parameter(parameter) => (parameter.name, parameter.operation),
         other => panic!("{other:?}"),
     };
-    let of = |name: &str, operation: Operation| (name.to_owned(), operation);
-    let text = |text: &str| Word { parts: vec![bare(text)] };
-    assert_eq!(operation("${#}"), of("#", Operation::Value));
-    assert_eq!(operation("${##}"), of("#", Operation::Length));
-    assert_eq!(operation("${#-b}"), of("#", Operation::Default { with_colon: false, word: text("b") }));
-    assert_eq!(operation("${!}"), of("!", Operation::Value));
-    assert_eq!(operation("${!:-b}"), of("!", Operation::Default { with_colon: true, word: text("b") }));
-    assert_eq!(operation("${!b}"), of("b", Operation::Indirect));
-    assert_eq!(operation("${!b@}"), of("b", Operation::Names));
-    assert_eq!(operation("${!b[@]}"), of("b", Operation::Keys));
-    assert_eq!(operation("${-}"), of("-", Operation::Value));
-    assert_eq!(operation("${10}"), of("10", Operation::Value));
-    assert_eq!(operation("$10"), of("1", Operation::Value));
-    assert_eq!(operation("${x##a}"), of("x", Operation::RemovePrefix { is_longest: true, pattern: text("a") }));
-    assert_eq!(operation("${x,,}"), of("x", Operation::Case { is_upper: false, is_all: true }));
+    let expected = |name: &str, operation: Operation| (name.to_owned(), operation);
+    let text = |text: &str| Word { parts: vec![bare_part(text)] };
+    assert_eq!(operation("${#}"), expected("#", Operation::Value));
+    assert_eq!(operation("${##}"), expected("#", Operation::Length));
+    assert_eq!(operation("${#-b}"), expected("#", Operation::Default { with_colon: false, word: text("b") }));
+    assert_eq!(operation("${!}"), expected("!", Operation::Value));
+    assert_eq!(operation("${!:-b}"), expected("!", Operation::Default { with_colon: true, word: text("b") }));
+    assert_eq!(operation("${!b}"), expected("b", Operation::Indirect));
+    assert_eq!(operation("${!b@}"), expected("b", Operation::Names));
+    assert_eq!(operation("${!b[@]}"), expected("b", Operation::Keys));
+    assert_eq!(operation("${-}"), expected("-", Operation::Value));
+    assert_eq!(operation("${10}"), expected("10", Operation::Value));
+    assert_eq!(operation("$10"), expected("1", Operation::Value));
+    assert_eq!(operation("${x##a}"), expected("x", Operation::RemovePrefix { is_longest: true, pattern: text("a") }));
+    assert_eq!(operation("${x,,}"), expected("x", Operation::Case { is_upper: false, is_all: true }));
     for other in ["${x,,a}", "${x@Q}"] {
-        assert_eq!(operation(other), of("x", Operation::Other), "{other}");
+        assert_eq!(operation(other), expected("x", Operation::Other), "{other}");
     }
 }
 
 #[test]
-fn declared_assignments_are_no_words() {
-    let CommandKind::Declare { program, arguments, .. } = commands("local -a A=(b) c=$d e 'f'=g").remove(0).kind else {
+fn arguments_of_local_are_parsed_as_assignments() {
+    let CommandKind::Declare { program, arguments, .. } = parse_commands("local -a A=(b) c=$d e 'f'=g").remove(0).kind
+    else {
         panic!();
     };
     assert_eq!(program, "local");
@@ -110,20 +114,20 @@ fn declared_assignments_are_no_words() {
         })
         .collect();
     assert_eq!(kinds, ["word", "array", "assignment", "word", "word"]);
-    assert!(matches!(commands("\\export a=b").remove(0).kind, CommandKind::Simple { .. }));
+    assert!(matches!(parse_commands("\\export a=b").remove(0).kind, CommandKind::Simple { .. }));
 }
 
 #[test]
-fn copied_descriptors_are_numbered() {
+fn duplicating_redirects_have_explicit_descriptors() {
     for (script, expected) in [("a <&3", 0), ("a >&3", 1), ("a 2>&1", 2), ("a |& b", 2)] {
-        let command = commands(script).remove(0);
+        let command = parse_commands(script).remove(0);
         assert_eq!(command.redirects[0].descriptor, Some(expected), "{script}");
     }
     let script = "a >&f 2>/dev/null <<E\nb\nE\n";
     assert_eq!(print(&parse(script, Dialect::Bash).list), "a  &> f 2> /dev/null <<'END1'\nb\nEND1\n");
 }
 
-/// What only bash reads, at the start of the third line.
+/// Each case puts bash-only syntax on the third line, and the parser must report that line.
 #[test]
 fn first_bash_only_line_is_noted() {
     for script in [
@@ -189,7 +193,7 @@ fn lines_before_the_broken_one_are_read() {
 }
 
 #[test]
-fn patterns_in_parentheses_need_a_line_that_turns_them_on() {
+fn extended_globs_need_shopt_on_an_earlier_line() {
     let script = "shopt -s extglob\ncase a in @(a|b) | !(c)) : ;; esac; a +(b|'c')d";
     assert_eq!(parse(script, Dialect::Bash).broken, None);
     assert!(parse(&script.replace('\n', ";"), Dialect::Bash).broken.is_some_and(|broken| !broken.is_certain));
