@@ -1,5 +1,4 @@
-//! Commands that are not there everywhere: those that only bash has, where `sh` may be another shell, and programs that the
-//! image of a container lacks.
+//! Commands that may be missing: builtins of bash if `sh` is another shell, and programs that the image lacks.
 
 use super::call::Call;
 use super::interpreter::{Interpreter, Touched};
@@ -31,27 +30,29 @@ const OF_BASH: [&str; 17] = [
     "typeset",
 ];
 
-/// Programs whose work is known and that small images lack.
+/// Programs that the interpreter models and that small images lack.
 const OFTEN_MISSING: [&str; 4] = ["bash", "envsubst", "gawk", "sudo"];
 
 impl Interpreter<'_> {
-    /// Whether the shell may have no builtin of this name that bash has.
+    /// Returns true if `name` is a builtin of bash and the script may run in a shell that lacks that builtin.
     pub(super) fn may_lack_builtin(&self, name: &str) -> bool {
         self.dialect == Dialect::Posix && OF_BASH.contains(&name)
     }
 
-    /// Whether a program is that of busybox, which knows few long options.
+    /// Returns true if the command has a long option and the image lacks bash. The program is then assumed to be
+    /// busybox, which accepts few long options.
     pub(super) fn may_refuse_options(&self, call: &Call, state: &State) -> bool {
         call.arguments().iter().any(is_long_option) && self.lacks_program("bash", state)
     }
 
-    /// Whether the image is known to lack a program, and nothing has installed it.
+    /// Returns true if the image is known to lack a program, and no command has installed the program.
     pub(super) fn lacks_program(&self, name: &str, state: &State) -> bool {
         OFTEN_MISSING.contains(&name)
             && matches!(state.files.look(&format!("/usr/bin/{name}"), self.world), AtPath::Missing)
     }
 
-    /// Runs a command that may not be there: then it fails, and what is behind it runs.
+    /// Runs a command that may be missing, and joins the result with the state in which the command fails and the
+    /// script continues.
     pub(super) fn run_or_fail(
         &mut self,
         state: State,
@@ -62,7 +63,8 @@ impl Interpreter<'_> {
         self.join(end, Some(failed))
     }
 
-    /// Runs a script that another shell would end at, somewhere in it: what it writes is there or not.
+    /// Runs a script that a shell other than bash would abort at an unknown line. The files that the script writes
+    /// become unknown.
     pub(super) fn run_or_end_midway(
         &mut self,
         state: State,
@@ -82,8 +84,8 @@ impl Interpreter<'_> {
         self.join(end, Some(failed))
     }
 
-    /// Runs `COMMAND &> FILE`, which for dash is `COMMAND & > FILE`: a job in the background, whose output goes where that of the
-    /// shell does, and a file that is emptied.
+    /// Runs a command that may have an `&> FILE` redirection. dash reads `COMMAND &> FILE` as `COMMAND & > FILE`: a
+    /// background job that writes to the shell's output, and a separate truncation of `FILE`.
     pub(super) fn run_both_redirected(
         &mut self,
         command: &Command,
@@ -94,20 +96,20 @@ impl Interpreter<'_> {
             return run(self, state);
         }
         let needs = Needs::thing("a command that runs beside another");
-        // With `!` before it, or in a list, it is not this that ends with the status.
-        let mut behind = State { status: Status::Unknown, ..self.fork(&state) };
+        // The exit status in dash is unknown, because a `!` or a surrounding list may determine it.
+        let mut dash_state = State { status: Status::Unknown, ..self.fork(&state) };
         let (end, touched) = self.run_noting_files(state, run);
         if touched.any {
-            behind.files.spoil_all(&needs);
+            dash_state.files.spoil_all(&needs);
         }
         for path in &touched.written {
-            behind.files.spoil(path, &needs, self.world);
+            dash_state.files.spoil(path, &needs, self.world);
         }
-        self.print_unknown(&needs, &mut behind);
-        self.join(end, Some(behind))
+        self.print_unknown(&needs, &mut dash_state);
+        self.join(end, Some(dash_state))
     }
 
-    /// Runs something; beside its end, the files that it touched.
+    /// Calls `run`, and returns the final state and the files that `run` read or wrote.
     fn run_noting_files(
         &mut self,
         state: State,

@@ -1,4 +1,4 @@
-//! Arrays of bash: elements one behind the other, of which some may not be there.
+//! Bash arrays, in which some elements may exist on only one branch of the script.
 
 use std::sync::Arc;
 
@@ -8,55 +8,56 @@ use crate::shell::text::Text;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Element {
     One(Text),
-    /// All of these, or none: one branch of a script adds them.
+    /// Elements that one branch of a script adds, so that either all or none of them exist.
     Maybe(Arc<[Text]>),
 }
 
-/// The elements, where all of them are certain.
-pub(super) fn certain(list: &[Element]) -> Option<Vec<Text>> {
-    let leading = leading(list);
-    (leading.len() == list.len()).then_some(leading)
+/// Returns the values of the elements; `None` if any element is optional.
+pub(super) fn certain(array: &[Element]) -> Option<Vec<Text>> {
+    let leading = leading(array);
+    (leading.len() == array.len()).then_some(leading)
 }
 
-/// The elements before the first that may not be there.
-pub(super) fn leading(list: &[Element]) -> Vec<Text> {
+/// Returns the values of the elements before the first optional element.
+pub(super) fn leading(array: &[Element]) -> Vec<Text> {
     let mut leading = Vec::new();
-    for element in list {
+    for element in array {
         let Element::One(text) = element else { break };
         leading.push(text.clone());
     }
     leading
 }
 
-/// An array that is one of two: what both begin and end with stays, what is between may be there or not.
-pub(super) fn join(one: &[Element], two: &[Element]) -> Vec<Element> {
-    let start = one.iter().zip(two).take_while(|(one, two)| one == two).count();
-    let (one_rest, two_rest) = (one.get(start..).unwrap_or_default(), two.get(start..).unwrap_or_default());
-    let end = one_rest.iter().rev().zip(two_rest.iter().rev()).take_while(|(one, two)| one == two).count();
-    let mut joined = one.get(..start).unwrap_or_default().to_vec();
-    for rest in [one_rest, two_rest] {
+/// Joins the arrays of two branches. The common prefix and suffix stay, and the elements between them become optional.
+pub(super) fn join(first: &[Element], second: &[Element]) -> Vec<Element> {
+    let start = first.iter().zip(second).take_while(|(first, second)| first == second).count();
+    let (first_rest, second_rest) = (first.get(start..).unwrap_or_default(), second.get(start..).unwrap_or_default());
+    let end =
+        first_rest.iter().rev().zip(second_rest.iter().rev()).take_while(|(first, second)| first == second).count();
+    let mut joined = first.get(..start).unwrap_or_default().to_vec();
+    for rest in [first_rest, second_rest] {
         add_maybe(&mut joined, rest.get(..rest.len() - end).unwrap_or_default());
     }
-    joined.extend_from_slice(one_rest.get(one_rest.len() - end..).unwrap_or_default());
+    joined.extend_from_slice(first_rest.get(first_rest.len() - end..).unwrap_or_default());
     joined
 }
 
-/// Adds elements that may not be there.
+/// Appends `elements` to `joined` as optional elements.
 fn add_maybe(joined: &mut Vec<Element>, elements: &[Element]) {
-    let mut run = Vec::new();
+    let mut group = Vec::new();
     for element in elements {
         match element {
-            Element::One(text) => run.push(text.clone()),
+            Element::One(text) => group.push(text.clone()),
             Element::Maybe(texts) => {
-                if !run.is_empty() {
-                    joined.push(Element::Maybe(std::mem::take(&mut run).into()));
+                if !group.is_empty() {
+                    joined.push(Element::Maybe(std::mem::take(&mut group).into()));
                 }
                 joined.push(Element::Maybe(Arc::clone(texts)));
             }
         }
     }
-    if !run.is_empty() {
-        joined.push(Element::Maybe(run.into()));
+    if !group.is_empty() {
+        joined.push(Element::Maybe(group.into()));
     }
 }
 
@@ -65,10 +66,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_one_branch_adds_may_be_there() {
-        let one = |text: &str| Element::One(Text::from(text));
-        let joined = join(&[one("--port"), one("1"), one("--tls")], &[one("--port"), one("1")]);
-        assert_eq!(joined, [one("--port"), one("1"), Element::Maybe([Text::from("--tls")].into())]);
+    fn elements_added_by_one_branch_are_optional() {
+        let element = |text: &str| Element::One(Text::from(text));
+        let joined = join(&[element("--port"), element("1"), element("--tls")], &[element("--port"), element("1")]);
+        assert_eq!(joined, [element("--port"), element("1"), Element::Maybe([Text::from("--tls")].into())]);
         assert_eq!(leading(&joined).len(), 2);
         assert_eq!(certain(&joined), None);
     }

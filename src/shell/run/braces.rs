@@ -1,4 +1,4 @@
-//! What `${…}` makes of one value.
+//! The operations of `${…}` on a single value, such as defaults, substrings and pattern replacement.
 
 use super::interpreter::Interpreter;
 use super::parameters::{element_at, fragment, is_given, special};
@@ -12,7 +12,7 @@ use crate::shell::tools::pattern::{End, Length, Pattern};
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
 impl Interpreter<'_> {
-    /// `${NAME:-word}` and `${NAME:+word}`
+    /// Expands `${NAME:-word}` or `${NAME:+word}`. `value` is `None` if the variable is unset.
     pub(super) fn choose(
         &mut self,
         value: Option<Text>,
@@ -37,7 +37,7 @@ impl Interpreter<'_> {
         if is_given.is_none() {
             let mut other = self.fork(state);
             let word = self.fragments(&word.parts, &mut other)?;
-            // What the word runs is run or not.
+            // A command substitution in the word may or may not run, so both states are joined.
             *state = state.clone().join(other, self.world);
             if !is_quoted && word.iter().any(Fragment::may_keep_blanks) {
                 return Some(vec![Fragment::Any(Unknown::new(Shape::Any, needs))]);
@@ -48,7 +48,7 @@ impl Interpreter<'_> {
         Some(fragments)
     }
 
-    /// The word behind `:-` and `:+`, which is split and quoted as if it were written in place.
+    /// Expands the word after `:-` or `:+`, which is split and quoted as if it stood outside the braces.
     pub(super) fn word_in_braces(
         &mut self,
         word: &Word,
@@ -62,7 +62,7 @@ impl Interpreter<'_> {
             return Some(());
         }
         for fragment in self.fragments(&word.parts, state)? {
-            // Its bare characters are split as the result of an expansion is.
+            // Unquoted characters of the word undergo field splitting, like the result of an expansion.
             fragments.push(match fragment {
                 Fragment::Kept { text, is_quoted: false } => Fragment::Split(text),
                 other => other,
@@ -71,7 +71,7 @@ impl Interpreter<'_> {
         Some(())
     }
 
-    /// What the braces make of one value.
+    /// Applies the operation in `${…}` to a value; `None` if the execution path ends.
     pub(super) fn operate(&mut self, parameter: &Parameter, value: Option<Text>, state: &mut State) -> Option<Text> {
         let is_bash = self.dialect == Dialect::Bash;
         match &parameter.operation {
@@ -124,11 +124,11 @@ impl Interpreter<'_> {
         }
     }
 
-    /// `${!NAME}`, where `named` is the value of `parameter`.
-    fn indirect(&self, parameter: &str, named: &Text, state: &State) -> Text {
-        let Some(name) = named.known().filter(|name| !name.is_empty()) else {
-            let needs = Needs::thing("the variable that {} names").with(parameter);
-            return Unknown::new(shape_of_named(named), needs).into();
+    /// Expands `${!NAME}`. `target_name` is the value of `NAME`, which names the variable to read.
+    fn indirect(&self, parameter_name: &str, target_name: &Text, state: &State) -> Text {
+        let Some(name) = target_name.known().filter(|name| !name.is_empty()) else {
+            let needs = Needs::thing("the variable that {} names").with(parameter_name);
+            return Unknown::new(shape_of_named(target_name), needs).into();
         };
         if let Some(text) = special(name, state, self.dialect) {
             return text.unwrap_or_default();
@@ -180,21 +180,22 @@ impl Interpreter<'_> {
     }
 }
 
-/// `${NAME/pattern/with}`. A character that no unknown piece can hold is replaced in the known ones alone.
-fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, with: &Text) -> Text {
-    let letter = pattern.literal().filter(|literal| literal.chars().count() == 1);
-    let Some(letter) = letter.and_then(|literal| literal.chars().next()) else {
-        return pattern.replace(value, place, with);
+/// Expands `${NAME/pattern/replacement}`. A single character that cannot occur in the unknown pieces of `value` is
+/// replaced in the known pieces only.
+fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, replacement: &Text) -> Text {
+    let character = pattern.literal().filter(|literal| literal.chars().count() == 1);
+    let Some(character) = character.and_then(|literal| literal.chars().next()) else {
+        return pattern.replace(value, place, replacement);
     };
-    let may_outgrow = value.size().saturating_mul(with.size()) > MAX_OUTPUT;
-    if may_outgrow || place != ReplacePlace::All || value.pieces().iter().any(|piece| may_hold(piece, letter)) {
-        return pattern.replace(value, place, with);
+    let may_outgrow = value.size().saturating_mul(replacement.size()) > MAX_OUTPUT;
+    if may_outgrow || place != ReplacePlace::All || value.pieces().iter().any(|piece| may_hold(piece, character)) {
+        return pattern.replace(value, place, replacement);
     }
     let mut replaced = Text::default();
     for piece in value.pieces() {
         match piece {
-            Piece::Known(known) if known.contains(letter) => {
-                replaced.push(&pattern.replace(&Text::from(known.as_str()), place, with));
+            Piece::Known(known) if known.contains(character) => {
+                replaced.push(&pattern.replace(&Text::from(known.as_str()), place, replacement));
             }
             piece => replaced.push_piece(piece),
         }
@@ -202,15 +203,16 @@ fn replace(pattern: &Pattern, value: &Text, place: ReplacePlace, with: &Text) ->
     replaced
 }
 
-fn may_hold(piece: &Piece, letter: char) -> bool {
-    matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_hold(letter))
+fn may_hold(piece: &Piece, character: char) -> bool {
+    matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_hold(character))
 }
 
 fn length_of(is_longest: bool) -> Length {
     if is_longest { Length::Longest } else { Length::Shortest }
 }
 
-/// What is certain of a variable whose name is known in part: the kubelet sets those of Services to names and numbers.
+/// Returns the `Shape` of the value of a variable whose name is partly known. The kubelet sets the variables of
+/// Services to names and numbers.
 fn shape_of_named(name: &Text) -> Shape {
     if name.pieces().iter().any(names_service) { Shape::Field } else { Shape::Any }
 }
@@ -219,14 +221,14 @@ fn names_service(piece: &Piece) -> bool {
     matches!(piece, Piece::Known(known) if known.contains("_SERVICE_PORT") || known.contains("_SERVICE_HOST"))
 }
 
-/// A known value after an edit; one that is not known, or an edit that can't be made, gives an unknown.
-fn edit(name: &str, value: Option<Text>, edit: impl Fn(&str) -> Option<String>) -> Text {
+/// Applies `edit` to a variable's value. The result is unknown if the value is unknown or `edit` returns `None`.
+fn edit(variable_name: &str, value: Option<Text>, edit: impl Fn(&str) -> Option<String>) -> Text {
     let value = value.unwrap_or_default();
     if let Some(edited) = value.known().and_then(edit) {
         return Text::from(edited);
     }
     let shape = value.shape().max(Shape::Line);
-    Unknown::new(shape, Needs::thing("a part of the value of {}").with(name)).into()
+    Unknown::new(shape, Needs::thing("a part of the value of {}").with(variable_name)).into()
 }
 
 fn cut(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
@@ -251,16 +253,16 @@ fn cut(text: &str, offset: i64, length: Option<Option<i64>>) -> Option<String> {
     text.get(range).map(str::to_owned)
 }
 
-fn change_case(name: &str, value: &Text, is_upper: bool, is_all: bool) -> Text {
+fn change_case(variable_name: &str, value: &Text, to_uppercase: bool, all_characters: bool) -> Text {
     match value.known() {
         Some(text) if text.is_ascii() => {
             let mut text = text.to_owned();
-            let end = if is_all { text.len() } else { text.len().min(1) };
+            let end = if all_characters { text.len() } else { text.len().min(1) };
             if let Some(part) = text.get_mut(..end) {
-                if is_upper { part.make_ascii_uppercase() } else { part.make_ascii_lowercase() }
+                if to_uppercase { part.make_ascii_uppercase() } else { part.make_ascii_lowercase() }
             }
             Text::from(text)
         }
-        _ => Unknown::new(value.shape(), Needs::thing("the value of {} in another case").with(name)).into(),
+        _ => Unknown::new(value.shape(), Needs::thing("the value of {} in another case").with(variable_name)).into(),
     }
 }

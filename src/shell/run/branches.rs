@@ -1,34 +1,35 @@
-//! Branches whose condition is not known: both ways are run, and what they come to is joined into what holds on either.
+//! Branches with an unknown condition: both sides run, and their states are joined into what is true of both.
 //!
-//! A join forgets: where one branch sets `EXTRA=--appendonly yes` and the other nothing, `$EXTRA` is any line, and may set
-//! maxmemory as well. So a script whose server is left open by that is run a second time with its paths apart: each goes on to
-//! the end of its list by itself, and starts a server of its own.
+//! A join loses information. If one branch sets `EXTRA=--appendonly yes` and the other does not, `$EXTRA` becomes an
+//! arbitrary line, which might also set maxmemory. A script whose server configuration is unknown for that reason runs
+//! a second time with separate execution paths. Each path then runs to the end of its command list and starts its own
+//! server.
 
 use super::interpreter::Interpreter;
 use super::state::{State, Status};
 use crate::shell::syntax::{Command, CommandKind, Item, List};
 
-/// Work of a branching command beside that of its commands.
+/// The work that an `if` or `case` charges to the budget, in addition to the commands inside it.
 const WORK_OF_BRANCHES: usize = 2000;
 
 impl Interpreter<'_> {
-    /// Whether there is room for each path from here to become so many.
-    pub(super) fn keeps_apart(&self, count: usize) -> bool {
-        self.paths.have_room(count)
+    /// Returns true if each current execution path can split into `path_count` paths without exceeding the limit.
+    pub(super) fn keeps_apart(&self, path_count: usize) -> bool {
+        self.paths.have_room(path_count)
     }
 
-    /// What several paths came to: apart where there is room, else as one.
-    pub(super) fn part(&self, ends: Vec<State>) -> Vec<State> {
-        if self.keeps_apart(ends.len()) { ends } else { Vec::from_iter(self.join_all(ends)) }
+    /// Returns the states unchanged if the limit on execution paths allows that many, or else joined into one state.
+    pub(super) fn part(&self, states: Vec<State>) -> Vec<State> {
+        if self.keeps_apart(states.len()) { states } else { Vec::from_iter(self.join_all(states)) }
     }
 
-    /// Joins the paths that the following code does not distinguish.
-    pub(super) fn merge(&self, ends: Vec<State>) -> Vec<State> {
-        if ends.len() < 2 {
-            return ends;
+    /// Joins the execution paths that have the same variables, files, positional parameters and working directory.
+    pub(super) fn merge(&self, states: Vec<State>) -> Vec<State> {
+        if states.len() < 2 {
+            return states;
         }
         let mut merged: Vec<State> = Vec::new();
-        for end in ends {
+        for end in states {
             match merged.iter().position(|other| other.goes_on_as(&end)) {
                 Some(at) => {
                     let other = merged.swap_remove(at);
@@ -40,24 +41,24 @@ impl Interpreter<'_> {
         merged
     }
 
-    /// Runs the rest of a list on each of several paths.
-    pub(super) fn run_apart(&mut self, rest: &[Item], paths: Vec<State>) -> Vec<State> {
+    /// Runs the remaining items of a command list separately on each execution path.
+    pub(super) fn run_apart(&mut self, items: &[Item], path_states: Vec<State>) -> Vec<State> {
         let before = self.paths;
-        self.paths.multiply(paths.len());
+        self.paths.multiply(path_states.len());
         let mut ends = Vec::new();
-        for state in paths {
-            ends.extend(self.run_items(rest, state));
+        for state in path_states {
+            ends.extend(self.run_items(items, state));
         }
         self.paths = before;
         let merged = self.merge(ends);
         self.part(merged)
     }
 
-    /// Runs a branching command with the paths apart into which it leads.
+    /// Runs an `if` or `case` command, and returns the final state of each execution path through it.
     pub(super) fn run_branching(&mut self, command: &Command, state: State) -> Vec<State> {
-        let has_room = self.world.meter().work(WORK_OF_BRANCHES);
+        let is_within_budget = self.world.meter().work(WORK_OF_BRANCHES);
         let ends = self.descend(|runner| match &command.kind {
-            _ if !has_room => None,
+            _ if !is_within_budget => None,
             CommandKind::If { branches, otherwise } => Some(runner.run_if(branches, otherwise.as_ref(), state)),
             CommandKind::Case { subject, arms } => Some(runner.run_case(subject, arms, state)),
             _ => None,
@@ -95,7 +96,8 @@ impl Interpreter<'_> {
 }
 
 impl State {
-    /// Whether what follows can't tell it from another but by how the last command ended, and by what was printed.
+    /// Returns true if two states have the same variables, files, positional parameters and working directory. Their
+    /// exit status and output may differ.
     fn goes_on_as(&self, other: &Self) -> bool {
         self.variables == other.variables
             && self.files == other.files

@@ -1,29 +1,29 @@
-//! How many paths of a script are run side by side.
+//! The limit on how many execution paths of a script are followed separately.
 
-/// Paths that are kept apart at most, each of which costs as much as the script behind it.
+/// The maximum number of separate execution paths. Each path costs as much as running the rest of the script.
 const MAX_PATHS: usize = 8;
 
-/// How many paths run side by side.
+/// The current and the maximum number of separate execution paths.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Paths {
-    /// As many as there are where the script is now.
+    /// The number of execution paths at the current point of the script.
     now: usize,
     most: usize,
 }
 
 impl Paths {
-    /// They are joined as soon as they meet.
+    /// A limit of one execution path: the branches of a script are joined as soon as they meet.
     pub(super) const JOINED: Self = Self { now: 1, most: 1 };
-    /// They are kept apart, up to a bound.
+    /// A limit that keeps up to `MAX_PATHS` execution paths separate.
     pub(super) const APART: Self = Self { now: 1, most: MAX_PATHS };
 
-    /// Whether each of them can become so many.
-    pub(super) fn have_room(self, count: usize) -> bool {
-        self.now * count <= self.most
+    /// Returns true if each current execution path can split into `path_count` paths within the limit.
+    pub(super) fn have_room(self, path_count: usize) -> bool {
+        self.now * path_count <= self.most
     }
 
-    /// Each of them becomes so many.
-    pub(super) fn multiply(&mut self, count: usize) {
-        self.now *= count;
+    /// Records that each current execution path splits into `path_count` paths.
+    pub(super) fn multiply(&mut self, path_count: usize) {
+        self.now *= path_count;
     }
 }

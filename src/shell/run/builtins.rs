@@ -1,4 +1,4 @@
-//! The commands that the shell itself runs.
+//! The shell's builtin commands.
 
 use super::call::Call;
 use super::conditions::StateFiles;
@@ -12,7 +12,7 @@ use crate::shell::dialect::Dialect;
 use crate::shell::text::{Shape, Text, Unknown};
 use crate::shell::tools;
 
-/// What `set -o` takes in every shell.
+/// The options that `set -o` accepts in every shell.
 const OPTIONS_OF_SH: [&str; 11] = [
     "allexport",
     "errexit",
@@ -27,7 +27,7 @@ const OPTIONS_OF_SH: [&str; 11] = [
     "xtrace",
 ];
 
-/// A command that is none of the shell's, given back.
+/// The command and the state, which are returned to the caller if the command is not a builtin.
 pub(super) type NotBuiltin = Box<(Call, State)>;
 
 impl Interpreter<'_> {
@@ -99,7 +99,8 @@ impl Interpreter<'_> {
         self.exit(state)
     }
 
-    /// `exec`: the shell becomes the command. Without one its redirections last.
+    /// Runs `exec`, which replaces the shell with a command. Without a command, the redirections of `exec` stay in
+    /// effect.
     fn run_exec(&mut self, call: &Call, state: State) -> Option<State> {
         let mut skipped = 1;
         let mut state = state;
@@ -120,7 +121,7 @@ impl Interpreter<'_> {
         self.exit(end)
     }
 
-    /// `command NAME …` runs a program or builtin; `command -v NAME` asks for it.
+    /// Runs `command NAME …`, which runs a program or builtin, or `command -v NAME`, which looks one up.
     fn run_command_builtin(&mut self, call: &Call, state: State) -> Option<State> {
         match call.known(1) {
             Some("-v") if call.rest.is_none() => match self.world.known_command("which", call.arguments().get(1..)?) {
@@ -142,12 +143,12 @@ impl Interpreter<'_> {
         let path = target.map(|target| absolute(&Text::from(target), &state));
         state.variables.remove("PWD");
         let Some(Path::Known(path)) = path else { return State { directory: None, status: Status::Unknown, ..state } };
-        // Of a folder that is not seen it is taken for granted only where a script ends without it, or looks at the status.
-        let is_looked_at = self.conditions > 0 || state.options.ends_on_failure == Some(true);
-        let is_seen = matches!(state.files.look(&path, self.world), AtPath::Folder);
+        // `cd` into an unknown folder is assumed to succeed only if the script checks the status or has `set -e`.
+        let is_status_checked = self.conditions > 0 || state.options.ends_on_failure == Some(true);
+        let is_known_folder = matches!(state.files.look(&path, self.world), AtPath::Folder);
         match state.files.is_folder(&path, self.world) {
             Some(false) => state.status = Status::Failure,
-            Some(true) if is_looked_at || is_seen => {
+            Some(true) if is_status_checked || is_known_folder => {
                 state.directory = Some(path);
                 state.status = Status::Success;
             }
@@ -161,24 +162,24 @@ impl Interpreter<'_> {
 
     fn run_set(&mut self, call: &Call, mut state: State) -> State {
         state.status = Status::Success;
-        let mut at = 1;
-        while let Some(word) = call.known(at) {
+        let mut index = 1;
+        while let Some(word) = call.known(index) {
             let Some(sign) = word.chars().next().filter(|sign| matches!(sign, '-' | '+')) else { break };
-            at += 1;
+            index += 1;
             if word == "--" {
-                return with_parameters(call, at, state);
+                return with_parameters(call, index, state);
             }
             if word == "-" {
                 break;
             }
             let is_on = sign == '-';
             if word.ends_with('o') {
-                let option = call.known(at).unwrap_or_default();
+                let option = call.known(index).unwrap_or_default();
                 if self.dialect == Dialect::Posix && !OPTIONS_OF_SH.contains(&option) {
-                    self.may_fail(&state); // dash ends at an option that it does not know.
+                    self.may_fail(&state); // dash exits on an unknown option.
                 }
                 state.options.set(option, is_on);
-                at += 1;
+                index += 1;
             }
             for letter in word.chars().skip(1) {
                 if letter == 'k' {
@@ -187,8 +188,8 @@ impl Interpreter<'_> {
                 state.options.set_letter(letter, is_on);
             }
         }
-        if call.words.len() > at || (call.rest.is_some() && call.words.len() == at) {
-            return with_parameters(call, at, state);
+        if call.words.len() > index || (call.rest.is_some() && call.words.len() == index) {
+            return with_parameters(call, index, state);
         }
         state
     }
@@ -213,7 +214,7 @@ impl Interpreter<'_> {
         state
     }
 
-    /// `shopt`: bash's own options. Those for the names of files leave open what a pattern names.
+    /// Runs bash's `shopt`. An option that affects globbing makes the result of pathname expansion unknown.
     fn run_shopt(&mut self, call: &Call, mut state: State) -> State {
         const OF_PATHS: [&str; 5] = ["nullglob", "dotglob", "nocaseglob", "globstar", "globasciiranges"];
         const HARMLESS: [&str; 8] = [
@@ -237,7 +238,7 @@ impl Interpreter<'_> {
         state
     }
 
-    /// dash expands aliases; bash does so only if that is enabled.
+    /// Runs `alias`. dash expands aliases in scripts; bash does so only if that is enabled.
     fn run_alias(&mut self, call: &Call, mut state: State) -> State {
         if call.words.len() > 1 && self.dialect == Dialect::Posix {
             self.outcome.hide(Needs::answer("what an alias expands to"));
@@ -246,8 +247,8 @@ impl Interpreter<'_> {
         state
     }
 
-    /// A trap runs when a signal comes. Those that end the container run when the server is asked to stop; others run beside
-    /// what follows.
+    /// Runs `trap`. A handler for termination signals runs only when the server is asked to stop. Any other handler is
+    /// treated as running concurrently with the rest of the script.
     fn run_trap(&mut self, call: &Call, mut state: State) -> State {
         state.status = Status::Success;
         self.note_paths_in(call.words.get(1).map(Text::known_start).unwrap_or_default());
@@ -276,8 +277,8 @@ impl Interpreter<'_> {
             self.outcome.hide(Needs::answer("what a trap does between the commands"));
         }
         let text = (*text).to_owned();
-        let aside = self.fork(&state);
-        self.run_beside(aside, state, |runner, aside| runner.run_text(&text, aside))
+        let handler_state = self.fork(&state);
+        self.run_beside(handler_state, state, |runner, handler_state| runner.run_text(&text, handler_state))
     }
 
     fn shift(&mut self, call: &Call, mut state: State) -> State {
@@ -300,7 +301,7 @@ impl Interpreter<'_> {
             }
         }
         if self.dialect == Dialect::Posix {
-            // dash ends where there are not as many.
+            // dash exits if there are fewer positional parameters than `shift` removes.
             self.may_fail(&state);
         }
         state
@@ -320,30 +321,30 @@ impl Interpreter<'_> {
             return self.print_to_variable(call, state);
         }
         let Some(rest) = &call.rest else {
-            let done = tools::printf::printf(call.arguments(), self.dialect);
-            let end = self.print_and_succeed(&done.output, state);
-            return State { status: Status::of(done.status), ..end };
+            let printed = tools::printf::printf(call.arguments(), self.dialect);
+            let end = self.print_and_succeed(&printed.output, state);
+            return State { status: Status::of(printed.status), ..end };
         };
-        // One of the words may be no number where one is expected.
+        // The exit status is unknown, because an unknown argument may not be a number when the format expects one.
         let text = Text::any(rest.needs.clone());
         State { status: Status::Unknown, ..self.print_and_succeed(&text, state) }
     }
 
-    /// `printf -v NAME FORMAT …` of bash.
+    /// Runs bash's `printf -v NAME FORMAT …`, which assigns the output to a variable.
     fn print_to_variable(&mut self, call: &Call, mut state: State) -> State {
         let Some(name) = call.known(2).map(str::to_owned) else {
             state.hide_variables(&Needs::thing("`printf -v` of a name that is not known"));
             return State { status: Status::Unknown, ..state };
         };
-        let done = tools::printf::printf(call.words.get(3..).unwrap_or_default(), self.dialect);
-        let status = if call.rest.is_some() { Status::Unknown } else { Status::of(done.status) };
-        let text = call.rest.clone().map_or(done.output, |rest| Text::any(rest.needs));
+        let printed = tools::printf::printf(call.words.get(3..).unwrap_or_default(), self.dialect);
+        let status = if call.rest.is_some() { Status::Unknown } else { Status::of(printed.status) };
+        let text = call.rest.clone().map_or(printed.output, |rest| Text::any(rest.needs));
         match name.split_once('[') {
             Some((array, _)) => {
                 state.set(array, Value::AnyArray(Needs::thing("the elements of {}").with(array)), self.world);
             }
             None if self.dialect == Dialect::Posix => {
-                // Others refuse the option, or print it.
+                // Shells other than bash reject the option `-v` or print it.
                 state.set(&name, Value::Text(Text::any(Needs::variable(&name))), self.world);
                 return self.end_unknown("printf -v", state);
             }
@@ -364,37 +365,38 @@ impl Interpreter<'_> {
         State { status, ..state }
     }
 
-    /// A command that changes nothing and of whose end and output nothing is known.
-    pub(super) fn end_unknown(&mut self, name: &str, mut state: State) -> State {
-        self.print_unknown(&Needs::thing("{}").with(name), &mut state);
+    /// Simulates a command that has no side effects and whose output and exit status are unknown.
+    pub(super) fn end_unknown(&mut self, command_name: &str, mut state: State) -> State {
+        self.print_unknown(&Needs::thing("{}").with(command_name), &mut state);
         state.status = Status::Unknown;
         state
     }
 }
 
-/// What bash echoes for words that others may follow, provided the first is not an option.
-fn echo_prefix(words: &[Text], rest: &Unknown) -> Text {
+/// Returns the output of bash's `echo` for `words` followed by unknown arguments. The output is entirely unknown if the
+/// first word may be an option.
+fn echo_prefix(words: &[Text], unknown_arguments: &Unknown) -> Text {
     let mut text = Text::default();
-    for (at, word) in words.iter().enumerate() {
-        text.push_str(if at == 0 { "" } else { " " });
+    for (index, word) in words.iter().enumerate() {
+        text.push_str(if index == 0 { "" } else { " " });
         text.push(word);
     }
     if text.known_start().is_empty() || text.known_start().starts_with('-') {
-        return Text::any(rest.needs.clone());
+        return Text::any(unknown_arguments.needs.clone());
     }
-    // Words that hold no line breaks make one line.
-    text.push(&Unknown::new(rest.shape.max(Shape::Line), rest.needs.clone()).into());
+    // Arguments without line breaks are printed on a single line.
+    text.push(&Unknown::new(unknown_arguments.shape.max(Shape::Line), unknown_arguments.needs.clone()).into());
     text.push_str("\n");
     text
 }
 
-/// Whether a signal is one at which a container ends, or the end of its shell.
+/// Returns true if a signal name or number stops a container, or is the shell's `EXIT` trap.
 fn ends_container(signal: &str) -> bool {
     matches!(signal.trim_start_matches("SIG"), "EXIT" | "0" | "TERM" | "15" | "INT" | "2" | "QUIT" | "3" | "HUP" | "1")
 }
 
-fn with_parameters(call: &Call, from: usize, mut state: State) -> State {
-    state.parameters.list = call.words.iter().skip(from).cloned().collect();
+fn with_parameters(call: &Call, first_word_index: usize, mut state: State) -> State {
+    state.parameters.list = call.words.iter().skip(first_word_index).cloned().collect();
     state.parameters.rest.clone_from(&call.rest);
     state
 }

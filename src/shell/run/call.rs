@@ -1,4 +1,4 @@
-//! A command with its words.
+//! A command whose words have been expanded.
 
 use std::sync::Arc;
 
@@ -6,23 +6,23 @@ use super::field::Field;
 use crate::needs::Needs;
 use crate::shell::text::{Shape, Text, Unknown};
 
-/// A command with its words.
+/// A command's name and arguments after expansion.
 #[derive(Debug, Clone)]
 pub(crate) struct Call {
-    /// The words up to the first that is not certain to be one.
+    /// The name and arguments, up to the point from which the number of words is unknown.
     pub(super) words: Vec<Text>,
-    /// Optional word groups (all or none), by the index of the word in `words` that they precede.
+    /// Groups of words that are either all present or all absent, each with the index in `words` that it precedes.
     pub(super) optional: Vec<(usize, Arc<[Text]>)>,
-    /// Any number of others that may come behind those, each like this.
+    /// The description of an unknown number of further words, if any may follow `words`.
     pub(super) rest: Option<Unknown>,
-    /// Whether functions are passed over: behind `command` and in other programs.
+    /// True if the name is not looked up among shell functions, as after `command` or when another program runs it.
     pub(super) is_program: bool,
-    /// Whether the shell ends with it: behind `exec`.
+    /// True if the command replaces the shell, as after `exec`.
     pub(super) is_exec: bool,
 }
 
 impl Call {
-    /// A command of a manifest, which becomes the container's process.
+    /// Creates the command from a manifest's `command` and `args`, which becomes the container's process.
     pub(crate) fn program(words: Vec<Text>) -> Self {
         Self { words, optional: Vec::new(), rest: None, is_program: true, is_exec: true }
     }
@@ -31,7 +31,7 @@ impl Call {
         let mut call = Self { words: Vec::new(), optional: Vec::new(), rest: None, is_program: false, is_exec: false };
         for field in fields {
             if let Some(rest) = &mut call.rest {
-                // There may be no word before this one.
+                // The unknown words before this field may be absent, so the field has no fixed position and joins them.
                 rest.shape = rest.shape.max(field.shape());
                 continue;
             }
@@ -45,46 +45,46 @@ impl Call {
         call
     }
 
-    /// The command behind its first `count` words.
+    /// Returns the command that remains after the first `count` words are removed.
     pub(super) fn behind(&self, count: usize) -> Self {
-        let mut behind = self.clone();
-        if behind.optional.iter().any(|(at, _)| *at <= count) {
-            behind = behind.without_optional();
+        let mut remaining = self.clone();
+        if remaining.optional.iter().any(|(index, _)| *index <= count) {
+            remaining = remaining.without_optional();
         }
-        behind.words.drain(..count.min(behind.words.len()));
-        for (at, _) in &mut behind.optional {
-            *at = at.saturating_sub(count);
+        remaining.words.drain(..count.min(remaining.words.len()));
+        for (index, _) in &mut remaining.optional {
+            *index = index.saturating_sub(count);
         }
-        Self { is_program: true, ..behind }
+        Self { is_program: true, ..remaining }
     }
 
-    /// The same, with the words from the first on that may not be there taken for any.
+    /// Returns the command with all words from the first optional group onwards replaced by unknown words.
     pub(super) fn without_optional(mut self) -> Self {
-        let Some((at, _)) = self.optional.first() else { return self };
-        let behind = self.words.split_off((*at).min(self.words.len()));
-        let mut rest = any_of(self.optional.iter().flat_map(|(_, run)| run.iter()).chain(&behind));
+        let Some((index, _)) = self.optional.first() else { return self };
+        let later_words = self.words.split_off((*index).min(self.words.len()));
+        let mut rest = any_of(self.optional.iter().flat_map(|(_, group)| group.iter()).chain(&later_words));
         rest.shape = self.rest.iter().fold(rest.shape, |shape, rest| shape.max(rest.shape));
         self.rest = Some(rest);
         self.optional.clear();
         self
     }
 
-    /// Bytes that a copy of it takes. Texts are shared.
+    /// Returns the bytes that a clone of the command allocates. Clones share the text of the words.
     pub(super) fn weight(&self) -> usize {
         size_of::<Text>() * self.words.len()
     }
 
-    /// The words behind the name.
+    /// Returns the words after the command's name.
     pub(super) fn arguments(&self) -> &[Text] {
         self.words.get(1..).unwrap_or_default()
     }
 
-    /// The word at a place, where it is known.
-    pub(super) fn known(&self, at: usize) -> Option<&str> {
-        self.words.get(at)?.known()
+    /// Returns the word at `index`; `None` if the word is missing or not fully known.
+    pub(super) fn known(&self, index: usize) -> Option<&str> {
+        self.words.get(index)?.known()
     }
 
-    /// All words behind the name, where all are known.
+    /// Returns the words after the command's name; `None` if any of them is unknown.
     pub(super) fn known_arguments(&self) -> Option<Vec<&str>> {
         if self.rest.is_some() {
             return None;
@@ -92,20 +92,21 @@ impl Call {
         self.arguments().iter().map(Text::known).collect()
     }
 
-    /// As much of it as can be shown.
+    /// Returns the command's name for messages, or "a command" if the name is unknown.
     pub(super) fn name(&self) -> String {
         self.known(0).map_or_else(|| "a command".to_owned(), str::to_owned)
     }
 }
 
-/// Any number of words, each like one of these. There may be fewer than are asked for: then what is asked for is empty.
+/// Returns an `Unknown` that stands for any number of words like `words`. Its shape allows the empty string, because
+/// reading past the last word yields an empty value.
 fn any_of<'t>(words: impl IntoIterator<Item = &'t Text>) -> Unknown {
-    let mut any = Unknown::new(Shape::Field, Needs::thing("the elements of an array"));
-    for (at, word) in words.into_iter().enumerate() {
-        any.shape = any.shape.max(word.shape());
-        if let Some(unknown) = word.unknown().filter(|_| at == 0) {
-            any.needs = unknown.needs.clone();
+    let mut summary = Unknown::new(Shape::Field, Needs::thing("the elements of an array"));
+    for (index, word) in words.into_iter().enumerate() {
+        summary.shape = summary.shape.max(word.shape());
+        if let Some(unknown) = word.unknown().filter(|_| index == 0) {
+            summary.needs = unknown.needs.clone();
         }
     }
-    any
+    summary
 }

@@ -1,4 +1,4 @@
-//! What changes a server while it runs: clients that are given commands as words or on their standard input.
+//! Detects clients that may reconfigure a running server, through their arguments or their standard input.
 
 use super::call::Call;
 use super::interpreter::Interpreter;
@@ -7,11 +7,11 @@ use super::state::State;
 use crate::needs::Needs;
 use crate::shell::text::Text;
 
-/// Commands that change the configuration, or that may.
+/// Redis commands that change the configuration, or may do so.
 const CHANGING: [&str; 8] =
     ["config rewrite", "sentinel set", "eval", "script", "function", "fcall", "debug", "module"];
 
-/// Directives that no rule asks for, and that people set while a server runs.
+/// Directives that no rule reads and that are commonly set while a server runs.
 const UNRELATED: [&str; 8] = [
     "busy-reply-threshold",
     "latency-monitor-threshold",
@@ -23,7 +23,7 @@ const UNRELATED: [&str; 8] = [
     "timeout",
 ];
 
-/// Options of `redis-cli` that take the next word. Source: `parseOptions` of `redis-cli.c`, Redis 8.2 and Valkey 9.0.
+/// The options of `redis-cli` that take a value. Source: `parseOptions` of `redis-cli.c`, Redis 8.2 and Valkey 9.0.
 pub(crate) const WITH_VALUE: [&str; 28] = [
     "-h",
     "-p",
@@ -55,20 +55,22 @@ pub(crate) const WITH_VALUE: [&str; 28] = [
     "--memkeys-samples",
 ];
 
-/// Programs that send what they read to a port.
+/// Programs that send their standard input to a network port.
 pub(super) const SENDERS: [&str; 5] = ["nc", "ncat", "netcat", "socat", "telnet"];
 
 impl Interpreter<'_> {
-    pub(super) fn change_server(&mut self, name: &str) {
-        self.outcome.changes.get_or_insert_with(|| Needs::answer("what `{}` sets while the server runs").with(name));
+    pub(super) fn change_server(&mut self, program_name: &str) {
+        self.outcome
+            .changes
+            .get_or_insert_with(|| Needs::answer("what `{}` sets while the server runs").with(program_name));
     }
 
-    /// Whether a server may run that what happens here could change.
+    /// Returns true if a server may be running while the current command runs.
     pub(super) fn has_server(&self, state: &State) -> bool {
         self.beside > 0 || state.has_server
     }
 
-    /// A client can change the configuration of a server that runs, or end it.
+    /// Runs `redis-cli` or an equivalent client, which may reconfigure or shut down a running server.
     pub(super) fn run_client(&mut self, call: &Call, mut state: State) -> State {
         if call.rest.is_none() && call.arguments().iter().any(is_shutdown) {
             state.has_server = false;
@@ -85,19 +87,19 @@ impl Interpreter<'_> {
         self.end_unknown("redis-cli", state)
     }
 
-    /// A program that sends what it reads to a server, or makes words of a client of it.
-    pub(super) fn run_sender(&mut self, name: &str, call: &Call, state: State) -> State {
-        let said = call.known_arguments().map(|words| words.join(" "));
+    /// Runs a program that sends its standard input to a server, or passes that input to a client as arguments.
+    pub(super) fn run_sender(&mut self, program_name: &str, call: &Call, state: State) -> State {
+        let arguments = call.known_arguments().map(|words| words.join(" "));
         let input = self.input(&state);
-        let may_change = match (said, input.known()) {
+        let may_change = match (arguments, input.known()) {
             _ if input.is_empty() => false,
-            (Some(said), Some(input)) => may_change(&format!("{said} {input}")),
+            (Some(arguments), Some(input)) => may_change(&format!("{arguments} {input}")),
             _ => true,
         };
         if may_change && self.has_server(&state) {
-            self.change_server(name);
+            self.change_server(program_name);
         }
-        self.end_unknown(name, state)
+        self.end_unknown(program_name, state)
     }
 }
 
@@ -105,27 +107,27 @@ fn is_shutdown(word: &Text) -> bool {
     word.known().is_some_and(|word| word.eq_ignore_ascii_case("shutdown"))
 }
 
-/// Whether `xargs` starts a client.
+/// Returns true if an `xargs` command starts a client such as `redis-cli`.
 pub(super) fn starts_client(call: &Call) -> bool {
     let mut words = call.arguments().iter().filter_map(Text::known).filter(|word| !word.starts_with('-'));
     words.next().is_some_and(|word| base_name(word).ends_with("-cli"))
 }
 
-/// Whether a client reads its commands from its standard input: it is given options only, or an option says so.
-fn reads_commands(words: &[&str]) -> bool {
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
+/// Returns true if a client reads from standard input: it has no command argument, or has `-x`, `-X` or `--pipe`.
+fn reads_commands(arguments: &[&str]) -> bool {
+    let mut arguments = arguments.iter();
+    while let Some(word) = arguments.next() {
         match *word {
             "-x" | "-X" | "--pipe" => return true,
-            word if WITH_VALUE.contains(&word) => drop(words.next()),
+            word if WITH_VALUE.contains(&word) => drop(arguments.next()),
             word if word.starts_with('-') => {}
-            _ => return words.any(|word| *word == "-x"),
+            _ => return arguments.any(|word| *word == "-x"),
         }
     }
     true
 }
 
-/// Whether a client of whose words some are not known may be given a command that changes a server.
+/// Returns true if a client with partly unknown arguments may send a command that reconfigures a server.
 fn may_change_by_words(call: &Call) -> bool {
     let mut words = call.arguments().iter();
     while let Some(word) = words.next() {
@@ -138,10 +140,13 @@ fn may_change_by_words(call: &Call) -> bool {
             None => return true,
             Some(command) => {
                 let command = command.to_ascii_lowercase();
-                let of_command = words.next().map(|word| word.known().map(str::to_ascii_lowercase));
-                let reads = ["get", "resetstat", "help", "masters", "master", "ckquorum", "get-master-addr-by-name"];
+                let subcommand = words.next().map(|word| word.known().map(str::to_ascii_lowercase));
+                let read_only =
+                    ["get", "resetstat", "help", "masters", "master", "ckquorum", "get-master-addr-by-name"];
                 return match command.as_str() {
-                    "config" | "sentinel" => !matches!(of_command, Some(Some(word)) if reads.contains(&word.as_str())),
+                    "config" | "sentinel" => {
+                        !matches!(subcommand, Some(Some(word)) if read_only.contains(&word.as_str()))
+                    }
                     _ => CHANGING.iter().any(|changing| changing.starts_with(&command)),
                 };
             }
@@ -150,26 +155,26 @@ fn may_change_by_words(call: &Call) -> bool {
     true
 }
 
-fn may_change(said: &str) -> bool {
-    let said = said.to_ascii_lowercase();
-    let mut settings = said.match_indices("config").filter_map(|(at, name)| {
-        let behind = said.get(at + name.len()..)?.strip_prefix([' ', '\t'])?;
-        behind.trim_start().strip_prefix("set")
+fn may_change(commands: &str) -> bool {
+    let commands = commands.to_ascii_lowercase();
+    let mut settings = commands.match_indices("config").filter_map(|(index, name)| {
+        let rest = commands.get(index + name.len()..)?.strip_prefix([' ', '\t'])?;
+        rest.trim_start().strip_prefix("set")
     });
     if settings.any(|setting| !is_unrelated(setting)) {
         return true;
     }
-    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
-    // The protocol itself has each word on a line of its own, behind its length.
-    CHANGING.iter().any(|command| said.contains(command)) || said.contains("config $3 set")
+    let commands = commands.split_whitespace().collect::<Vec<_>>().join(" ");
+    // In the Redis protocol (RESP), each word is preceded by its length, so `set` follows `$3`.
+    CHANGING.iter().any(|command| commands.contains(command)) || commands.contains("config $3 set")
 }
 
-/// Whether the text after `config set` sets a single directive that no rule reads.
-pub(crate) fn is_unrelated(setting: &str) -> bool {
-    let command = setting.split(['\n', ';', '|', '&', ')']).next().unwrap_or_default();
+/// Returns true if the text after `config set` sets a single directive that no rule reads.
+pub(crate) fn is_unrelated(config_set_arguments: &str) -> bool {
+    let command = config_set_arguments.split(['\n', ';', '|', '&', ')']).next().unwrap_or_default();
     let words = command.split(|letter: char| !(letter.is_ascii_alphanumeric() || "-_.".contains(letter)));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-    matches!(words.as_slice(), [name] | [name, _] if UNRELATED.iter().any(|own| own.eq_ignore_ascii_case(name)))
+    matches!(words.as_slice(), [name] | [name, _] if UNRELATED.iter().any(|directive| directive.eq_ignore_ascii_case(name)))
 }
 
 #[cfg(test)]
@@ -177,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_is_given_its_commands_as_words_or_reads_them() {
+    fn client_without_a_command_argument_reads_stdin() {
         for words in [&[][..], &["-h", "x", "-p", "6379"], &["--raw"], &["-a", "pw", "--no-auth-warning"], &["--pipe"]]
         {
             assert!(reads_commands(words), "{words:?}");
@@ -188,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_recognised_among_words_that_are_not_known() {
+    fn recognises_a_command_among_unknown_arguments() {
         let unknown = || Text::any(Needs::Budget);
         let changes =
             |words: Vec<Text>| may_change_by_words(&Call::program([vec!["redis-cli".into()], words].concat()));
@@ -209,19 +214,20 @@ mod tests {
 
     #[test]
     fn commands_that_change_a_server_are_recognised() {
-        for said in ["CONFIG SET maxmemory 1gb", "ping\nconfig  set save ''", "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n"] {
-            assert!(may_change(said), "{said}");
+        for commands in ["CONFIG SET maxmemory 1gb", "ping\nconfig  set save ''", "*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n"]
+        {
+            assert!(may_change(commands), "{commands}");
         }
         assert!(may_change("config set timeout 0 maxmemory 1gb"));
         assert!(may_change("config set timeout 0; redis-cli config set maxmemory 1gb"));
-        for said in [
+        for commands in [
             "ping",
             "CONFIG GET maxmemory",
             "set a b",
             "config set notify-keyspace-events Ex",
             "CONFIG SET notify-keyspace-events ''\nCONFIG SET timeout 0",
         ] {
-            assert!(!may_change(said), "{said}");
+            assert!(!may_change(commands), "{commands}");
         }
     }
 }

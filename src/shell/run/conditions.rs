@@ -14,7 +14,7 @@ use crate::shell::tools::arithmetic::{self, Variables};
 use crate::shell::tools::condition::{ConditionWord, evaluate_condition, matched_groups};
 use crate::shell::tools::test::FileTests;
 
-/// Work of a variable in an expression.
+/// The work charged to the budget for reading one variable in an arithmetic expression.
 const WORK_OF_VALUE: usize = 500;
 
 impl Interpreter<'_> {
@@ -23,22 +23,22 @@ impl Interpreter<'_> {
         self.run_arms(&subject, arms, state)
     }
 
-    /// The arms up to the first whose pattern certainly matches.
+    /// Runs each `case` arm that may match, up to the first arm that certainly matches.
     fn run_arms(&mut self, subject: &Text, arms: &[Arm], mut state: State) -> Vec<State> {
         let mut ends = Vec::new();
-        for (at, arm) in arms.iter().enumerate() {
-            let from_here = arms.get(at..).unwrap_or_default();
+        for (index, arm) in arms.iter().enumerate() {
+            let remaining_arms = arms.get(index..).unwrap_or_default();
             match self.selects(subject, arm, &mut state) {
                 None => return self.part(ends),
                 Some(Some(true)) => {
-                    ends.extend(self.run_arm(subject, from_here, state));
+                    ends.extend(self.run_arm(subject, remaining_arms, state));
                     return self.part(ends);
                 }
                 Some(Some(false)) => {}
                 Some(None) => {
-                    let passed = self.fork(&state);
-                    ends.extend(self.run_arm(subject, from_here, state));
-                    state = passed;
+                    let unmatched = self.fork(&state);
+                    ends.extend(self.run_arm(subject, remaining_arms, state));
+                    state = unmatched;
                 }
             }
         }
@@ -46,7 +46,8 @@ impl Interpreter<'_> {
         self.part(ends)
     }
 
-    /// Whether a text matches a pattern of an arm; nothing inside where that is not known.
+    /// Returns `Some(Some(true))` if `subject` matches a pattern of the arm, `Some(None)` if that is unknown, and
+    /// `None` if the execution path ends.
     fn selects(&mut self, subject: &Text, arm: &Arm, state: &mut State) -> Option<Option<bool>> {
         let mut answer = Some(false);
         for pattern in &arm.patterns {
@@ -59,18 +60,18 @@ impl Interpreter<'_> {
         Some(answer)
     }
 
-    /// Runs the first of these arms, and those behind that its end leads to.
+    /// Runs the first of `arms`, and the later arms that `;&` or `;;&` leads to.
     fn run_arm(&mut self, subject: &Text, arms: &[Arm], mut state: State) -> Option<State> {
-        // Its first command still sees the status before.
+        // The first command of the arm still sees the `$?` from before the `case`.
         let is_empty = arms.first().is_none_or(|arm| arm.body.is_empty());
         state.status = if is_empty { Status::Success } else { last_status(&state, self.dialect) };
-        for (at, arm) in arms.iter().enumerate() {
+        for (index, arm) in arms.iter().enumerate() {
             state = self.run_list(&arm.body, state)?;
             match arm.end {
                 ArmEnd::Leave => break,
                 ArmEnd::FallThrough => {}
                 ArmEnd::TryNext => {
-                    let rest = arms.get(at + 1..).unwrap_or_default();
+                    let rest = arms.get(index + 1..).unwrap_or_default();
                     return self.descend(|runner| {
                         let ends = runner.run_arms(subject, rest, state);
                         runner.join_all(ends)
@@ -81,14 +82,15 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Whether a text matches a pattern; nothing where that is not known.
+    /// Returns `Some(Some(true))` if `subject` matches `pattern`, `Some(None)` if that is unknown, and `None` if the
+    /// execution path ends.
     pub(super) fn matches(&mut self, subject: &Text, pattern: &Word, state: &mut State) -> Option<Option<bool>> {
         let pattern = self.pattern(pattern, state)?;
         self.world.meter().work(pattern.work_on(subject)).then_some(())?;
         Some(pattern.matches(subject))
     }
 
-    /// `[[ … ]]`: dash does not know it, and so it is not known what `sh` makes of it.
+    /// Runs `[[ … ]]`. Under `sh` the exit status is unknown, because dash lacks this syntax.
     pub(super) fn run_condition(&mut self, words: &[Word], mut state: State) -> Option<State> {
         let answer = match self.dialect {
             Dialect::Bash => self.condition(words, &mut state)?,
@@ -97,7 +99,7 @@ impl Interpreter<'_> {
         Some(State { status: Status::of(answer), ..state })
     }
 
-    /// `(( … ))`
+    /// Runs the arithmetic command `(( … ))`.
     pub(super) fn run_arithmetic(&mut self, word: &Word, mut state: State) -> Option<State> {
         let text = self.expand_text(word, &mut state)?;
         let value = self.evaluate(&text, &mut state);
@@ -108,29 +110,31 @@ impl Interpreter<'_> {
         Some(State { status, ..state })
     }
 
-    /// `$(( … ))`
+    /// Expands `$(( … ))` to a number, which may be unknown.
     pub(super) fn arithmetic_text(&mut self, word: &Word, state: &mut State) -> Option<Text> {
         let text = self.expand_text(word, state)?;
         if let Some(number) = self.evaluate(&text, state) {
             return Some(Text::from(number.to_string()));
         }
-        let subtracts = text.pieces().iter().any(|it| matches!(it, Piece::Known(it) if it.contains(['-', '~'])));
+        let subtracts =
+            text.pieces().iter().any(|piece| matches!(piece, Piece::Known(known) if known.contains(['-', '~'])));
         let shape = if subtracts { Shape::Field } else { Shape::Word };
         Some(Unknown::new(shape, Needs::thing("a number that the start script computes")).into())
     }
 
-    /// The value of an arithmetic expression, where it is known.
-    pub(super) fn evaluate(&mut self, text: &Text, state: &mut State) -> Option<i64> {
+    /// Returns the value of an arithmetic expression; `None` if the value is unknown.
+    pub(super) fn evaluate(&mut self, expression: &Text, state: &mut State) -> Option<i64> {
         let mut variables = StateVariables { world: self.world, state };
-        let number = arithmetic::evaluate(text, &mut variables, self.dialect);
+        let number = arithmetic::evaluate(expression, &mut variables, self.dialect);
         if number.is_none() {
-            // A non-number ends the shell, and so does an unset variable under `set -u`.
+            // The shell exits on an operand that is not a number, and on an unset variable under `set -u`.
             self.may_fail(state);
         }
         number
     }
 
-    /// `[[ … ]]` of bash.
+    /// Evaluates bash's `[[ … ]]`. Returns `Some(None)` if the result is unknown, and `None` if the execution path
+    /// ends.
     fn condition(&mut self, words: &[Word], state: &mut State) -> Option<Option<bool>> {
         let mut expanded = Vec::new();
         for word in words {
@@ -151,7 +155,7 @@ impl Interpreter<'_> {
     }
 }
 
-/// The variables of a shell, for arithmetic.
+/// An adapter that gives arithmetic expressions access to the shell's variables.
 struct StateVariables<'w, 's> {
     world: &'w dyn World,
     state: &'s mut State,
@@ -159,7 +163,7 @@ struct StateVariables<'w, 's> {
 
 impl Variables for StateVariables<'_, '_> {
     fn get(&self, name: &str) -> arithmetic::Value {
-        // A value may be an expression itself, whose variables are again.
+        // Each read is charged to the budget, because a value may itself be an expression with more variables.
         if !self.world.meter().work(WORK_OF_VALUE) {
             return arithmetic::Value::Unknown;
         }
@@ -170,7 +174,8 @@ impl Variables for StateVariables<'_, '_> {
         }
     }
 
-    /// What a script computes with is taken for a number: one that assigned variables would end most shells.
+    /// Does nothing: an unknown operand is assumed to be a number, because most shells would exit on an operand that
+    /// assigns variables.
     fn forget(&mut self) {}
 
     fn set(&mut self, name: &str, value: Option<i64>) {
@@ -185,7 +190,7 @@ impl Variables for StateVariables<'_, '_> {
     }
 }
 
-/// The files of a shell, for `test`.
+/// An adapter that gives the file tests of `test` access to the container's files.
 pub(super) struct StateFiles<'w, 's> {
     pub(super) world: &'w dyn World,
     pub(super) state: &'s State,

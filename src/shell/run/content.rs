@@ -1,4 +1,4 @@
-//! The content of a file as scripts leave it: texts one behind the other, of which some may not be there.
+//! The content of a file that scripts write: a sequence of text segments, some of which exist on only one branch.
 
 use std::sync::Arc;
 
@@ -8,34 +8,34 @@ use crate::shell::text::{Piece, Shape, Text, Unknown};
 /// The content of a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Content {
-    /// The file of an object that it begins with, unchanged: its path in the container.
+    /// The container path of the mounted file, such as a ConfigMap key, that this content begins with unchanged.
     pub(crate) origin: Option<Arc<str>>,
-    /// How many bytes of the first part are the origin's.
+    /// The number of bytes at the start of the first segment that come from the mounted file `origin`.
     pub(crate) origin_bytes: usize,
     parts: Vec<Part>,
 }
 
-/// A part of a file.
+/// A segment of a file's text.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Part {
     pub(crate) text: Text,
-    /// Whether it is there whatever a script decided.
+    /// True if the segment exists on every execution path of the script.
     pub(crate) is_certain: bool,
 }
 
 impl Content {
-    /// The text of an object's file, which is at `path`.
+    /// Creates the content of a file that is mounted at `path` from an object such as a ConfigMap.
     pub(crate) fn of_object(path: &str, text: Text) -> Self {
         let origin_bytes = text.size();
         Self { origin: Some(path.into()), origin_bytes, ..Self::from(text) }
     }
 
-    /// Its parts, in order.
+    /// Returns the segments of the file, in order.
     pub(crate) fn parts(&self) -> &[Part] {
         &self.parts
     }
 
-    /// The text, where all of its parts are certain.
+    /// Returns the file's text; `None` if a segment exists on only some execution paths.
     pub(crate) fn text(&self) -> Option<Text> {
         let mut whole = Text::default();
         for part in &self.parts {
@@ -47,29 +47,29 @@ impl Content {
         Some(whole)
     }
 
-    /// The text; unknown where some part of it may not be there.
+    /// Returns the file's text, or an unknown text if a segment exists on only some execution paths.
     pub(crate) fn text_or_unknown(&self, path: &str) -> Text {
         self.text().unwrap_or_else(|| Text::any(Needs::branch("writes {}").with(path)))
     }
 
-    /// What it costs to keep.
+    /// Returns the bytes of memory that the file's text occupies.
     pub(crate) fn size(&self) -> usize {
         self.parts.iter().map(|part| part.text.size()).sum()
     }
 
-    /// What appending costs beside what is appended.
+    /// Returns the bytes that an append must copy first, because the last segment is shared with a clone.
     pub(crate) fn copied_by_append(&self) -> usize {
         self.parts.last().map_or(0, |last| last.text.copied_by_change())
     }
 
-    /// Appends a text.
+    /// Appends text to the file.
     pub(crate) fn append(&mut self, text: &Text) {
         if text.is_empty() {
             return;
         }
         match self.parts.last_mut() {
             Some(last) if last.is_certain => last.text.push(text),
-            // It goes on with a line that may not be there.
+            // The new text continues a line that may not exist, so the whole content becomes unknown.
             Some(_) if !text.known_start().starts_with('\n') => {
                 *self = Self::from(Text::any(Needs::branch("writes a line")));
             }
@@ -77,13 +77,13 @@ impl Content {
         }
     }
 
-    /// Every part changed by a function that looks at single lines only. Parts behind the first begin with the line break
-    /// of the line before them.
+    /// Applies `change`, which must treat each line independently, to every segment. The line break that starts a later
+    /// segment ends the previous line, so `change` does not receive that line break.
     pub(crate) fn map_lines(&self, change: impl Fn(&Text) -> Text) -> Self {
         let mut changed = Self::default();
-        for (at, part) in self.parts.iter().enumerate() {
+        for (index, part) in self.parts.iter().enumerate() {
             let mut text = Text::default();
-            match part.text.without_first_newline().filter(|_| at > 0) {
+            match part.text.without_first_newline().filter(|_| index > 0) {
                 Some(rest) => {
                     text.push_str("\n");
                     text.push(&change(&rest));
@@ -95,7 +95,8 @@ impl Content {
         changed
     }
 
-    /// Returns the file with each unknown value taken for a part of one line, if `is_one_line` says so of that line's beginning.
+    /// Returns the content with each unknown value assumed to contain no line break, if `is_one_line` returns true for
+    /// the start of the value's line.
     pub(crate) fn with_whole_lines(&self, is_one_line: impl Fn(&str) -> bool) -> Self {
         let mut whole = self.clone();
         for part in &mut whole.parts {
@@ -121,8 +122,9 @@ impl Content {
         whole
     }
 
-    /// A file that is one of two: lines that both begin and end with stay, those between may be there or not. Nothing
-    /// where they do not differ by whole lines. Empty lines may come in between, which say nothing.
+    /// Joins the contents that a file has on two branches. Common lines at the start and end stay, and the lines
+    /// between them become uncertain. The result may have extra empty lines, which are harmless. Returns `None` unless
+    /// the contents differ by whole lines.
     pub(crate) fn join(&self, other: &Self) -> Option<Self> {
         if self == other {
             return Some(self.clone());
@@ -132,28 +134,30 @@ impl Content {
             joined.origin.clone_from(&self.origin);
             joined.origin_bytes = self.origin_bytes;
         }
-        let (mut one, mut two) = (lines_of(&self.parts)?, lines_of(&other.parts)?);
-        if one == two {
+        let (mut own_lines, mut other_lines) = (lines_of(&self.parts)?, lines_of(&other.parts)?);
+        if own_lines == other_lines {
             return None;
         }
-        if one.first().zip(two.first()).and_then(join_lines).is_none() {
-            // The first line of one may be a later one of the other, where a line break precedes it.
-            begin_with_break(&mut one);
-            begin_with_break(&mut two);
+        if own_lines.first().zip(other_lines.first()).and_then(join_lines).is_none() {
+            // One file's first line may match a later line of the other file, which starts with a line break.
+            begin_with_break(&mut own_lines);
+            begin_with_break(&mut other_lines);
         }
-        // Last lines that are alike belong together, so that what is appended later goes on with a certain line.
-        let has_same_end = one.last().zip(two.last()).and_then(join_lines).is_some();
-        let most = (one.len().min(two.len()).saturating_sub(usize::from(has_same_end))).max(1);
-        let start: Vec<(Text, bool)> = one.iter().zip(&two).take(most).map_while(join_lines).collect();
-        one.drain(..start.len());
-        two.drain(..start.len());
-        let end: Vec<(Text, bool)> = one.iter().rev().zip(two.iter().rev()).map_while(join_lines).collect();
-        one.truncate(one.len() - end.len());
-        two.truncate(two.len() - end.len());
+        // Matching last lines are kept for the common suffix, so that a later append continues a certain line.
+        let has_same_end = own_lines.last().zip(other_lines.last()).and_then(join_lines).is_some();
+        let max_prefix_len = (own_lines.len().min(other_lines.len()).saturating_sub(usize::from(has_same_end))).max(1);
+        let start: Vec<(Text, bool)> =
+            own_lines.iter().zip(&other_lines).take(max_prefix_len).map_while(join_lines).collect();
+        own_lines.drain(..start.len());
+        other_lines.drain(..start.len());
+        let end: Vec<(Text, bool)> =
+            own_lines.iter().rev().zip(other_lines.iter().rev()).map_while(join_lines).collect();
+        own_lines.truncate(own_lines.len() - end.len());
+        other_lines.truncate(other_lines.len() - end.len());
         for (line, is_certain) in start {
             joined.push_line(line, is_certain);
         }
-        for (line, _) in one.into_iter().chain(two) {
+        for (line, _) in own_lines.into_iter().chain(other_lines) {
             joined.push_line(line, false);
         }
         for (line, is_certain) in end.into_iter().rev() {
@@ -164,7 +168,7 @@ impl Content {
 
     fn push_line(&mut self, mut line: Text, is_certain: bool) {
         if !self.parts.is_empty() && !line.known_start().starts_with('\n') {
-            // The first line of one file behind lines of the other.
+            // A file's first line has no leading line break, and needs one when it follows lines of the other file.
             let rest = std::mem::replace(&mut line, Text::from("\n"));
             line.push(&rest);
         }
@@ -183,7 +187,7 @@ impl From<Text> for Content {
     }
 }
 
-/// Puts an empty line before all others.
+/// Inserts an empty line before the first line.
 fn begin_with_break(lines: &mut Vec<(Text, bool)>) {
     if let Some((first, _)) = lines.first_mut() {
         let line = std::mem::replace(first, Text::from("\n"));
@@ -192,26 +196,29 @@ fn begin_with_break(lines: &mut Vec<(Text, bool)>) {
     }
 }
 
-/// A line of two files that says the same in both, but for what is not known of it.
-fn join_lines(((one, is_certain), (two, is_certain_too)): (&(Text, bool), &(Text, bool))) -> Option<(Text, bool)> {
-    if is_certain != is_certain_too {
+/// Joins two lines that differ only in their unknown values; `None` if they differ in known text or in certainty.
+fn join_lines(
+    ((first, is_certain), (second, is_second_certain)): (&(Text, bool), &(Text, bool)),
+) -> Option<(Text, bool)> {
+    if is_certain != is_second_certain {
         return None;
     }
-    Some((one.join_unknown(two).or_else(|| one.join_values(two))?, *is_certain))
+    Some((first.join_unknown(second).or_else(|| first.join_values(second))?, *is_certain))
 }
 
-/// The lines of a file, each behind the first with the line break before it, and whether it is certain. Nothing where an
-/// unknown piece may hold line breaks. What is empty counts as an empty line, so that others can follow it.
-fn lines_of(parts: &[Part]) -> Option<Vec<(Text, bool)>> {
-    if parts.is_empty() {
+/// Splits segments into lines, each with a flag that is true if the line certainly exists. Every line but the first
+/// starts with a line break. Returns `None` if an unknown piece may contain line breaks. An empty file counts as one
+/// empty line, so that other lines can follow it.
+fn lines_of(segments: &[Part]) -> Option<Vec<(Text, bool)>> {
+    if segments.is_empty() {
         return Some(vec![(Text::default(), true), (Text::from("\n"), true)]);
     }
     let mut lines = Vec::new();
-    for part in parts {
-        // A part behind the first begins with the line break of its first line.
-        let skipped = usize::from(!lines.is_empty() && part.text.known_start().starts_with('\n'));
-        for line in part.text.lines()?.into_iter().skip(skipped) {
-            lines.push((line, part.is_certain));
+    for segment in segments {
+        // A later segment starts with a line break, so the empty text before that break is not a line.
+        let skipped = usize::from(!lines.is_empty() && segment.text.known_start().starts_with('\n'));
+        for line in segment.text.lines()?.into_iter().skip(skipped) {
+            lines.push((line, segment.is_certain));
         }
     }
     Some(lines)
@@ -226,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_differ_in_what_is_not_known_are_one() {
+    fn joins_lines_that_differ_only_in_unknown_values() {
         let line = |shape, end: &str| {
             let mut line = Text::from("monitor m ");
             line.push(&Unknown::new(shape, Needs::Budget).into());
@@ -257,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_branch_appends_may_be_there() {
+    fn lines_added_by_one_branch_are_uncertain() {
         let joined = file("a\nb\nz\n").join(&file("a\nz\n")).unwrap();
         let parts: Vec<(&str, bool)> =
             joined.parts().iter().map(|part| (part.text.known().unwrap(), part.is_certain)).collect();

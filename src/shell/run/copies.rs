@@ -1,4 +1,4 @@
-//! `cp`, `mv`, `install`, `ln`, `rm`, `touch` and `mkdir`: which files there are after them.
+//! The effects of `cp`, `mv`, `install`, `ln`, `rm`, `touch` and `mkdir` on a container's files.
 
 use super::call::Call;
 use super::content::Content;
@@ -12,17 +12,17 @@ use crate::needs::Needs;
 use crate::shell::text::Text;
 
 impl Interpreter<'_> {
-    pub(super) fn run_copy(&mut self, name: &str, call: &Call, mut state: State) -> State {
-        let copy = Copy::read(name, call.arguments());
+    pub(super) fn run_copy(&mut self, program: &str, call: &Call, mut state: State) -> State {
+        let copy = Copy::read(program, call.arguments());
         if copy.is_none() || ['r', 'R', 'a'].into_iter().any(|letter| has_option(call, letter)) {
-            // Somebody may look into the copy of a folder.
+            // A later command may read the copy of a folder, so the operands are recorded as read.
             self.note_operands("", call, &state);
         }
-        // Options that are not known: its last word is what it writes, or it may be a folder.
-        let Some(copy) = copy else { return self.forget_words(name, call, state) };
+        // With unknown options the target is uncertain: the last word may be the written file or a folder.
+        let Some(copy) = copy else { return self.forget_words(program, call, state) };
         let copy = self.with_contents(copy, &state);
         state.status = Status::Success;
-        let makes_parents = name == "install" && has_option(call, 'D');
+        let makes_parents = program == "install" && has_option(call, 'D');
         if let (true, Path::Known(target)) = (makes_parents, absolute(&copy.target, &state)) {
             self.make_parents(&target, &mut state);
         }
@@ -51,7 +51,7 @@ impl Interpreter<'_> {
         state
     }
 
-    /// `cp -r FOLDER/. TARGET` copies what the folder holds: of one that an object mounts that is known.
+    /// Rewrites `cp -r FOLDER/. TARGET` as a copy of each file in `FOLDER`, if `FOLDER` is a mount with known files.
     fn with_contents(&self, copy: Copy, state: &State) -> Copy {
         let [source] = copy.sources.as_slice() else { return copy };
         let folder = source.known().and_then(|source| source.strip_suffix("/.")).filter(|_| copy.keeps_links);
@@ -63,12 +63,12 @@ impl Interpreter<'_> {
             return copy;
         }
         let sources = names.iter().map(|name| Text::from(format!("{folder}/{name}"))).collect();
-        // The links lead to files that are copied with them.
+        // The symbolic links in the mount stay valid, because the files that they point to are copied too.
         Copy { sources, into_folder: true, keeps_links: false, ..copy }
     }
 
-    /// What is at the target of several files, which has to be a folder; nothing for one file. A folder that is not seen is
-    /// taken to be there for a copy: a server that starts from it could not start else.
+    /// Looks up the target of a copy that requires a folder (several sources, or `-t`); `None` for any other copy. The
+    /// caller assumes that an unknown folder exists, because a server that reads the copies could not start otherwise.
     fn folder_of(&self, copy: &Copy, state: &State) -> Option<AtPath> {
         if copy.sources.len() < 2 && !copy.into_folder {
             return None;
@@ -79,11 +79,11 @@ impl Interpreter<'_> {
         }
     }
 
-    fn forget_known(&mut self, path: &str, why: &'static str, state: &mut State) {
-        self.forget_file(&Path::Known(path.to_owned()), &Needs::thing(why), state);
+    fn forget_known(&mut self, path: &str, reason: &'static str, state: &mut State) {
+        self.forget_file(&Path::Known(path.to_owned()), &Needs::thing(reason), state);
     }
 
-    /// A copy of which it is not known whether it goes to its target or into it.
+    /// Marks both possible destinations as unknown, for a copy whose target may be a file or a folder.
     fn forget_target(&mut self, source: &Text, copy: &Copy, state: &mut State) {
         state.status = Status::Unknown;
         let target = absolute(&copy.target, state);
@@ -97,7 +97,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Where a file goes: into a folder under its own name, or to the target.
+    /// Returns the path that `source` is copied to: the target, or a file in it if the target is a folder. Returns
+    /// `None` if the path is unknown.
     fn target_of(&self, source: &Text, copy: &Copy, state: &State) -> Option<String> {
         let Path::Known(target) = absolute(&copy.target, state) else { return None };
         let is_folder = copy.into_folder
@@ -126,23 +127,23 @@ impl Interpreter<'_> {
             state.files.unlink(target, self.world);
         }
         let is_itself = self.world.locate(&from) == self.world.locate(target);
-        let writes = state.files.can_write(target, self.world);
+        let is_writable = state.files.can_write(target, self.world);
         if is_itself && copy.is_move {
-            return Status::Unknown; // Busybox says nothing, others refuse it.
+            return Status::Unknown; // Busybox accepts this silently; other programs fail.
         }
-        if is_itself || writes == Some(false) {
+        if is_itself || is_writable == Some(false) {
             return Status::Failure;
         }
-        let seen = self.look(&from, state);
+        let source_entry = self.look(&from, state);
         if matches!(copy.if_there, IfThere::Kept | IfThere::Updated) && self.keep_existing(target, copy, state) {
             return Status::Success;
         }
-        match seen {
+        match source_entry {
             AtPath::File(_) if copy.keeps_links && self.world.is_link(&from) => {
                 self.forget_known(target, "a copy of a link without its file", state);
                 Status::Success
             }
-            // What is written to it from now on goes to where it is now.
+            // The file is open for writing, so later writes go to the moved file.
             AtPath::File(_) if copy.is_move && state.streams.is_written(&self.world.locate(&from)) => {
                 self.forget_known(target, "a move while it is written", state);
                 self.forget_known(&from, "a move while it is written", state);
@@ -150,7 +151,7 @@ impl Interpreter<'_> {
             }
             AtPath::File(content) => {
                 self.write(target, content, state);
-                if writes.is_none() {
+                if is_writable.is_none() {
                     return Status::Unknown;
                 }
                 if copy.is_move {
@@ -162,7 +163,7 @@ impl Interpreter<'_> {
             AtPath::Folder => {
                 state.files.forget_below(target, &Needs::thing("a copy of a folder"), self.world);
                 self.note_any();
-                // It fails without `-r`, and so does a move into itself.
+                // Copying a folder fails without `-r`, and so does moving a folder into itself.
                 Status::Unknown
             }
             AtPath::Unknown(needs) => {
@@ -176,7 +177,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Copies or moves a file whose path is not known.
+    /// Copies or moves a file whose path is unknown.
     fn copy_unknown(&mut self, source: &Text, target: &str, copy: &Copy, state: &mut State) {
         self.forget_known(target, "a copy of a file that is not known", state);
         if copy.is_move {
@@ -184,7 +185,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// `cp -n` and `cp -u`: whether something is or may be at the target, which then stays or is unknown.
+    /// Handles `cp -n` and `cp -u`. Returns true if the target exists or may exist; the target then stays unchanged or
+    /// becomes unknown.
     fn keep_existing(&mut self, target: &str, copy: &Copy, state: &mut State) -> bool {
         self.note_made(target);
         match state.files.look(target, self.world) {
@@ -197,7 +199,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// A link shows what its target has; of those to files that can be written nothing is known.
+    /// Runs `ln`. A symbolic link to a read-only mounted file gets that file's content. A link to a writable file makes
+    /// all writable files unknown, unless the link may be assumed to be a copy.
     pub(super) fn run_link(&mut self, call: &Call, mut state: State) -> State {
         let words: Vec<&Text> = call.arguments().iter().filter(|word| !word.known_start().starts_with('-')).collect();
         if let [source, target] = words.as_slice()
@@ -225,18 +228,18 @@ impl Interpreter<'_> {
             }
             self.note_written(&to);
             state.files.unlink(&to, self.world);
-            let writes = state.files.can_write(&to, self.world);
+            let is_writable = state.files.can_write(&to, self.world);
             state.files.link(&to, content, self.world);
-            return State { status: Status::of(writes), ..state };
+            return State { status: Status::of(is_writable), ..state };
         }
         self.note_operands("", call, &state);
-        // A file with two names: what is written to one changes the other.
+        // A link gives a file two names, and a write to one name changes the other, so writable files become unknown.
         state.files.spoil_all(&Needs::thing("a link"));
         self.note_any();
         State { status: Status::Unknown, ..state }
     }
 
-    /// Writes a known file in the place of a symbolic link to it; `None` if the reading may not assume that.
+    /// Simulates `ln -s` by copying the known source file to the link's path; `None` if that cannot be assumed.
     fn link_as_copy(&mut self, call: &Call, source: &Text, target: &Text, state: &mut State) -> Option<Status> {
         if !has_option(call, 's') || !self.world.assumes_link_is_copy() {
             return None;
@@ -246,7 +249,7 @@ impl Interpreter<'_> {
         if !is_free || is_folder(&to) != Some(false) {
             return None;
         }
-        // A relative link starts in its own folder.
+        // A relative symbolic link is resolved from the folder that contains the link.
         let source = source.known()?;
         let folder = if source.starts_with('/') { "" } else { to.rsplit_once('/')?.0 };
         let Path::Known(from) = absolute(&Text::from(format!("{folder}/{source}")), state) else { return None };
@@ -258,7 +261,7 @@ impl Interpreter<'_> {
 
     pub(super) fn run_remove(&mut self, call: &Call, mut state: State) -> State {
         state.status = Status::Success;
-        let takes_folders = call.arguments().iter().any(may_take_folders);
+        let removes_folders = call.arguments().iter().any(may_take_folders);
         let is_forced = call.arguments().iter().any(is_forced);
         for word in call.arguments() {
             if word.known_start().starts_with('-') {
@@ -270,20 +273,20 @@ impl Interpreter<'_> {
                 state.status = Status::Unknown;
                 continue;
             };
-            let seen = state.files.look(path, self.world);
-            if !matches!(seen, AtPath::Missing) && self.world.is_writable(path) != Some(true) {
+            let entry = state.files.look(path, self.world);
+            if !matches!(entry, AtPath::Missing) && self.world.is_writable(path) != Some(true) {
                 state.status = Status::Unknown;
             }
-            if matches!(seen, AtPath::Folder) && !takes_folders {
+            if matches!(entry, AtPath::Folder) && !removes_folders {
                 state.status = Status::Failure;
                 continue;
             }
-            if matches!(seen, AtPath::Missing) {
+            if matches!(entry, AtPath::Missing) {
                 state.status = if is_forced { state.status } else { Status::Failure };
                 continue;
             }
-            if !matches!(seen, AtPath::File(_)) {
-                // Whether there is one, `-f` or not, decides how it ends.
+            if !matches!(entry, AtPath::File(_)) {
+                // The exit status depends on whether the path exists, with or without `-f`.
                 state.status = Status::Unknown;
                 state.files.forget_below(path, &Needs::thing("`rm`"), self.world);
                 self.note_any();
@@ -300,9 +303,9 @@ impl Interpreter<'_> {
                 state.status = Status::Unknown;
                 continue;
             };
-            let writes = state.files.can_write(&path, self.world);
-            if writes != Some(true) {
-                state.status = if writes.is_some() { Status::Failure } else { Status::Unknown };
+            let is_writable = state.files.can_write(&path, self.world);
+            if is_writable != Some(true) {
+                state.status = if is_writable.is_some() { Status::Failure } else { Status::Unknown };
             }
             self.note_made(&path);
             if matches!(state.files.look(&path, self.world), AtPath::Missing) {
@@ -314,14 +317,14 @@ impl Interpreter<'_> {
 
     pub(super) fn run_make_folder(&mut self, call: &Call, mut state: State) -> State {
         state.status = Status::Success;
-        let mut skips = false;
+        let mut is_option_value = false;
         let makes_parents = call.arguments().iter().any(|word| matches!(word.known(), Some("-p" | "--parents")));
         for word in call.arguments() {
-            if std::mem::take(&mut skips) {
+            if std::mem::take(&mut is_option_value) {
                 continue;
             }
             if word.known_start().starts_with('-') {
-                skips = matches!(word.known(), Some("-m" | "--mode"));
+                is_option_value = matches!(word.known(), Some("-m" | "--mode"));
                 if !matches!(word.known(), Some("-p" | "--parents")) {
                     state.status = Status::Unknown;
                 }
@@ -349,10 +352,10 @@ impl Interpreter<'_> {
         state
     }
 
-    /// Makes the folders above a path that may not be there.
+    /// Creates each parent folder of `path` that is missing or unknown.
     fn make_parents(&mut self, path: &str, state: &mut State) {
-        for (at, _) in path.match_indices('/').skip(1) {
-            let folder = path.get(..at).unwrap_or_default();
+        for (index, _) in path.match_indices('/').skip(1) {
+            let folder = path.get(..index).unwrap_or_default();
             if matches!(state.files.look(folder, self.world), AtPath::Missing | AtPath::Unknown(_)) {
                 state.files.make_folder(folder, self.world);
             }
@@ -360,19 +363,19 @@ impl Interpreter<'_> {
     }
 }
 
-/// Whether an option of `rm` has it go on where there is no file.
+/// Returns true if an argument of `rm` is `-f` or `--force`, which ignores missing files.
 fn is_forced(word: &Text) -> bool {
     word.known()
         .is_some_and(|word| word == "--force" || word.starts_with('-') && !word.starts_with("--") && word.contains('f'))
 }
 
-/// Whether an option of `rm` has it take folders.
+/// Returns true if an argument of `rm` may be an option that removes folders, such as `-r` or `-d`.
 fn may_take_folders(word: &Text) -> bool {
     let start = word.known_start();
     start.starts_with('-') && (word.known().is_none() || start.contains(['r', 'R', 'd']) && start != "--force")
 }
 
-/// Whether an option of a call holds this letter.
+/// Returns true if any option of the command contains `letter`.
 fn has_option(call: &Call, letter: char) -> bool {
     call.arguments().iter().map(Text::known_start).any(|start| start.starts_with('-') && start.contains(letter))
 }

@@ -8,13 +8,13 @@ use crate::shell::dialect::Dialect;
 use crate::shell::syntax::{Argument, AssignedValue, Assignment};
 use crate::shell::text::{Shape, Text};
 
-/// What a declaration gives its variables, by its program and the options read so far.
+/// The attributes that a command such as `export` or `local` gives its variables, from its name and its options so far.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent options of a command")]
 struct Attributes {
     is_local: bool,
     is_exported: bool,
-    /// `export -n` and `declare +x`
+    /// True after `export -n` or `declare +x`, which remove a variable from the environment.
     is_unexported: bool,
     is_read_only: bool,
 }
@@ -35,7 +35,7 @@ impl Attributes {
 impl Interpreter<'_> {
     pub(super) fn run_declare(&mut self, program: &str, arguments: &[Argument], mut state: State) -> Option<State> {
         if program == "local" && state.shadowed.is_empty() {
-            // Outside of functions it sets nothing; dash ends.
+            // Outside a function, `local` sets no variable, and dash exits.
             state.status = Status::Failure;
             if self.dialect == Dialect::Posix {
                 self.may_fail(&state);
@@ -84,14 +84,15 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Gives a declared variable its value: bash does not split it, dash does.
+    /// Assigns the value in a command such as `export NAME=value`. dash applies field splitting to the value; bash does
+    /// not.
     fn assign_argument(&mut self, assignment: &Assignment, state: &mut State) -> Option<()> {
         if self.dialect == Dialect::Posix
             && let AssignedValue::Word(word) = &assignment.value
         {
-            let mut aside = self.fork(state);
-            let fields = self.expand_words(std::slice::from_ref(word), &mut aside)?;
-            let text = self.expand_text(word, &mut aside)?;
+            let mut scratch_state = self.fork(state);
+            let fields = self.expand_words(std::slice::from_ref(word), &mut scratch_state)?;
+            let text = self.expand_text(word, &mut scratch_state)?;
             if is_split_alike(&fields, &text) {
                 return self.assign(assignment, state);
             }
@@ -110,7 +111,7 @@ impl Interpreter<'_> {
         if attributes.is_local {
             state.make_local(name);
             if value.is_none() {
-                // dash keeps the value from outside, bash has none.
+                // After `local NAME`, dash keeps the outer value, while bash leaves the variable unset.
                 let unset = if self.dialect == Dialect::Bash {
                     Value::Unset
                 } else {
@@ -138,9 +139,9 @@ impl Interpreter<'_> {
         }
     }
 
-    /// `export -n` and `declare +x`: programs no longer see a variable.
-    fn keep_from_programs(&self, word: &str, state: &mut State) {
-        let name = word.split_once('=').map_or(word, |(name, _)| name);
+    /// Removes a variable from the environment of child processes, as `export -n` and `declare +x` do.
+    fn keep_from_programs(&self, name_or_assignment: &str, state: &mut State) {
+        let name = name_or_assignment.split_once('=').map_or(name_or_assignment, |(name, _)| name);
         let value = state.value(name, self.world);
         state.set(name, value, self.world);
         if let Some(variable) = state.variables.get_mut(name) {
@@ -148,8 +149,8 @@ impl Interpreter<'_> {
         }
     }
 
-    fn mark_read_only(&self, word: &str, state: &mut State) {
-        let name = word.split_once('=').map_or(word, |(name, _)| name);
+    fn mark_read_only(&self, name_or_assignment: &str, state: &mut State) {
+        let name = name_or_assignment.split_once('=').map_or(name_or_assignment, |(name, _)| name);
         if !state.variables.contains_key(name) {
             let value = state.value(name, self.world);
             state.set(name, value, self.world);
@@ -159,8 +160,8 @@ impl Interpreter<'_> {
         }
     }
 
-    fn mark_exported(&self, name: &str, is_exported: bool, state: &mut State) {
-        if !is_exported {
+    fn mark_exported(&self, name: &str, should_export: bool, state: &mut State) {
+        if !should_export {
             return;
         }
         if !state.variables.contains_key(name) {
@@ -173,12 +174,13 @@ impl Interpreter<'_> {
     }
 }
 
-/// Whether an option changes what later assignments mean: a reference, an integer, a map, a case.
+/// Returns true if an option changes the meaning of later assignments: a name reference, an integer, an associative
+/// array or a case conversion.
 fn changes_values(program: &str, option: &str) -> bool {
     option.contains(['n', 'i', 'A', 'u', 'l']) && program != "export" && program != "readonly"
 }
 
-/// Whether a value is one word or none, split or not.
+/// Returns true if field splitting leaves a value as at most one word.
 fn is_split_alike(fields: &[Field], text: &Text) -> bool {
     matches!(fields, [] | [Field::One(_)]) || text.shape() <= Shape::Field
 }

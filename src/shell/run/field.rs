@@ -1,21 +1,21 @@
-//! What a word of a script comes to.
+//! The result of expanding and splitting a word of a script.
 
 use std::sync::Arc;
 
 use crate::shell::text::{Shape, Text, Unknown};
 
-/// Words that a command gets.
+/// One or more arguments of a command, after expansion and field splitting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Field {
     One(Text),
-    /// All of these words or none.
+    /// Words that are either all present or all absent.
     Maybe(Arc<[Text]>),
-    /// Any number of words, each like this.
+    /// Any number of words, each of which the `Unknown` describes.
     Any(Unknown),
 }
 
 impl Field {
-    /// What is certain of each of its words.
+    /// Returns the `Shape`, that is, the class of possible characters, that covers every word of the field.
     pub(super) fn shape(&self) -> Shape {
         match self {
             Self::One(text) => text.shape(),

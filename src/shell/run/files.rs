@@ -1,4 +1,4 @@
-//! The files of a container while its scripts run: what they wrote, over what was there before.
+//! The files of a container while its scripts run: the scripts' changes, layered over the initial files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,17 +7,17 @@ use super::shared::{ENTRY, differing};
 use super::world::{AtPath, World};
 use crate::needs::Needs;
 
-/// What scripts did to files. Paths are absolute and normal.
+/// The changes that scripts made to a container's files. Paths are absolute and normalised.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Files {
     changed: BTreeMap<String, Change>,
-    /// Why whatever can be written and is not in `changed` is unknown; nothing where it is as before.
+    /// The reason why every writable file that is not in `changed` is unknown; `None` if those files are unchanged.
     clobbered: Option<Needs>,
-    /// Locations that something else writes at the same time: they stay unknown whatever is written.
+    /// The files that a concurrent command writes. They stay unknown even after the script overwrites them.
     spoiled: BTreeSet<String>,
-    /// Why that holds for all that can be written.
+    /// The reason why all writable files stay unknown even after the script overwrites them.
     all_spoiled: Option<Needs>,
-    /// Locations of links to files that no command can change: nothing can be written through them.
+    /// The locations of symbolic links to read-only files. A write through such a link fails.
     links: BTreeSet<String>,
 }
 
@@ -36,7 +36,7 @@ impl Change {
 }
 
 impl Files {
-    /// What is at a path now.
+    /// Returns the file or folder that is currently at `path`.
     pub(crate) fn look(&self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get(&world.locate(path)) {
             Some(Change::Written(content)) => return AtPath::File(content.clone()),
@@ -54,7 +54,8 @@ impl Files {
         }
     }
 
-    /// What is at a path now, taken out to be changed and written again.
+    /// Returns the file or folder at `path`, moving out any written content. The caller edits the content and writes it
+    /// back.
     pub(crate) fn take(&mut self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get_mut(&world.locate(path)) {
             Some(Change::Written(content)) => AtPath::File(std::mem::take(content)),
@@ -62,12 +63,12 @@ impl Files {
         }
     }
 
-    /// Makes this the content of a file.
+    /// Replaces the content of the file at `path`.
     pub(crate) fn write(&mut self, path: &str, content: Content, world: &dyn World) {
         self.change(path, Change::Written(content), world);
     }
 
-    /// Makes a link to a file with this content, which no command can change.
+    /// Creates a symbolic link at `path` to a read-only file with the given content.
     pub(crate) fn link(&mut self, path: &str, content: Content, world: &dyn World) {
         let is_made = self.can_write(path, world) == Some(true);
         self.write(path, content, world);
@@ -76,14 +77,15 @@ impl Files {
         }
     }
 
-    /// A link gives way to what is put in its place.
+    /// Stops treating `path` as a symbolic link, because another file replaces the link.
     pub(crate) fn unlink(&mut self, path: &str, world: &dyn World) {
         if !self.links.is_empty() {
             self.links.remove(&world.locate(path));
         }
     }
 
-    /// Takes a file away, or a folder that scripts made. One that the container begins with may be a mount, and stay.
+    /// Removes a file, or a folder that a script created. A folder that existed at the container's start may be a
+    /// mount, which cannot be removed, so that folder becomes unknown.
     pub(crate) fn remove(&mut self, path: &str, world: &dyn World) {
         self.unlink(path, world);
         let change = match world.look(path) {
@@ -94,34 +96,34 @@ impl Files {
     }
 
     fn change(&mut self, path: &str, change: Change, world: &dyn World) {
-        let writes = self.can_write(path, world);
-        if writes == Some(false) {
+        let is_writable = self.can_write(path, world);
+        if is_writable == Some(false) {
             return;
         }
         let location = world.locate(path);
-        let spoiled: Option<Needs> = if self.spoiled.contains(&location) {
+        let unknown_reason: Option<Needs> = if self.spoiled.contains(&location) {
             Some(Needs::thing("a command that runs at the same time"))
-        } else if writes.is_none() {
+        } else if is_writable.is_none() {
             Some(Needs::answer("whether {} can be written").with(path))
         } else {
             self.all_spoiled.clone()
         };
-        self.changed.insert(location, spoiled.map_or(change, Change::Unknown));
+        self.changed.insert(location, unknown_reason.map_or(change, Change::Unknown));
     }
 
-    /// A file is not known from now on, whatever is written to it.
+    /// Marks a file as unknown from now on, even if the script overwrites it.
     pub(crate) fn spoil(&mut self, path: &str, needs: &Needs, world: &dyn World) {
         self.forget(path, needs, world);
         self.spoiled.insert(world.locate(path));
     }
 
-    /// Nothing that can be written is known from now on.
+    /// Marks all writable files as unknown from now on, even if the script overwrites them.
     pub(crate) fn spoil_all(&mut self, needs: &Needs) {
         self.forget_all(needs);
         self.all_spoiled = Some(needs.clone());
     }
 
-    /// Makes a folder where nothing is known to be.
+    /// Creates a folder at `path`, if the path is writable and no script has put anything there.
     pub(crate) fn make_folder(&mut self, path: &str, world: &dyn World) {
         let location = world.locate(path);
         let is_free = matches!(self.changed.get(&location), None | Some(Change::Removed));
@@ -130,7 +132,7 @@ impl Files {
         }
     }
 
-    /// Whether a file can be written: its folder has to be there, and be writable.
+    /// Returns `Some(true)` if `path` is writable and its parent folder exists; `None` if that is unknown.
     pub(crate) fn can_write(&self, path: &str, world: &dyn World) -> Option<bool> {
         if !self.links.is_empty() && self.links.contains(&world.locate(path)) {
             return Some(false);
@@ -141,24 +143,24 @@ impl Files {
         }
     }
 
-    /// Whether the folder that a path is in is there.
+    /// Returns `Some(true)` if the parent folder of `path` exists; `None` if that is unknown.
     pub(crate) fn has_folder(&self, path: &str, world: &dyn World) -> Option<bool> {
         let folder = path.rsplit_once('/').map_or("/", |(folder, _)| folder);
         if folder.is_empty() { Some(true) } else { self.is_folder(folder, world) }
     }
 
-    /// Whether a folder is there. Of one that nothing is known of that is taken for granted: a server could not read what was
-    /// written there else.
+    /// Returns `Some(true)` if `path` is a folder. An unknown path is assumed to be a folder, because a server could
+    /// not otherwise read the files that a script writes there.
     pub(crate) fn is_folder(&self, path: &str, world: &dyn World) -> Option<bool> {
         match self.look(path, world) {
             AtPath::Missing | AtPath::File(_) => Some(false),
-            // It was not there, and something may have made it.
+            // The path was missing at the container's start, but a command may have created it since.
             AtPath::Unknown(_) if matches!(world.look(path), AtPath::Missing) => None,
             AtPath::Folder | AtPath::Unknown(_) => Some(true),
         }
     }
 
-    /// A file is no longer known. A folder stays one.
+    /// Marks a writable file as unknown. A folder stays a folder.
     pub(crate) fn forget(&mut self, path: &str, needs: &Needs, world: &dyn World) {
         self.unlink(path, world);
         if world.is_writable(path) != Some(false) && !matches!(self.look(path, world), AtPath::Folder) {
@@ -166,44 +168,44 @@ impl Files {
         }
     }
 
-    /// Nothing that can be written is known any more. Folders stay.
+    /// Marks all writable files as unknown. Folders stay folders.
     pub(crate) fn forget_all(&mut self, needs: &Needs) {
         self.changed.retain(|_, change| matches!(change, Change::Folder));
         self.links.clear();
         self.clobbered = Some(needs.clone());
     }
 
-    /// Nothing below a folder is known any more.
+    /// Marks all files under `folder` as unknown.
     pub(crate) fn forget_below(&mut self, folder: &str, needs: &Needs, world: &dyn World) {
-        // The paths alone don't show what was there before: forget everything not known to be elsewhere.
+        // The folder's initial files are not listed, so every writable file without a change elsewhere becomes unknown.
         let below = format!("{}/", world.locate(folder).trim_end_matches('/'));
         self.changed.retain(|location, _| !location.starts_with(&below));
         self.clobbered = Some(needs.clone());
     }
 
-    /// What may have put anything at any path, a link too; nothing where all is known that was done.
+    /// Returns the cause of changes that may have put any file or link at any path; `None` if all changes are known.
     pub(crate) fn unknown_changes(&self) -> Option<&Needs> {
         self.all_spoiled.as_ref().or(self.clobbered.as_ref())
     }
 
-    /// Bytes that a copy of it takes. Texts are shared.
+    /// Returns the bytes that a clone of the recorded changes allocates. Clones share the text of the files.
     pub(crate) fn weight(&self) -> usize {
         let changed = self.changed.iter().map(|(path, change)| ENTRY + path.len() + change.weight());
         changed.sum::<usize>() + ENTRY * (self.spoiled.len() + self.links.len())
     }
 
-    /// Makes of these files what they are where one of two paths left them.
+    /// Joins these files with the files of another execution path, keeping only what is true on both paths.
     pub(crate) fn join(&mut self, other: &Self, world: &dyn World) {
         let mut joined = Vec::new();
         for path in differing(&self.changed, &other.changed) {
             let change = match (self.change_at(path, world), other.change_at(path, world)) {
-                (Some(one), Some(two)) => join_changes(path, (&one, &two), world),
+                (Some(first), Some(second)) => join_changes(path, (&first, &second), world),
                 _ => unknown(path),
             };
             joined.push((path.clone(), change));
         }
         self.changed.extend(joined);
-        // What is a link in one of them only can be written in the other.
+        // A path that is a read-only link on only one branch is writable on the other, so it becomes unknown.
         for location in self.links.symmetric_difference(&other.links) {
             self.changed.insert(location.clone(), unknown(location));
         }
@@ -213,7 +215,7 @@ impl Files {
         self.all_spoiled = self.all_spoiled.take().or_else(|| other.all_spoiled.clone());
     }
 
-    /// What is at a location, as a change; nothing where it is not known.
+    /// Returns the current state of a location as a `PathChange`; `None` if the state is unknown.
     fn change_at(&self, location: &str, world: &dyn World) -> Option<Change> {
         if let Some(change) = self.changed.get(location) {
             return Some(change.clone());
@@ -229,33 +231,34 @@ impl Files {
         }
     }
 
-    /// The locations of the files in volumes whose text scripts wrote.
+    /// Returns the locations of the files in volumes to which a script wrote content.
     pub(crate) fn written_in_volumes(&self) -> impl Iterator<Item = &str> {
         let in_volumes = self.changed.iter().filter(|(location, _)| !location.starts_with('/'));
         in_volumes.filter(|(_, change)| matches!(change, Change::Written(_))).map(|(location, _)| location.as_str())
     }
 
-    /// Returns true if no script has written, removed or hidden what is at a path.
+    /// Returns true if no script has written `path`, removed it or made it unknown.
     pub(crate) fn is_untouched(&self, path: &str, world: &dyn World) -> bool {
         !self.changed.contains_key(&world.locate(path))
     }
 
-    /// Takes over the files that `before` has in other volumes than these, which a container could not reach.
-    pub(crate) fn keep_others(&mut self, before: &Self, volumes: &[&str]) {
-        for (location, change) in &before.changed {
-            if location.split_once(':').is_some_and(|(volume, _)| !volumes.contains(&volume)) {
+    /// Copies from `earlier_files` the changes in the volumes that the container does not mount and so could not
+    /// modify.
+    pub(crate) fn keep_others(&mut self, earlier_files: &Self, mounted_volumes: &[&str]) {
+        for (location, change) in &earlier_files.changed {
+            if location.split_once(':').is_some_and(|(volume, _)| !mounted_volumes.contains(&volume)) {
                 self.changed.insert(location.clone(), change.clone());
             }
         }
     }
 
-    /// Takes it that nothing is at a path.
+    /// Records that no file or folder exists at `path`.
     pub(crate) fn lack(&mut self, path: &str, world: &dyn World) {
         self.changed.insert(world.locate(path), Change::Removed);
     }
 
-    /// Keeps what is in volumes, for later containers: their locations are not paths. What else is in
-    /// volumes is not known to them anyway.
+    /// Discards all changes except those in volumes, which later containers can see. The location of a file in a volume
+    /// does not start with `/`. The other files in volumes are unknown to later containers anyway.
     pub(crate) fn keep_volumes(&mut self) {
         for link in std::mem::take(&mut self.links) {
             self.changed.insert(link, Change::Unknown(Needs::answer("what a link leads to in another container")));
@@ -267,7 +270,7 @@ impl Files {
     }
 }
 
-/// The text at a location, which branches left differently.
+/// Returns the change that makes a file unknown because two branches left it different.
 fn unknown(location: &str) -> Change {
     let place = match location.split_once(':') {
         Some((volume, inner)) if !location.starts_with('/') => format!("{inner} in volume {volume}"),
@@ -276,24 +279,28 @@ fn unknown(location: &str) -> Change {
     Change::Unknown(Needs::branch("writes {}").with(place))
 }
 
-fn join_changes(path: &str, (one, two): (&Change, &Change), world: &dyn World) -> Change {
-    match (one, two) {
-        _ if one == two => one.clone(),
-        (Change::Written(one), Change::Written(two)) if !world.meter().keep(one.size() + two.size()) => unknown(path),
-        (Change::Written(one), Change::Written(two)) => {
-            join_contents(one, two, world).map_or_else(|| unknown(path), Change::Written)
+fn join_changes(path: &str, (first, second): (&Change, &Change), world: &dyn World) -> Change {
+    match (first, second) {
+        _ if first == second => first.clone(),
+        (Change::Written(first), Change::Written(second)) if !world.meter().keep(first.size() + second.size()) => {
+            unknown(path)
+        }
+        (Change::Written(first), Change::Written(second)) => {
+            join_contents(first, second, world).map_or_else(|| unknown(path), Change::Written)
         }
         (Change::Unknown(needs), _) | (_, Change::Unknown(needs)) => Change::Unknown(needs.clone()),
         _ => unknown(path),
     }
 }
 
-/// Joins two files by their lines. A password or address that could hold line breaks may be assumed to hold none.
-fn join_contents(one: &Content, two: &Content, world: &dyn World) -> Option<Content> {
-    if let Some(joined) = one.join(two) {
+/// Joins a file's contents from two branches line by line. If that fails, retries with the assumption that an unknown
+/// password or address contains no line break.
+fn join_contents(first: &Content, second: &Content, world: &dyn World) -> Option<Content> {
+    if let Some(joined) = first.join(second) {
         return Some(joined);
     }
-    world.meter().lend(one.size() + two.size()).then_some(())?;
-    let [one, two] = [one, two].map(|content| content.with_whole_lines(|start| world.assumes_one_line(start)));
-    one.join(&two)
+    world.meter().lend(first.size() + second.size()).then_some(())?;
+    let [first, second] =
+        [first, second].map(|content| content.with_whole_lines(|start| world.assumes_one_line(start)));
+    first.join(&second)
 }

@@ -1,6 +1,6 @@
-//! Runs a script over what is known: a branch whose condition is not known is run both ways, and the two are joined.
+//! Runs a script with partly unknown values. If a condition is unknown, both branches run and their states are joined.
 //!
-//! A path is a state; `None` is a path that has ended.
+//! Each execution path has a `ShellState`. An `Option<ShellState>` is `None` if the execution path has ended.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use crate::shell::dialect::Dialect;
 use crate::shell::parse::{Parsed, parse_within};
 use crate::shell::syntax::{Command, CommandKind, List};
 
-/// Work of a command whatever it does.
+/// The fixed work that every command charges to the budget.
 const WORK_OF_COMMAND: usize = 2000;
-/// Work of reading a byte of a script, beside that of the commands which it makes.
+/// The work charged to the budget for parsing one byte of a script, in addition to the size of the syntax tree.
 const WORK_OF_PARSING: usize = 10;
-/// Functions, scripts and substitutions inside each other.
+/// The maximum nesting depth of functions, scripts and substitutions.
 const MAX_DEPTH: usize = 40;
 
 /// Runs the scripts of one container.
@@ -29,45 +29,45 @@ pub(crate) struct Interpreter<'w> {
     pub(super) dialect: Dialect,
     pub(super) outcome: Outcome,
     pub(super) frames: Vec<Frame>,
-    /// How many of the outermost frames are shells of which each became the next: where one of them fails the container
-    /// does.
+    /// The number of outermost frames that are the container's main process: shells that replaced each other with
+    /// `exec`. If one of those shells fails, the container fails.
     pub(super) own: usize,
-    /// How many paths run side by side.
+    /// The current and the maximum number of separate execution paths.
     pub(super) paths: Paths,
-    /// How many conditions are being run: a command that fails in one ends no script.
+    /// The number of enclosing conditions, such as the test of an `if`. `set -e` ignores a failure inside a condition.
     pub(super) conditions: usize,
-    /// Whether shells differ on whether `set -e` counts here.
+    /// True if shells disagree on whether `set -e` applies to the current command.
     pub(super) unsure: bool,
-    /// How many jobs in the background are being run.
+    /// The number of background jobs that enclose the current command.
     pub(super) beside: usize,
-    /// Whether the tool that runs has read of an input that others read too.
+    /// True if the current program has read from a standard input that other commands share.
     pub(super) reads_input: bool,
-    /// Files that were read and written, for what runs at the same time.
+    /// The files that commands read and wrote, recorded to detect races between concurrent commands.
     pub(super) touched: Touched,
     /// The number of calls of `sleep` so far.
     pub(super) sleeps: usize,
     depth: usize,
-    /// How many functions were defined: their commands outlive the run of their script.
+    /// The number of function definitions so far. A function's body stays in memory after its script has ended.
     functions: usize,
 }
 
-/// Where a path can jump to.
+/// A construct that `return`, `break`, `continue` or `exit` jumps out of, with the joined state of those jumps.
 #[derive(Debug)]
 pub(super) enum Frame {
-    /// A function or a sourced script: `return` ends here.
+    /// A function or a sourced script, which `return` leaves.
     Function(Option<State>),
-    /// A loop: `break` and `continue` end here.
+    /// A loop, which is the target of `break` and `continue`.
     Loop { broken: Option<State>, continued: Option<State> },
-    /// A subshell: `exit` ends here.
+    /// A subshell, which `exit` leaves.
     Subshell(Option<State>),
 }
 
-/// The files that commands touched, by their paths.
+/// The paths of the files that commands read or wrote.
 #[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct Touched {
     pub(super) read: BTreeSet<String>,
     pub(crate) written: BTreeSet<String>,
-    /// Whether any file may have been written.
+    /// True if a command may have written to arbitrary files.
     pub(crate) any: bool,
 }
 
@@ -76,7 +76,7 @@ impl<'w> Interpreter<'w> {
         Self::with_paths(world, Paths::JOINED)
     }
 
-    /// One that keeps the paths apart into which a branch leads, as far as there is room.
+    /// Creates an interpreter that follows the branches of a script as separate execution paths, up to a limit.
     pub(crate) fn apart(world: &'w dyn World) -> Self {
         Self::with_paths(world, Paths::APART)
     }
@@ -100,7 +100,7 @@ impl<'w> Interpreter<'w> {
         }
     }
 
-    /// Runs the words of a container; the state in which they end, where they do.
+    /// Runs a container's command line. Returns the final state; `None` if the command never exits or always fails.
     pub(crate) fn run_container(&mut self, call: Call, state: State) -> Option<State> {
         self.run_subshell(state, |runner, state| {
             let end = runner.run_call(call, state)?;
@@ -108,7 +108,7 @@ impl<'w> Interpreter<'w> {
         })
     }
 
-    /// Runs the words of a hook, which runs beside the container: the files that it touches.
+    /// Runs a `postStart` hook, which is concurrent with the container, and returns the files that the hook touches.
     pub(crate) fn run_hook(&mut self, call: Call, state: State) -> Touched {
         let touched = self.run_aside(call, state);
         if touched.any || !self.outcome.hidden.is_empty() || !self.outcome.programs.is_empty() {
@@ -117,7 +117,7 @@ impl<'w> Interpreter<'w> {
         touched
     }
 
-    /// Runs something beside a server: the files that it writes, any or these.
+    /// Runs a command concurrently with a server, and returns the files that the command touches.
     pub(crate) fn run_aside(&mut self, call: Call, state: State) -> Touched {
         self.beside += 1;
         self.run_container(Call { is_exec: false, ..call }, state);
@@ -125,21 +125,25 @@ impl<'w> Interpreter<'w> {
         std::mem::take(&mut self.touched)
     }
 
-    /// What running it came to; `end` is the state in which it ended, where it did.
-    pub(crate) fn into_outcome(mut self, end: Option<State>) -> Outcome {
+    /// Returns the result of the run. `final_state` is `None` if the script never exits or always fails.
+    pub(crate) fn into_outcome(mut self, final_state: Option<State>) -> Outcome {
         if self.is_exhausted() {
             self.outcome.hide(Needs::Budget);
         }
-        self.outcome.files = end.map(|state| state.files);
+        self.outcome.files = final_state.map(|state| state.files);
         self.outcome
     }
 
-    /// Reads a text as a script and runs that, with memory for its commands from the budget.
-    pub(super) fn run_parsed<T>(&mut self, text: &str, run: impl FnOnce(&mut Self, Parsed) -> Option<T>) -> Option<T> {
+    /// Parses `script` and passes the syntax tree to `run`. The tree's memory is charged to the budget.
+    pub(super) fn run_parsed<T>(
+        &mut self,
+        script: &str,
+        run: impl FnOnce(&mut Self, Parsed) -> Option<T>,
+    ) -> Option<T> {
         let meter = self.world.meter();
-        self.outcome.names_server = self.outcome.names_server || mentions_server(text);
-        meter.work(WORK_OF_PARSING * text.len()).then_some(())?;
-        let parsed = parse_within(meter.room(), text, self.dialect);
+        self.outcome.names_server = self.outcome.names_server || mentions_server(script);
+        meter.work(WORK_OF_PARSING * script.len()).then_some(())?;
+        let parsed = parse_within(meter.room(), script, self.dialect);
         let (size, functions) = (parsed.size, self.functions);
         (meter.work(size) && meter.keep(size)).then_some(())?;
         let end = run(self, parsed);
@@ -149,7 +153,7 @@ impl<'w> Interpreter<'w> {
         end
     }
 
-    /// Runs something one level deeper; past the bound the path ends, and that is said.
+    /// Calls `run` one nesting level deeper. At the depth limit, records the reason and ends the execution path.
     pub(super) fn descend<T>(&mut self, run: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
             self.outcome.hide(
@@ -160,13 +164,13 @@ impl<'w> Interpreter<'w> {
             return None;
         }
         self.depth += 1;
-        let done = run(self);
+        let result = run(self);
         self.depth -= 1;
-        done
+        result
     }
 
-    /// Runs something in a subshell: of its state only files, output and the server live on. The result is the state at
-    /// its end.
+    /// Calls `run` in a subshell and returns the subshell's final state. Only the files, the output and a started
+    /// server outlive a subshell.
     pub(super) fn run_subshell(
         &mut self,
         state: State,
@@ -180,27 +184,29 @@ impl<'w> Interpreter<'w> {
         }
     }
 
-    /// The same for another process. One that a shell becomes, by `exec`, fails as that shell does.
+    /// Calls `run` in another process. If the process replaces the shell through `exec`, its failure is the shell's
+    /// failure.
     pub(super) fn run_process(
         &mut self,
         is_exec: bool,
         state: State,
         run: impl FnOnce(&mut Self, State) -> Option<State>,
     ) -> Option<State> {
-        let own = self.own;
-        self.own += usize::from(is_exec && self.frames.len() == own);
+        let outer_frames = self.own;
+        self.own += usize::from(is_exec && self.frames.len() == outer_frames);
         let end = self.run_subshell(state, run);
-        self.own = own;
+        self.own = outer_frames;
         end
     }
 
-    /// Takes what a subshell leaves behind.
-    pub(super) fn leave_subshell(state: &mut State, mut end: State) {
-        state.streams.share_input(&end.streams);
-        state.streams.captured = std::mem::take(&mut end.streams.captured);
-        state.files = end.files;
-        state.status = end.status;
-        state.has_server = end.has_server;
+    /// Copies the effects of a finished subshell to its parent: files, output, consumed input, exit status and a
+    /// running server.
+    pub(super) fn leave_subshell(parent: &mut State, mut subshell: State) {
+        parent.streams.share_input(&subshell.streams);
+        parent.streams.captured = std::mem::take(&mut subshell.streams.captured);
+        parent.files = subshell.files;
+        parent.status = subshell.status;
+        parent.has_server = subshell.has_server;
     }
 
     pub(super) fn run_command(&mut self, command: &Command, mut state: State) -> Option<State> {
@@ -214,7 +220,7 @@ impl<'w> Interpreter<'w> {
             return end.map(|end| self.mind_read_only(end));
         }
         if let CommandKind::Function { name, body, .. } = &command.kind {
-            // One that is defined a second time is what the later definition says, on the paths that pass here.
+            // A later definition of a function replaces the earlier one on this execution path.
             state.functions.insert(name.clone(), Some(Arc::clone(body)));
             self.functions += 1;
             state.status = Status::Success;
@@ -231,7 +237,8 @@ impl<'w> Interpreter<'w> {
         end.map(|end| self.mind_read_only(end))
     }
 
-    /// Says where a read-only variable was to be changed: what follows in which shell is not known.
+    /// Marks the run as incomplete if the script assigned to a read-only variable, because shells differ in how they
+    /// continue.
     pub(super) fn mind_read_only(&mut self, mut state: State) -> State {
         if std::mem::take(&mut state.is_refused) {
             self.outcome.hide(
@@ -266,7 +273,7 @@ impl<'w> Interpreter<'w> {
             }
             CommandKind::Condition(words) => self.run_condition(words, state),
             CommandKind::Arithmetic(word) if self.dialect == Dialect::Posix => {
-                // dash takes it for a subshell in a subshell.
+                // dash parses `((…))` as two nested subshells, so the command may fail.
                 self.run_or_fail(state, |runner, state| runner.run_arithmetic(word, state))
             }
             CommandKind::Arithmetic(word) => self.run_arithmetic(word, state),
@@ -283,7 +290,7 @@ impl<'w> Interpreter<'w> {
         }
     }
 
-    /// Runs a condition: a command that fails in it ends no script.
+    /// Runs a command list as a condition, in which `set -e` ignores failures.
     pub(super) fn run_test(&mut self, list: &List, state: State) -> Option<State> {
         self.conditions += 1;
         let end = self.run_list(list, state);
@@ -291,19 +298,19 @@ impl<'w> Interpreter<'w> {
         end
     }
 
-    /// Ends the shell, or the subshell, that runs.
+    /// Exits the current shell or subshell. Always returns `None`, because the execution path ends here.
     pub(super) fn exit(&mut self, state: State) -> Option<State> {
-        let at = self.frames.iter().rposition(|frame| matches!(frame, Frame::Subshell(_)));
-        if at.is_some_and(|at| at < self.own) && state.status == Status::Failure {
-            // What a container leaves behind counts where it succeeds.
+        let index = self.frames.iter().rposition(|frame| matches!(frame, Frame::Subshell(_)));
+        if index.is_some_and(|index| index < self.own) && state.status == Status::Failure {
+            // The state is discarded, because a container's files matter only if the container succeeds.
             return None;
         }
-        if let Some(at) = at
-            && let Some(Frame::Subshell(exited)) = self.frames.get_mut(at)
+        if let Some(index) = index
+            && let Some(Frame::Subshell(exited)) = self.frames.get_mut(index)
         {
             let before = exited.take();
             let joined = self.join(before, Some(state));
-            if let Some(Frame::Subshell(exited)) = self.frames.get_mut(at) {
+            if let Some(Frame::Subshell(exited)) = self.frames.get_mut(index) {
                 *exited = joined;
             }
         }

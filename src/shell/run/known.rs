@@ -1,4 +1,4 @@
-//! What commands of an image are known to do.
+//! Simulates the programs and shell functions of an image whose behaviour is known.
 
 use super::call::Call;
 use super::interpreter::Interpreter;
@@ -9,10 +9,10 @@ use crate::needs::Needs;
 use crate::shell::text::Text;
 
 impl Interpreter<'_> {
-    /// Does what a command of an image is known to do.
-    pub(super) fn run_known(&mut self, known: &Known, call: Call, mut state: State) -> Option<State> {
+    /// Simulates the known behaviour of a program or shell function that the image provides.
+    pub(super) fn run_known(&mut self, behaviour: &Known, call: Call, mut state: State) -> Option<State> {
         state.status = Status::Success;
-        match known {
+        match behaviour {
             Known::Nothing => {
                 self.print(2, &Text::any(Needs::answer("what a function logs")), &mut state);
                 Some(state)
@@ -36,8 +36,8 @@ impl Interpreter<'_> {
                 let inner = Call { words, is_program: true, ..call };
                 self.run_named(inner, state)
             }
-            Known::Evaluates(at) => {
-                let Some(text) = call.known(*at).map(str::to_owned) else {
+            Known::Evaluates(index) => {
+                let Some(text) = call.known(*index).map(str::to_owned) else {
                     self.print_unknown(&Needs::thing("a command"), &mut state);
                     return Some(State { status: Status::Unknown, ..state });
                 };

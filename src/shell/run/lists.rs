@@ -7,21 +7,21 @@ use super::streams::Stream;
 use crate::shell::syntax::{Connector, Item, List, Pipeline};
 
 impl Interpreter<'_> {
-    /// Runs commands one after the other; the state in which they end, where they do.
+    /// Runs commands in sequence. Returns the final state; `None` if no execution path reaches the end of the list.
     pub(crate) fn run_list(&mut self, list: &List, state: State) -> Option<State> {
         let ends = self.run_items(list, state);
         self.join_all(ends)
     }
 
-    /// The same, with the paths apart that are kept so.
+    /// Runs commands in sequence, and returns the final state of each separate execution path.
     pub(super) fn run_items(&mut self, items: &[Item], mut state: State) -> Vec<State> {
-        for (at, item) in items.iter().enumerate() {
-            let starts = self.outcome.starts.len();
+        for (index, item) in items.iter().enumerate() {
+            let first_new_start = self.outcome.starts.len();
             let ends_on_failure = state.options.ends_on_failure == Some(true) && self.conditions == 0;
             let mut ends = self.run_item(item, state);
-            let rest = items.get(at + 1..).unwrap_or_default();
+            let rest = items.get(index + 1..).unwrap_or_default();
             if !rest.is_empty() && !ends_on_failure {
-                self.mark_replaceable(starts);
+                self.mark_replaceable(first_new_start);
             }
             if ends.len() > 1 && !rest.is_empty() {
                 return self.run_apart(rest, ends);
@@ -38,9 +38,10 @@ impl Interpreter<'_> {
         vec![state]
     }
 
-    /// Of starts from this one on another may come behind: the shell goes on when the server ends at once.
-    fn mark_replaceable(&mut self, from: usize) {
-        for start in self.outcome.starts.iter_mut().skip(from) {
+    /// Records that the script continues when the servers from `first_start_index` onwards exit, so that it may start
+    /// another server.
+    fn mark_replaceable(&mut self, first_start_index: usize) {
+        for start in self.outcome.starts.iter_mut().skip(first_start_index) {
             if start.after == After::Ends {
                 start.after = After::GoesOn;
             }
@@ -49,10 +50,10 @@ impl Interpreter<'_> {
 
     fn run_item(&mut self, item: &Item, state: State) -> Vec<State> {
         if item.is_background {
-            let mut aside = self.fork(&state);
-            aside.streams.open.insert(0, Stream::Nowhere);
-            return vec![self.run_beside(aside, state, |runner, aside| {
-                let ends = runner.run_and_or(item, aside);
+            let mut job_state = self.fork(&state);
+            job_state.streams.open.insert(0, Stream::Nowhere);
+            return vec![self.run_beside(job_state, state, |runner, job_state| {
+                let ends = runner.run_and_or(item, job_state);
                 runner.join_all(ends)
             })];
         }
@@ -65,20 +66,20 @@ impl Interpreter<'_> {
 
     fn run_and_or(&mut self, item: &Item, state: State) -> Vec<State> {
         let mut states = Vec::from_iter(self.run_in_chain(&item.first, state, !item.rest.is_empty()));
-        for (at, (connector, pipeline)) in item.rest.iter().enumerate() {
+        for (index, (connector, pipeline)) in item.rest.iter().enumerate() {
             let wanted = if *connector == Connector::And { Status::Success } else { Status::Failure };
-            let goes_on = at + 1 < item.rest.len();
+            let has_successor = index + 1 < item.rest.len();
             let mut ends = Vec::new();
-            for here in states {
-                if here.status == wanted {
-                    ends.extend(self.run_in_chain(pipeline, here, goes_on));
-                } else if here.status == Status::Unknown {
-                    let mut skipped = self.fork(&here);
+            for path_state in states {
+                if path_state.status == wanted {
+                    ends.extend(self.run_in_chain(pipeline, path_state, has_successor));
+                } else if path_state.status == Status::Unknown {
+                    let mut skipped = self.fork(&path_state);
                     skipped.status = wanted.negated();
-                    ends.extend(self.run_in_chain(pipeline, here, goes_on));
+                    ends.extend(self.run_in_chain(pipeline, path_state, has_successor));
                     ends.push(skipped);
                 } else {
-                    ends.push(here);
+                    ends.push(path_state);
                 }
             }
             states = self.part(ends);
@@ -86,9 +87,9 @@ impl Interpreter<'_> {
         states
     }
 
-    /// Runs a pipeline of a list with `&&` and `||`: only in the last one a failure ends the script.
-    fn run_in_chain(&mut self, pipeline: &Pipeline, state: State, goes_on: bool) -> Option<State> {
-        let is_condition = goes_on || pipeline.is_negated;
+    /// Runs one pipeline of an `&&` or `||` list. `set -e` applies only to the last pipeline of the list.
+    fn run_in_chain(&mut self, pipeline: &Pipeline, state: State, has_successor: bool) -> Option<State> {
+        let is_condition = has_successor || pipeline.is_negated;
         self.conditions += usize::from(is_condition);
         let end = self.run_pipeline(pipeline, state);
         self.conditions -= usize::from(is_condition);
@@ -96,7 +97,7 @@ impl Interpreter<'_> {
         if pipeline.is_negated {
             end.status = end.status.negated();
         }
-        // What failed in a compound command has ended the shell there, or was let pass: `if a; then b && c; fi`.
+        // `set -e` was already applied inside a compound command, or did not apply, as in `if a; then b && c; fi`.
         if is_condition || pipeline.is_compound() { Some(end) } else { self.end_on_failure(end) }
     }
 
@@ -107,27 +108,28 @@ impl Interpreter<'_> {
         self.descend(|runner| runner.run_pipe(&pipeline.commands, state))
     }
 
-    /// Ends the shell where a command failed and `set -e` is on.
-    pub(super) fn end_on_failure(&mut self, end: State) -> Option<State> {
-        let is_on = end.options.ends_on_failure.filter(|is_on| !is_on || !self.unsure);
-        match end.status {
-            _ if self.conditions > 0 || is_on == Some(false) => Some(end),
-            Status::Success => Some(end),
-            Status::Failure if is_on == Some(true) => self.exit(end),
+    /// Exits the shell if the last command failed and `set -e` is on.
+    pub(super) fn end_on_failure(&mut self, state: State) -> Option<State> {
+        let errexit = state.options.ends_on_failure.filter(|errexit| !errexit || !self.unsure);
+        match state.status {
+            _ if self.conditions > 0 || errexit == Some(false) => Some(state),
+            Status::Success => Some(state),
+            Status::Failure if errexit == Some(true) => self.exit(state),
             status => {
-                self.may_fail(&end);
-                let status = if is_on == Some(true) { Status::Success } else { status };
-                Some(State { status, ..end })
+                self.may_fail(&state);
+                let status = if errexit == Some(true) { Status::Success } else { status };
+                Some(State { status, ..state })
             }
         }
     }
 
-    /// Whether a shell runs in another one, which goes on when it fails.
+    /// Returns true if the current shell is a child of another shell, which continues if the child fails.
     pub(super) fn is_inner_shell(&self) -> bool {
         self.frames.iter().filter(|frame| matches!(frame, Frame::Subshell(_))).count() > self.own
     }
 
-    /// Notes that the shell may end here, with a failure. Where that ends the container nothing comes of it.
+    /// Records that the shell may exit with a failure at this point. Has no effect if that exit would end the
+    /// container.
     pub(super) fn may_fail(&mut self, state: &State) {
         if self.is_inner_shell() {
             let failed = State { status: Status::Failure, ..self.fork(state) };

@@ -1,4 +1,4 @@
-//! What running a container's scripts comes to.
+//! The interpreter that runs a container's scripts to find the servers that they start and the files that they write.
 #![allow(clippy::option_option, reason = "the outer one is a path that has ended, the inner one what is known")]
 
 mod absent;

@@ -1,8 +1,8 @@
-//! Programs by their names.
+//! Classifies programs and files by their names.
 
 use crate::shell::text::{Shape, Text};
 
-/// Programs that change no file and start nothing, whatever their words.
+/// Programs that change no file and start no other program, whatever their arguments.
 pub(super) const HARMLESS: [&str; 39] = [
     "chmod",
     "chown",
@@ -45,12 +45,12 @@ pub(super) const HARMLESS: [&str; 39] = [
     "sha256sum",
 ];
 
-/// The last part of a path.
+/// Returns the last component of a path.
 pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-/// Whether a program of this name is a server or a Sentinel.
+/// Returns true if `name` is the program of a server or a Sentinel.
 pub(crate) fn is_server(name: &str) -> bool {
     matches!(
         name,
@@ -58,7 +58,7 @@ pub(crate) fn is_server(name: &str) -> bool {
     )
 }
 
-/// Whether a text speaks of a server.
+/// Returns true if `text` contains the program name of a server or a Sentinel.
 pub(crate) fn mentions_server(text: &str) -> bool {
     ["redis-server", "valkey-server", "keydb-server", "redis-sentinel", "valkey-sentinel", "keydb-sentinel"]
         .iter()
@@ -69,23 +69,23 @@ pub(super) fn is_harmless(name: &str) -> bool {
     HARMLESS.contains(&name)
 }
 
-/// Whether something that is not seen is a folder: configuration files end so, and were it a folder no server could read
-/// it.
+/// Returns `Some(false)` if an unknown path has a typical file extension such as `.conf`, and `None` otherwise. A
+/// server could not read such a path if it were a folder.
 pub(super) fn is_folder(path: &str) -> Option<bool> {
     let name = base_name(path);
-    let (before, end) = name.rsplit_once('.')?;
-    let is_file = matches!(end, "conf" | "acl" | "rdb" | "cfg" | "txt" | "sh" | "tmp" | "bak");
-    (is_file && !before.is_empty()).then_some(false)
+    let (stem, extension) = name.rsplit_once('.')?;
+    let is_file = matches!(extension, "conf" | "acl" | "rdb" | "cfg" | "txt" | "sh" | "tmp" | "bak");
+    (is_file && !stem.is_empty()).then_some(false)
 }
 
-/// What is certain of the one line that a command prints; nothing for one that may print more.
-pub(super) fn shape_of_line(name: &str, arguments: &[Text]) -> Option<Shape> {
+/// Returns the `Shape` of the output of a command that prints exactly one line; `None` if the command may print more.
+pub(super) fn shape_of_line(program: &str, arguments: &[Text]) -> Option<Shape> {
     let option = match arguments {
         [] => "",
         [option] => option.known()?,
         _ => return None,
     };
-    match (name, option) {
+    match (program, option) {
         ("hostname", "" | "-s") | ("nproc", "" | "--all") | ("whoami", "") | ("uname", "" | "-s" | "-m" | "-n") => {
             Some(Shape::Word)
         }

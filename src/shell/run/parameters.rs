@@ -1,4 +1,4 @@
-//! `$NAME` and `${…}`.
+//! Parameter expansion: `$NAME` and `${…}`.
 
 use super::arrays::{self, Element};
 use super::interpreter::Interpreter;
@@ -12,26 +12,26 @@ use crate::shell::text::{Shape, Text, Unknown};
 use crate::shell::tools::pattern::{self, Pattern};
 
 impl Parameter {
-    /// Whether it gives several words even in quotes.
+    /// Returns true if the parameter expands to several words even in quotes, like `"$@"` and `"${LIST[@]}"`.
     pub(super) fn is_list(&self) -> bool {
         self.name == "@" || self.index == Some(Index::Each)
     }
 }
 
-/// What a parameter stands for, before what its braces do.
+/// The value of a parameter before the operation in `${…}` is applied.
 enum Stored {
     One(Option<Text>),
-    /// Each is a word in quotes; `rest` says why others may follow.
+    /// A list of values, each of which is one word when quoted. `rest` describes unknown values that may follow.
     Many {
         list: Vec<Text>,
         rest: Option<Unknown>,
     },
-    /// Elements of which some may not be there.
+    /// The elements of an array, some of which exist on only one branch of the script.
     Elements(Vec<Element>),
 }
 
 impl Interpreter<'_> {
-    /// Adds what a parameter gives.
+    /// Expands a parameter and appends the result to `fragments`; `None` if the execution path ends.
     pub(super) fn parameter(
         &mut self,
         parameter: &Parameter,
@@ -41,7 +41,7 @@ impl Interpreter<'_> {
     ) -> Option<()> {
         let is_joined = parameter.name == "*" || parameter.index == Some(Index::Joined);
         if self.dialect == Dialect::Posix && parameter.is_of_bash() {
-            self.may_fail(state); // dash ends at a bad substitution.
+            self.may_fail(state); // dash exits with "Bad substitution".
         }
         let stored = self.stored(parameter, state)?;
         let value = match stored {
@@ -70,7 +70,7 @@ impl Interpreter<'_> {
         Some(())
     }
 
-    /// `set -u`: the shell ends at a variable that is not set. Nothing where that is certain.
+    /// Applies `set -u`, under which the shell exits on an unset variable. Returns `None` if the shell certainly exits.
     fn refuse_unset(&mut self, value: Option<&Text>, state: &State) -> Option<()> {
         if state.options.refuses_unset == Some(false) || is_given(value, false) == Some(true) {
             return Some(());
@@ -84,7 +84,7 @@ impl Interpreter<'_> {
         Some(())
     }
 
-    /// What a parameter stands for.
+    /// Returns the value of a parameter before the operation in `${…}` is applied; `None` if the execution path ends.
     fn stored(&mut self, parameter: &Parameter, state: &mut State) -> Option<Stored> {
         let name = parameter.name.as_str();
         if matches!(name, "@" | "*") {
@@ -103,7 +103,7 @@ impl Interpreter<'_> {
             (Value::Unset, _) => Stored::One(None),
             (Value::Text(text), None) => Stored::One(Some(text)),
             (Value::Text(text), Some(Index::Each | Index::Joined)) => match text.known() {
-                // A variable that is not set by the script may be there or not.
+                // Only a known value is certainly one element: a variable that the script did not set may be unset.
                 Some(_) => Stored::Many { list: vec![text], rest: None },
                 None => Stored::Many { list: Vec::new(), rest: Some(Unknown::new(Shape::Any, text.needs())) },
             },
@@ -129,16 +129,17 @@ impl Interpreter<'_> {
         Some(stored)
     }
 
-    /// An index of an array of this length; one below 0 counts from the end.
-    pub(super) fn index(&mut self, word: &Word, length: usize, state: &mut State) -> Option<Option<usize>> {
-        let text = self.expand_text(word, state)?;
+    /// Evaluates an array subscript; a negative subscript counts from the end. Returns `Some(None)` if the index is
+    /// unknown or lies before the start, and `None` if the execution path ends.
+    pub(super) fn index(&mut self, subscript: &Word, array_length: usize, state: &mut State) -> Option<Option<usize>> {
+        let text = self.expand_text(subscript, state)?;
         let Some(number) = self.evaluate(&text, state) else { return Some(None) };
-        let length = i64::try_from(length).unwrap_or(i64::MAX);
-        let number = if number < 0 { number + length } else { number };
+        let array_length = i64::try_from(array_length).unwrap_or(i64::MAX);
+        let number = if number < 0 { number + array_length } else { number };
         Some(usize::try_from(number).ok())
     }
 
-    /// What `"${LIST[@]}"` gives of elements of which some may not be there.
+    /// Expands `"${LIST[@]}"` for an array in which some elements are optional.
     fn elements(parameter: &Parameter, elements: Vec<Element>, is_joined: bool, fragments: &mut Vec<Fragment>) {
         if is_joined || parameter.operation != Operation::Value {
             fragments.push(Fragment::Any(Unknown::new(
@@ -147,8 +148,8 @@ impl Interpreter<'_> {
             )));
             return;
         }
-        for (at, element) in elements.into_iter().enumerate() {
-            if at > 0 {
+        for (index, element) in elements.into_iter().enumerate() {
+            if index > 0 {
                 fragments.push(Fragment::Break);
             }
             fragments.push(match element {
@@ -161,11 +162,11 @@ impl Interpreter<'_> {
     fn many(
         &mut self,
         parameter: &Parameter,
-        many: Many,
+        expansion: Many,
         state: &mut State,
         fragments: &mut Vec<Fragment>,
     ) -> Option<()> {
-        let Many { list, rest, is_quoted, is_joined } = many;
+        let Many { list, rest, is_quoted, is_joined } = expansion;
         let (list, rest) = match &parameter.operation {
             Operation::Value => (list, rest),
             Operation::Length => {
@@ -199,36 +200,37 @@ impl Interpreter<'_> {
             return Some(());
         }
         let has_words = !list.is_empty();
-        for (at, text) in list.into_iter().enumerate() {
-            if at > 0 {
+        for (index, text) in list.into_iter().enumerate() {
+            if index > 0 {
                 fragments.push(Fragment::Break);
             }
             fragments.push(fragment(text, is_quoted));
         }
         if let Some(rest) = rest {
-            // What else there is are words of their own.
+            // The unknown values that follow are separate words.
             fragments.extend(has_words.then_some(Fragment::Break));
             fragments.push(Fragment::Any(rest));
         }
         Some(())
     }
 
-    /// Values with blanks between them.
-    fn joined(&self, list: &[Text], rest: Option<&Unknown>) -> Option<Text> {
+    /// Joins values with spaces, as `"$*"` does; `None` if the budget is exhausted.
+    fn joined(&self, values: &[Text], unknown_tail: Option<&Unknown>) -> Option<Text> {
         let mut whole = Text::default();
-        for (at, text) in list.iter().enumerate() {
-            if at > 0 {
+        for (index, text) in values.iter().enumerate() {
+            if index > 0 {
                 whole.push_str(" ");
             }
             self.extend(&mut whole, text).then_some(())?;
         }
-        if let Some(unknown) = rest {
+        if let Some(unknown) = unknown_tail {
             whole.push(&Unknown::new(unknown.shape.max(Shape::Line), unknown.needs.clone()).into());
         }
         Some(whole)
     }
 
-    /// `${LIST[@]:offset:length}`.
+    /// Expands `${LIST[@]:offset:length}`. Returns `Some(None)` if a bound is unknown, and `None` if the execution path
+    /// ends.
     fn slice(
         &mut self,
         parameter: &Parameter,
@@ -254,19 +256,19 @@ impl Interpreter<'_> {
         Some(Some(whole.into_iter().skip(start).take(count).collect()))
     }
 
-    /// The pattern that a word is, with the work of matching it anywhere in a text.
-    pub(super) fn pattern_for(&mut self, text: &Text, word: &Word, state: &mut State) -> Option<Pattern> {
+    /// Expands `word` to a glob pattern, and charges the budget for matching the pattern anywhere in `subject`.
+    pub(super) fn pattern_for(&mut self, subject: &Text, word: &Word, state: &mut State) -> Option<Pattern> {
         let pattern = self.pattern(word, state)?;
-        let has_room = self.read_through([text]) && self.world.meter().work(pattern.work_on(text));
-        has_room.then_some(pattern)
+        let is_within_budget = self.read_through([subject]) && self.world.meter().work(pattern.work_on(subject));
+        is_within_budget.then_some(pattern)
     }
 
-    /// The pattern that a word is.
+    /// Expands `word` to a glob pattern.
     pub(super) fn pattern(&mut self, word: &Word, state: &mut State) -> Option<Pattern> {
         Some(Pattern::new(&self.pattern_fragments(word, state)?, self.dialect))
     }
 
-    /// A word that is neither split nor taken for names of files.
+    /// Expands `word` to the fragments of a glob pattern, without field splitting or pathname expansion.
     pub(super) fn pattern_fragments(&mut self, word: &Word, state: &mut State) -> Option<Vec<pattern::Fragment>> {
         let mut parts = Vec::new();
         for fragment in self.fragments(&word.parts, state)? {
@@ -283,20 +285,20 @@ impl Interpreter<'_> {
     }
 }
 
-/// Returns true if nobody sets a variable. Without a default the script may count on somebody outside the manifest, so that
-/// takes an assumption.
+/// Returns true if neither the script nor the container sets a variable. If the expansion has no default, the script
+/// may rely on a value from outside the manifest, so the variable counts as unset only by an assumption.
 fn is_unset(parameter: &Parameter, state: &State, world: &dyn World) -> bool {
     let name = parameter.name.as_str();
-    let is_of_container = !state.variables.contains_key(name) && state.hidden_variables.is_none();
-    is_of_container && ((has_default(&parameter.operation) && world.lacks_variable(name)) || world.assumes_unset(name))
+    let is_inherited = !state.variables.contains_key(name) && state.hidden_variables.is_none();
+    is_inherited && ((has_default(&parameter.operation) && world.lacks_variable(name)) || world.assumes_unset(name))
 }
 
-/// Whether braces say what holds where a variable is not set.
+/// Returns true if the operation in `${…}` defines the result for an unset variable, like `:-`, `:=` and `:+`.
 fn has_default(operation: &Operation) -> bool {
     matches!(operation, Operation::Default { .. } | Operation::Assign { .. } | Operation::Alternative { .. })
 }
 
-/// Several values, and how they are put into words.
+/// The values of `$@`, `$*` or an array, with the quoting that decides how they become words.
 struct Many {
     list: Vec<Text>,
     rest: Option<Unknown>,
@@ -308,7 +310,8 @@ pub(super) fn fragment(text: Text, is_quoted: bool) -> Fragment {
     if is_quoted { Fragment::Kept { text, is_quoted: true } } else { Fragment::Split(text) }
 }
 
-/// The value of a parameter that is not a variable; nothing for a variable.
+/// Returns the value of a special or positional parameter such as `$?` or `$1`. Returns `Some(None)` if the parameter
+/// is unset, and `None` if `name` is an ordinary variable.
 pub(super) fn special(name: &str, state: &State, dialect: Dialect) -> Option<Option<Text>> {
     let number = |needs: Needs| Some(Some(Unknown::new(Shape::Word, needs).into()));
     match name {
@@ -319,8 +322,8 @@ pub(super) fn special(name: &str, state: &State, dialect: Dialect) -> Option<Opt
         "?" | "$" | "PPID" => number(Needs::thing("a number")),
         "-" | "!" => Some(Some(Text::any(Needs::answer("what the shell knows of itself")))),
         _ if name.bytes().all(|byte| byte.is_ascii_digit()) => {
-            let at = name.parse::<usize>().ok()?.checked_sub(1)?;
-            Some(match (state.parameters.list.get(at), &state.parameters.rest) {
+            let index = name.parse::<usize>().ok()?.checked_sub(1)?;
+            Some(match (state.parameters.list.get(index), &state.parameters.rest) {
                 (Some(text), _) => Some(text.clone()),
                 (None, None) => None,
                 (None, Some(unknown)) => Some(Text::from(unknown.clone())),
@@ -330,7 +333,8 @@ pub(super) fn special(name: &str, state: &State, dialect: Dialect) -> Option<Opt
     }
 }
 
-/// The status that `$?` shows: bash counts the command substitutions before it, dash does not.
+/// Returns the status that `$?` expands to. Earlier command substitutions in the same command set `$?` in bash, but not
+/// in dash.
 pub(super) fn last_status(state: &State, dialect: Dialect) -> Status {
     match (state.substituted, dialect) {
         (Some(substituted), Dialect::Bash) => substituted,
@@ -339,25 +343,26 @@ pub(super) fn last_status(state: &State, dialect: Dialect) -> Status {
     }
 }
 
-/// Whether a value counts as given; nothing where that is not known.
-pub(super) fn is_given(value: Option<&Text>, with_colon: bool) -> Option<bool> {
+/// Returns `Some(true)` if a value is set, and also non-empty if `must_be_non_empty`; `None` if that is unknown.
+pub(super) fn is_given(value: Option<&Text>, must_be_non_empty: bool) -> Option<bool> {
     let Some(text) = value else { return Some(false) };
     if text.known().is_some() {
-        return Some(!with_colon || !text.is_empty());
+        return Some(!must_be_non_empty || !text.is_empty());
     }
     text.is_filled().then_some(true)
 }
 
-/// An element; one behind others that may not be there is not known.
-pub(super) fn element_at(list: &[Element], index: Option<usize>, name: &str) -> Option<Text> {
-    let leading = arrays::leading(list);
+/// Returns an array element; `None` if it is unset. The value is unknown if `index` is `None` or an optional element
+/// precedes the index.
+pub(super) fn element_at(array: &[Element], index: Option<usize>, array_name: &str) -> Option<Text> {
+    let leading = arrays::leading(array);
     match index {
         Some(index) if index < leading.len() => leading.into_iter().nth(index),
-        Some(_) if leading.len() == list.len() => None,
-        _ => Some(Text::any(Needs::thing("an element of {}").with(name))),
+        Some(_) if leading.len() == array.len() => None,
+        _ => Some(Text::any(Needs::thing("an element of {}").with(array_name))),
     }
 }
 
-fn element_of(needs: Needs, name: &str, runner: &Interpreter) -> Text {
-    Text::from(Unknown::new(Shape::Any, needs)).within(runner.world.shape_of_variable(name))
+fn element_of(needs: Needs, array_name: &str, interpreter: &Interpreter) -> Text {
+    Text::from(Unknown::new(Shape::Any, needs)).within(interpreter.world.shape_of_variable(array_name))
 }

@@ -1,4 +1,4 @@
-//! The files that words name.
+//! Resolves the words of a command to absolute file paths.
 
 use std::borrow::Cow;
 
@@ -6,20 +6,20 @@ use super::state::State;
 use crate::needs::Needs;
 use crate::shell::text::Text;
 
-/// A path that certainly names one file.
+/// The absolute path that a word refers to, or the reason why the path is unknown.
 pub(super) enum Path {
     Known(String),
-    /// Any file may be meant.
+    /// The word may refer to any file.
     Unknown(Needs),
 }
 
-/// Bytes of a working directory that is followed: it is copied for each relative path.
+/// The maximum length of a working directory against which paths are resolved. Each relative path copies the directory.
 const MAX_DIRECTORY: usize = 1024;
 
-/// The absolute path that a word names.
-pub(super) fn absolute(text: &Text, state: &State) -> Path {
-    let Some(known) = text.known() else {
-        let needs = text.unknown().map_or(Needs::thing("its name"), |unknown| unknown.needs.clone());
+/// Resolves a word to an absolute path, using the shell's working directory.
+pub(super) fn absolute(word: &Text, state: &State) -> Path {
+    let Some(known) = word.known() else {
+        let needs = word.unknown().map_or(Needs::thing("its name"), |unknown| unknown.needs.clone());
         return Path::Unknown(Needs::thing("a file whose name is {}").with(needs));
     };
     match (&state.directory, known.starts_with('/')) {
@@ -31,7 +31,7 @@ pub(super) fn absolute(text: &Text, state: &State) -> Path {
     }
 }
 
-/// A path without doubled and trailing slashes, `.` and `..` parts.
+/// Returns an absolute path without repeated or trailing slashes, and without `.` and `..` components.
 pub(crate) fn normalise(path: &str) -> Cow<'_, str> {
     if is_normal(path) {
         return Cow::Borrowed(path);
@@ -47,9 +47,9 @@ pub(crate) fn normalise(path: &str) -> Cow<'_, str> {
     Cow::Owned(format!("/{}", parts.join("/")))
 }
 
-/// Whether a path is as [`normalise`] would have it; nearly all are.
+/// Returns true if [`normalise_path`] has nothing to change in `path`, which is the case for nearly all paths.
 fn is_normal(path: &str) -> bool {
     let bytes = path.as_bytes();
-    let slashed = bytes.windows(2).any(|two| matches!(two, b"//" | b"/."));
-    path == "/" || (bytes.first() == Some(&b'/') && bytes.last() != Some(&b'/') && !slashed)
+    let has_extra_slash_or_dot = bytes.windows(2).any(|pair| matches!(pair, b"//" | b"/."));
+    path == "/" || (bytes.first() == Some(&b'/') && bytes.last() != Some(&b'/') && !has_extra_slash_or_dot)
 }

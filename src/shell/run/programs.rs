@@ -1,4 +1,4 @@
-//! Programs: those that start another, shells, servers and clients, and what is not known.
+//! Runs external programs: wrappers such as `env`, shells, scripts, servers, clients and unknown programs.
 
 use super::call::Call;
 use super::interpreter::Interpreter;
@@ -25,7 +25,7 @@ impl Interpreter<'_> {
                 }
             };
         }
-        // Where nothing is behind it nothing would come up, and what it was meant to do is the better answer.
+        // A missing program after `exec` would stop the container, so in that case the program is assumed to exist.
         if !call.is_exec && self.lacks_program(base_name(name), &state) {
             return self.run_or_fail(state, |runner, state| runner.run_plain_program(name, call, state));
         }
@@ -50,10 +50,10 @@ impl Interpreter<'_> {
         }
     }
 
-    /// The command that another one starts.
-    fn run_behind(&mut self, call: &Call, behind: Behind, mut state: State) -> Option<State> {
-        let is_cleared = matches!(behind, Behind::Cleared { .. });
-        let (at, set) = match behind {
+    /// Runs the command that a wrapper such as `env` or `su` starts.
+    fn run_behind(&mut self, call: &Call, wrapped: Behind, mut state: State) -> Option<State> {
+        let is_cleared = matches!(wrapped, Behind::Cleared { .. });
+        let (at, set) = match wrapped {
             Behind::Command(at) => (at, Vec::new()),
             Behind::Variables { at, set } | Behind::Cleared { at, set } => (at, set),
             Behind::Script(at) => {
@@ -68,7 +68,7 @@ impl Interpreter<'_> {
         if inner.words.is_empty() && inner.rest.is_none() {
             return Some(self.end_unknown(&call.name(), state));
         }
-        // It is another process: what it does to variables and directories is its own.
+        // The wrapped command is another process, so its variables and working directory do not affect the shell.
         let mut process = self.fork(&state);
         if is_cleared {
             process.hide_values(&Needs::thing("{}").with(call.name()));
@@ -82,7 +82,8 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// A program of that name in a folder that the script or the manifest puts on the PATH.
+    /// Looks for a program in the folders that the script or the manifest puts on `PATH`. Returns `Some(Err(_))` if a
+    /// volume with unknown content may contain the program.
     fn find_on_path(&mut self, name: &str, state: &State) -> Option<Result<String, Needs>> {
         let Value::Text(path) = state.value("PATH", self.world) else { return None };
         let start = path.known_start().to_owned();
@@ -102,9 +103,9 @@ impl Interpreter<'_> {
         matches!(state.files.look(path, self.world), AtPath::File(_))
     }
 
-    /// A program that is named by its path.
-    fn run_path(&mut self, name: &str, call: Call, state: State) -> Option<State> {
-        match absolute(&Text::from(name), &state) {
+    /// Runs a program whose name contains a slash.
+    fn run_path(&mut self, program_path: &str, call: Call, state: State) -> Option<State> {
+        match absolute(&Text::from(program_path), &state) {
             Path::Known(path) if self.is_object_file(&path, &state) => self.run_file(&path, &call, state),
             Path::Known(path) => {
                 if matches!(state.files.look(&path, self.world), AtPath::Missing) {
@@ -123,8 +124,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// A script that is a file which is seen. One without leave to be run fails, and what is behind it runs; but where it
-    /// is the last thing that a container does, nothing would come up, and what it was meant to do is the better answer.
+    /// Runs a script file with known content. A file without execute permission may fail, and the calling script then
+    /// continues. After `exec` such a failure would stop the container, so the file is assumed to be executable.
     fn run_file(&mut self, path: &str, call: &Call, state: State) -> Option<State> {
         if call.is_exec || self.world.is_executable(path) {
             return self.run_executable(path, call, state);
@@ -158,16 +159,16 @@ impl Interpreter<'_> {
         end.map(|end| State { options, ..end })
     }
 
-    /// `sh -c …` and `sh FILE …`.
+    /// Runs `sh -c …`, `sh FILE …` or a shell that reads its script from standard input.
     fn run_shell(&mut self, program: &str, call: &Call, mut state: State) -> Option<State> {
         let before = self.dialect;
         self.dialect = if program == "bash" { Dialect::Bash } else { Dialect::Posix };
-        let mut at = 1;
+        let mut index = 1;
         let mut is_inline = false;
         let mut reads_input = false;
         let mut options = Options::default();
-        while let Some(word) = call.known(at).filter(|word| word.starts_with(['-', '+']) && word.len() > 1) {
-            at += 1;
+        while let Some(word) = call.known(index).filter(|word| word.starts_with(['-', '+']) && word.len() > 1) {
+            index += 1;
             if word == "--" {
                 break;
             }
@@ -183,33 +184,39 @@ impl Interpreter<'_> {
                 options.set_letter(letter, word.starts_with('-'));
             }
             if !is_long && word.ends_with('o') {
-                options.set(call.known(at).unwrap_or_default(), word.starts_with('-'));
-                at += 1;
+                options.set(call.known(index).unwrap_or_default(), word.starts_with('-'));
+                index += 1;
             }
         }
         let before_options = std::mem::replace(&mut state.options, options);
         let end = if reads_input && !is_inline {
-            self.run_input(call, at, state)
+            self.run_input(call, index, state)
         } else {
-            self.run_script_of_shell(call, at, is_inline, state)
+            self.run_script_of_shell(call, index, is_inline, state)
         };
         let end = end.map(|end| State { options: before_options, ..end });
         self.dialect = before;
         end
     }
 
-    fn run_script_of_shell(&mut self, call: &Call, at: usize, is_inline: bool, state: State) -> Option<State> {
-        let Some(first) = call.words.get(at) else {
-            if call.rest.is_some() || is_inline {
+    fn run_script_of_shell(
+        &mut self,
+        call: &Call,
+        script_index: usize,
+        is_inline_script: bool,
+        state: State,
+    ) -> Option<State> {
+        let Some(first) = call.words.get(script_index) else {
+            if call.rest.is_some() || is_inline_script {
                 return self.run_unknown_program(call, &Needs::thing("its script"), state);
             }
-            return self.run_input(call, at, state);
+            return self.run_input(call, script_index, state);
         };
         let Some(known) = first.known().map(str::to_owned) else {
             return self.run_unknown_program(call, &first.needs(), state);
         };
-        let list: Vec<Text> = call.words.iter().skip(at + 1).cloned().collect();
-        if is_inline {
+        let list: Vec<Text> = call.words.iter().skip(script_index + 1).cloned().collect();
+        if is_inline_script {
             let (zero, list) = match list.split_first() {
                 Some((zero, list)) => (zero.clone(), list.to_vec()),
                 None if call.rest.is_some() => (Text::any(Needs::thing("$0")), Vec::new()),
@@ -228,7 +235,7 @@ impl Interpreter<'_> {
             return self.run_unknown_program(call, &Needs::thing("the script {}").with(known), state);
         };
         if let Some(known) = self.world.known_command(&path, &parameters.list) {
-            let inner = call.behind(at);
+            let inner = call.behind(script_index);
             return self.run_known(&known, inner, state);
         }
         match self.look(&path, &state) {
@@ -251,9 +258,10 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Runs the script that a shell reads from its standard input; its words begin at this one.
-    fn run_input(&mut self, call: &Call, at: usize, state: State) -> Option<State> {
-        let list = call.words.get(at..).unwrap_or_default().to_vec();
+    /// Runs the script that a shell reads from its standard input. The positional parameters begin at
+    /// `first_argument_index`.
+    fn run_input(&mut self, call: &Call, first_argument_index: usize, state: State) -> Option<State> {
+        let list = call.words.get(first_argument_index..).unwrap_or_default().to_vec();
         let parameters = Parameters { list, rest: call.rest.clone(), ..Parameters::of_shell() };
         match self.input(&state).known().map(str::to_owned) {
             Some(text) => self.run_inner_shell(&text, parameters, call.is_exec, state),
@@ -261,7 +269,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Notes a script that is an object's and is not seen.
+    /// Records that a script is mounted from an object such as a ConfigMap, but that its content is unknown.
     pub(super) fn note_unread(&mut self, path: &str, needs: &Needs) {
         if self.world.is_given(path) {
             self.outcome.has_script = true;
@@ -270,10 +278,10 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Runs a script in a shell of its own, which sees the exported variables alone.
+    /// Runs a script in a new shell process, which sees only the exported variables.
     fn run_inner_shell(
         &mut self,
-        text: &str,
+        script: &str,
         parameters: Parameters,
         is_exec: bool,
         mut state: State,
@@ -293,14 +301,14 @@ impl Interpreter<'_> {
         inner.shadowed.clear();
         inner.parameters = parameters;
         let conditions = std::mem::take(&mut self.conditions);
-        let end = self.run_process(is_exec, inner, |runner, inner| runner.run_script(text, inner));
+        let end = self.run_process(is_exec, inner, |runner, inner| runner.run_script(script, inner));
         self.conditions = conditions;
         Self::leave_subshell(&mut state, end?);
         Some(state)
     }
 
-    /// Runs a whole script.
-    fn run_script(&mut self, text: &str, state: State) -> Option<State> {
+    /// Parses and runs a whole script. The commands before a syntax error still run.
+    fn run_script(&mut self, script: &str, state: State) -> Option<State> {
         self.outcome.has_script = true;
         if self.dialect == Dialect::Bash {
             for name in ["BASH_ENV", "BASHOPTS", "SHELLOPTS"] {
@@ -310,7 +318,7 @@ impl Interpreter<'_> {
                 }
             }
         }
-        self.run_parsed(text, |runner, parsed| {
+        self.run_parsed(script, |runner, parsed| {
             if let Some(broken) = &parsed.broken {
                 runner.outcome.hide(
                     Needs::thing("a script without a syntax error ({})")
@@ -324,24 +332,24 @@ impl Interpreter<'_> {
             } else {
                 runner.run_list(&parsed.list, state)?
             };
-            // A shell that comes to a syntax error ends.
+            // A shell exits when it reaches a syntax error.
             if parsed.broken.is_some() { None } else { Some(end) }
         })
     }
 
-    /// A program of which nothing is known: it may change every file that it can write.
+    /// Simulates an unknown program, which may change every writable file.
     pub(super) fn run_unknown_program(&mut self, call: &Call, needs: &Needs, mut state: State) -> Option<State> {
         let name = call.known(0);
         self.outcome.searched.insert(ANY_FILE.to_owned());
         for word in &call.words {
             self.outcome.programs.extend(word.known().filter(|word| word.starts_with('/')).map(str::to_owned));
         }
-        let hands_on = call.words.iter().any(|word| word.known().is_some_and(mentions_server));
-        let is_last = call.is_exec;
-        if name.is_none() || hands_on || is_last {
+        let mentions_a_server = call.words.iter().any(|word| word.known().is_some_and(mentions_server));
+        let replaces_shell = call.is_exec;
+        if name.is_none() || mentions_a_server || replaces_shell {
             self.outcome.hide(name.map_or_else(|| needs.clone(), |name| Needs::answer("what {} starts").with(name)));
         }
-        if is_last {
+        if replaces_shell {
             return None;
         }
         let program = name.map_or_else(|| needs.clone(), |name| Needs::thing("{}").with(name));
@@ -355,24 +363,26 @@ impl Interpreter<'_> {
     }
 }
 
-/// Whether words that may not be there can be distinguished from those that are: of a server, and of what starts one.
-pub(super) fn takes_optional_words(name: &str) -> bool {
-    let base = base_name(name);
-    is_server(base) || name == "exec" || super::wrappers::is_wrapper(base)
+/// Returns true if the interpreter tracks the optional arguments of a program: a server, `exec` or a wrapper such as
+/// `env`.
+pub(super) fn takes_optional_words(program: &str) -> bool {
+    let base = base_name(program);
+    is_server(base) || program == "exec" || super::wrappers::is_wrapper(base)
 }
 
-/// Programs that are what their name says wherever they are installed.
-fn is_plain_program(base: &str) -> bool {
-    matches!(base, "sh" | "dash" | "ash" | "bash" | "redis-cli" | "valkey-cli" | "keydb-cli")
-        || super::wrappers::is_wrapper(base)
-        || HARMLESS.contains(&base)
-        || super::tools::is_tool(base)
+/// Returns true if the interpreter recognises a program by its file name, in whichever folder it is installed.
+fn is_plain_program(program_name: &str) -> bool {
+    matches!(program_name, "sh" | "dash" | "ash" | "bash" | "redis-cli" | "valkey-cli" | "keydb-cli")
+        || super::wrappers::is_wrapper(program_name)
+        || HARMLESS.contains(&program_name)
+        || super::tools::is_tool(program_name)
 }
 
-/// The shell that the first line of a script names, and its options; nothing for what is not a shell script.
-fn interpreter_of(text: &str) -> Option<(Dialect, Options)> {
+/// Returns the shell and options in a script's `#!` line; `None` if the line names another program or an unsupported
+/// option.
+fn interpreter_of(script: &str) -> Option<(Dialect, Options)> {
     let mut options = Options::default();
-    let Some(rest) = text.strip_prefix("#!") else { return Some((Dialect::Posix, options)) };
+    let Some(rest) = script.strip_prefix("#!") else { return Some((Dialect::Posix, options)) };
     let line = rest.lines().next().unwrap_or_default();
     let mut words = line.split_whitespace();
     let mut program = base_name(words.next().unwrap_or_default());
@@ -384,7 +394,7 @@ fn interpreter_of(text: &str) -> Option<(Dialect, Options)> {
         "sh" | "dash" | "ash" => Dialect::Posix,
         _ => return None,
     };
-    // The kernel hands on all that follows as one word.
+    // The kernel passes the rest of the `#!` line to the shell as a single argument.
     for letter in words.flat_map(|word| word.chars()) {
         match letter {
             '-' | 'x' | 'v' => {}

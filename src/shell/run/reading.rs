@@ -1,4 +1,4 @@
-//! `read`, and what else sets variables from what a script reads.
+//! `read`, `mapfile` and the other builtins that set variables from input.
 
 use super::arrays::Element;
 use super::call::Call;
@@ -10,17 +10,17 @@ use crate::shell::dialect::Dialect;
 use crate::shell::text::Text;
 use crate::shell::tools::read_fields::{all_fields, read_fields};
 
-/// The variables that a `read` names.
+/// The variable names and options of a `read` command.
 struct ReadOptions {
     names: Vec<String>,
-    /// `-r`: a backslash is one.
+    /// True with `-r`, which makes a backslash an ordinary character.
     is_raw: bool,
-    /// `-a` of bash: all fields go to one array.
+    /// True with bash's `-a`, which stores all fields in one array.
     is_array: bool,
 }
 
 impl ReadOptions {
-    /// Those of a `read` whose options are known.
+    /// Parses the arguments of `read`; `None` if an argument is unknown or unsupported.
     fn of(call: &Call) -> Option<Self> {
         let mut read = Self { names: Vec::new(), is_raw: false, is_array: false };
         for word in call.known_arguments()? {
@@ -33,14 +33,14 @@ impl ReadOptions {
                 None => read.names.push(word.to_owned()),
             }
         }
-        let is_alike = !read.names.is_empty() && (!read.is_array || read.names.len() == 1);
-        is_alike.then_some(read)
+        let is_supported = !read.names.is_empty() && (!read.is_array || read.names.len() == 1);
+        is_supported.then_some(read)
     }
 }
 
 impl Interpreter<'_> {
     pub(super) fn run_read(&mut self, call: &Call, mut state: State) -> State {
-        let reading = ReadOptions::of(call).filter(|reading| !reading.is_array || self.dialect == Dialect::Bash);
+        let options = ReadOptions::of(call).filter(|options| !options.is_array || self.dialect == Dialect::Bash);
         let ifs = match state.value("IFS", self.world) {
             Value::Text(ifs) => ifs.known().map(str::to_owned),
             Value::Unset => Some(" \t\n".to_owned()),
@@ -51,20 +51,20 @@ impl Interpreter<'_> {
             Stream::Nowhere => Some(Text::default()),
             _ => None,
         };
-        if let (Some(reading), Some(ifs), Some(input)) = (reading, ifs, input)
+        if let (Some(options), Some(ifs), Some(input)) = (options, ifs, input)
             && let Some((line, rest)) = input.split_first_line()
-            && (reading.is_raw || !line.contains('\\'))
+            && (options.is_raw || !line.contains('\\'))
         {
-            // Without a line break at its end a line is read, and `read` fails.
+            // If the input has no final line break, `read` still sets the variables, but fails.
             state.status = Status::of(Some(rest.is_some()));
             state.streams.open.insert(0, Stream::Input(rest.unwrap_or_default()));
-            if let (true, [name]) = (reading.is_array, reading.names.as_slice()) {
+            if let (true, [name]) = (options.is_array, options.names.as_slice()) {
                 let fields = all_fields(&line, &ifs).into_iter().map(|field| Element::One(Text::from(field)));
                 state.set(name, Value::Array(fields.collect()), self.world);
                 return state;
             }
-            let values = read_fields(&line, &ifs, reading.names.len());
-            for (name, value) in reading.names.iter().zip(values) {
+            let values = read_fields(&line, &ifs, options.names.len());
+            for (name, value) in options.names.iter().zip(values) {
                 state.set(name, Value::Text(Text::from(value)), self.world);
             }
             return state;
@@ -74,7 +74,7 @@ impl Interpreter<'_> {
         self.set_unknown_variables(call, state)
     }
 
-    /// `mapfile -t NAME` of bash: a line each.
+    /// Runs bash's `mapfile -t NAME`, which stores each input line as an array element.
     pub(super) fn run_mapfile(&mut self, call: &Call, mut state: State) -> State {
         let name = match call.known_arguments().as_deref() {
             Some(["-t", name]) if self.dialect == Dialect::Bash && !name.starts_with('-') => Some((*name).to_owned()),
@@ -88,7 +88,7 @@ impl Interpreter<'_> {
         State { status: Status::Success, ..state }
     }
 
-    /// The variables that a command names are unknown.
+    /// Marks as unknown the variables that a command such as `read` or `getopts` may set.
     pub(super) fn set_unknown_variables(&mut self, call: &Call, mut state: State) -> State {
         let name = call.name();
         let Some(words) = call.known_arguments() else {

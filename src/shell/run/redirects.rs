@@ -12,33 +12,33 @@ use crate::shell::dialect::Dialect;
 use crate::shell::syntax::{Command, CommandKind, Redirect, RedirectKind, Word};
 use crate::shell::text::{Piece, Shape, Text};
 
-/// What a redirection opens.
+/// The stream that a redirection opens, and the file descriptors that point to it.
 struct Opened {
     descriptors: Vec<u32>,
     stream: Stream,
-    /// Whether that succeeds: else the command is not run.
+    /// `Some(true)` if opening succeeds, and `None` if that is unknown. The command does not run if opening fails.
     succeeds: Option<bool>,
 }
 
-/// What was open before.
+/// The file descriptors as they were before a command's redirections.
 #[derive(Clone)]
 struct Before {
     streams: Vec<(u32, Option<Stream>)>,
-    /// How many files were held.
+    /// The number of files that the enclosing commands had open.
     held: usize,
 }
 
 impl Interpreter<'_> {
-    /// Runs a command with its redirections, which end with it. Where one fails the command is not run, and `refuse` says what
-    /// follows.
+    /// Calls `run` with the redirections applied, and restores the file descriptors afterwards. If a redirection fails,
+    /// `on_failure` is called in place of `run`.
     pub(super) fn run_redirected(
         &mut self,
         redirects: &[Redirect],
         mut state: State,
-        refuse: impl FnOnce(&mut Self, State) -> Option<State>,
+        on_failure: impl FnOnce(&mut Self, State) -> Option<State>,
         run: impl FnOnce(&mut Self, State) -> Option<State>,
     ) -> Option<State> {
-        let mut before = Before { streams: Vec::new(), held: state.streams.held.len() };
+        let mut saved = Before { streams: Vec::new(), held: state.streams.held.len() };
         let mut succeeds = Some(true);
         for redirect in redirects {
             let opened = self.open(redirect, &mut state)?;
@@ -46,7 +46,7 @@ impl Interpreter<'_> {
                 succeeds = opened.succeeds;
             }
             for descriptor in opened.descriptors {
-                before.streams.push((descriptor, state.streams.open.insert(descriptor, opened.stream.clone())));
+                saved.streams.push((descriptor, state.streams.open.insert(descriptor, opened.stream.clone())));
             }
             if succeeds == Some(false) {
                 break;
@@ -54,22 +54,22 @@ impl Interpreter<'_> {
         }
         let skipped = match succeeds {
             Some(true) => None,
-            Some(false) => return refuse(self, State { status: Status::Failure, ..close(state, before) }),
+            Some(false) => return on_failure(self, State { status: Status::Failure, ..close(state, saved) }),
             None => {
                 let skipped = self.fork(&state);
-                refuse(self, State { status: Status::Failure, ..close(skipped, before.clone()) })
+                on_failure(self, State { status: Status::Failure, ..close(skipped, saved.clone()) })
             }
         };
-        let end = run(self, state).map(|end| close(end, before));
+        let end = run(self, state).map(|end| close(end, saved));
         self.join(end, skipped)
     }
 
-    /// What follows a special builtin that could not open a file: `sh` ends.
+    /// Handles a failed redirection of a special builtin: `sh` exits, and bash continues.
     pub(super) fn end_refused(&mut self, state: State) -> Option<State> {
         if self.dialect == Dialect::Posix { self.exit(state) } else { Some(state) }
     }
 
-    /// What follows a compound command that could not open a file: busybox goes on, whatever `set -e` says.
+    /// Handles a failed redirection of a compound command, after which busybox continues even under `set -e`.
     pub(super) fn pass_refused(&mut self, mut state: State) -> Option<State> {
         if self.dialect == Dialect::Posix && state.options.ends_on_failure == Some(true) {
             state.options.ends_on_failure = None;
@@ -77,25 +77,25 @@ impl Interpreter<'_> {
         self.end_on_failure(state)
     }
 
-    /// Opens what redirections name for good, as `exec` does.
+    /// Applies redirections for the rest of the script, as `exec` without a command does.
     pub(super) fn keep_redirected(&mut self, redirects: &[Redirect], mut state: State) -> Option<State> {
-        let mut refused = None;
+        let mut failed_state = None;
         for redirect in redirects {
             let before = self.fork(&state);
             let opened = self.open(redirect, &mut state)?;
             if opened.succeeds != Some(true) {
                 let files = state.files.clone();
                 let end = self.end_refused(State { status: Status::Failure, files, ..before });
-                refused = self.join(refused, end);
+                failed_state = self.join(failed_state, end);
             }
             if opened.succeeds == Some(false) {
-                return refused;
+                return failed_state;
             }
             for descriptor in opened.descriptors {
                 state.streams.open.insert(descriptor, opened.stream.clone());
             }
         }
-        self.join(Some(state), refused)
+        self.join(Some(state), failed_state)
     }
 
     fn open(&mut self, redirect: &Redirect, state: &mut State) -> Option<Opened> {
@@ -125,8 +125,8 @@ impl Interpreter<'_> {
             | RedirectKind::WriteBoth(word)
             | RedirectKind::AppendBoth(word) => match self.expand_target(word, state)? {
                 Some(path) => {
-                    let is_new = matches!(redirect.kind, RedirectKind::Write(_) | RedirectKind::WriteBoth(_));
-                    if is_new && state.options.keeps_files != Some(false) && !self.is_missing(&path, state) {
+                    let truncates = matches!(redirect.kind, RedirectKind::Write(_) | RedirectKind::WriteBoth(_));
+                    if truncates && state.options.keeps_files != Some(false) && !self.is_missing(&path, state) {
                         self.forget_file(&path, &Needs::thing("`set -C`"), state);
                         return Some(Opened {
                             descriptors: vec![redirect.descriptor.unwrap_or(1)],
@@ -135,7 +135,7 @@ impl Interpreter<'_> {
                         });
                     }
                     let succeeds = self.opens_for_writing(&path, state);
-                    (1, self.open_output(path, is_new, state), succeeds)
+                    (1, self.open_output(path, truncates, state), succeeds)
                 }
                 None => (1, Stream::Nowhere, Some(false)),
             },
@@ -168,7 +168,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// An unseen file is assumed not to be a folder: otherwise a server could not read it.
+    /// Returns `Some(true)` if `path` can be opened for writing; `None` if that is unknown. An unknown file is assumed
+    /// not to be a folder, because a server could not read it otherwise.
     pub(super) fn opens_for_writing(&self, path: &Path, state: &State) -> Option<bool> {
         match path {
             Path::Known(path) if path.starts_with("/dev/") || path.starts_with("/proc/") => Some(true),
@@ -178,7 +179,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// The text of a here-document. Under `set -u` bash ends at a variable that is not set; dash goes on without the text.
+    /// Expands a here-document. On an unset variable under `set -u`, bash exits, while dash continues without the text.
     fn expand_here_document(&mut self, word: &Word, state: &mut State) -> Option<Text> {
         let text = self.expand_text(word, state);
         if state.options.refuses_unset == Some(false) || (text.is_none() && self.dialect == Dialect::Bash) {
@@ -188,7 +189,8 @@ impl Interpreter<'_> {
         Some(text.unwrap_or_else(|| Text::any(Needs::answer("which variables of a here-document are set"))))
     }
 
-    /// The file that a redirection names; nothing inside where bash finds several words, or none, and refuses them.
+    /// Returns the file that a redirection names. Returns `Some(None)` if bash rejects the target because it is not
+    /// exactly one word, and `None` if the execution path ends.
     fn expand_target(&mut self, word: &Word, state: &mut State) -> Option<Option<Path>> {
         if self.dialect == Dialect::Posix {
             let text = self.expand_text(word, state)?;
@@ -203,7 +205,7 @@ impl Interpreter<'_> {
         })
     }
 
-    /// What reading a file gives.
+    /// Opens a file for reading, and returns a stream with the file's content.
     fn open_input(&mut self, path: &Path, state: &mut State) -> Stream {
         match path {
             Path::Known(path) if path == "/dev/null" => Stream::Input(Text::default()),
@@ -220,15 +222,16 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Notes that bash opens a connection: what goes over it may change a server.
+    /// Records a redirection to bash's `/dev/tcp/…`, because commands on that connection may reconfigure a running
+    /// server.
     fn note_connection(&mut self, path: &Path, state: &State) {
         if matches!(path, Path::Known(path) if path.starts_with("/dev/tcp/")) && self.has_server(state) {
             self.change_server("/dev/tcp");
         }
     }
 
-    /// Opens a file to be written; a new one is empty at once.
-    pub(super) fn open_output(&mut self, path: Path, is_new: bool, state: &mut State) -> Stream {
+    /// Opens a file for writing. The file is emptied at once if `truncates` is true or the file is missing.
+    pub(super) fn open_output(&mut self, path: Path, truncates: bool, state: &mut State) -> Stream {
         const TWICE: Needs = Needs::thing("a file that is written through two descriptors");
         self.note_connection(&path, state);
         match path {
@@ -237,13 +240,13 @@ impl Interpreter<'_> {
                 Stream::Nowhere
             }
             Path::Known(path) => {
-                let is_held = self.is_held(&path, state);
+                let is_already_open = self.is_held(&path, state);
                 self.hold(&path, false, state);
-                if is_held {
+                if is_already_open {
                     self.forget_file(&Path::Known(path), &TWICE, state);
                     return Stream::Unknown(TWICE);
                 }
-                if is_new || matches!(state.files.look(&path, self.world), AtPath::Missing) {
+                if truncates || matches!(state.files.look(&path, self.world), AtPath::Missing) {
                     self.put(&path, Content::default(), state);
                 }
                 Stream::File(path)
@@ -256,14 +259,14 @@ impl Interpreter<'_> {
         }
     }
 
-    /// What is at a path now; it counts as read.
+    /// Returns the file or folder that is currently at `path`, and records the path as read.
     pub(super) fn look(&mut self, path: &str, state: &State) -> AtPath {
         self.note(path);
         self.touched.read.insert(path.to_owned());
         state.files.look(path, self.world)
     }
 
-    /// What a command reads from its standard input.
+    /// Returns the text on the current command's standard input.
     pub(super) fn input(&mut self, state: &State) -> Text {
         match state.streams.get(0) {
             Stream::Input(text) => {
@@ -281,13 +284,13 @@ fn is_set(piece: &Piece) -> bool {
     !matches!(piece, Piece::Unknown(unknown) if unknown.shape > Shape::Token)
 }
 
-/// `>&N` and `>&-`: the stream, and whether opening it succeeds.
+/// Handles `>&N` and `>&-`. Returns the stream and whether the redirection succeeds (`None` if unknown).
 fn duplicate(descriptor: &Text, state: &mut State) -> (Stream, Option<bool>) {
     match descriptor.known().map(str::parse::<u32>) {
         Some(Ok(from)) => {
             let stream = state.streams.get(from);
             if let Stream::Input(_) = stream {
-                // What is read through one of the two is gone for the other.
+                // Both descriptors share one read position, so the input that remains on the original is unknown.
                 state.streams.open.insert(from, Stream::Unknown(Needs::answer("what is left of a shared input")));
             }
             (stream, Some(true))
@@ -297,10 +300,10 @@ fn duplicate(descriptor: &Text, state: &mut State) -> (Stream, Option<bool>) {
     }
 }
 
-/// Puts descriptors back to what they were; what was read through others stays read.
-fn close(mut state: State, before: Before) -> State {
-    state.streams.held.truncate(before.held);
-    for (descriptor, stream) in before.streams.into_iter().rev() {
+/// Restores the descriptors that a command redirected. Input that was read through other descriptors stays consumed.
+fn close(mut state: State, saved: Before) -> State {
+    state.streams.held.truncate(saved.held);
+    for (descriptor, stream) in saved.streams.into_iter().rev() {
         match stream {
             Some(stream) => drop(state.streams.open.insert(descriptor, stream)),
             None => drop(state.streams.open.remove(&descriptor)),
@@ -310,8 +313,8 @@ fn close(mut state: State, before: Before) -> State {
 }
 
 impl Command {
-    /// Whether dash and busybox drop the redirections of a subshell because the group that holds nothing else has some too. bash
-    /// follows both.
+    /// Returns true for `{ (…) > A; } > B`, a redirected group around only a redirected subshell. dash and busybox drop
+    /// the subshell's redirections there, while bash applies both.
     pub(super) fn loses_redirects(&self) -> bool {
         !self.redirects.is_empty() && holds_redirected_subshell(&self.kind)
     }

@@ -1,7 +1,8 @@
-//! Which files a script looks into itself: these have to stay as they are, down to the text.
+//! Records the files whose text a script inspects. A fix must not change the text of those files.
 //!
-//! What is copied to where a server reads it may change with its source. Everything else that a command may read is noted: a
-//! password that `sed` takes out of redis.conf has to be there, and not behind an `include`.
+//! A file that is only copied to where a server reads it may change. Every other file that a command may read is
+//! recorded. For example, a password that `sed` extracts from redis.conf must stay in that file and not move behind an
+//! `include`.
 
 use super::call::Call;
 use super::clients::SENDERS;
@@ -11,29 +12,30 @@ use super::paths::{Path, absolute};
 use super::state::State;
 use super::world::AtPath;
 
-/// What stands for every file, where it is not known which are read.
+/// The path that stands for all files, when it is unknown which files a command reads.
 pub(crate) const ANY_FILE: &str = "/";
 
-/// Commands that copy files, or make, remove and hand them over: none makes something else of a text.
+/// Commands that copy, create or remove files, or change their permissions, without interpreting their text.
 const COPYING: [&str; 14] = [
     "cat", "chgrp", "chmod", "chown", "cp", "echo", "envsubst", "install", "mkdir", "mv", "printf", "rm", "tee",
     "touch",
 ];
 
 impl Interpreter<'_> {
-    /// What is at a path for a command that makes something of the text, which may be a copy of another file's.
+    /// Returns the file at `path` for a command that inspects its text. Records as inspected both `path` and the
+    /// mounted file that it was copied from.
     pub(super) fn search_file(&mut self, path: &str, state: &State) -> AtPath {
-        let seen = self.look(path, state);
+        let entry = self.look(path, state);
         self.outcome.searched.insert(path.to_owned());
-        if let AtPath::File(Content { origin: Some(origin), .. }) = &seen {
+        if let AtPath::File(Content { origin: Some(origin), .. }) = &entry {
             self.outcome.searched.insert(origin.to_string());
         }
-        seen
+        entry
     }
 
-    /// Notes what a command may look into: the files and folders that its words name.
-    pub(super) fn note_operands(&mut self, name: &str, call: &Call, state: &State) {
-        if COPYING.contains(&name) || SENDERS.contains(&name) {
+    /// Records the files and folders in a command's arguments as inspected, unless the program only copies data.
+    pub(super) fn note_operands(&mut self, program: &str, call: &Call, state: &State) {
+        if COPYING.contains(&program) || SENDERS.contains(&program) {
             return;
         }
         for word in call.arguments() {
@@ -48,7 +50,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Notes the paths in a text that other programs read: `--file=/etc/redis/redis.conf`, a command that runs later.
+    /// Records as inspected the absolute paths inside a text, such as `--file=/etc/redis/redis.conf` or a command that
+    /// runs later.
     pub(super) fn note_paths_in(&mut self, text: &str) {
         for path in text.split(ends_path).filter(|word| word.len() > 1 && word.starts_with('/')) {
             self.note(path);
@@ -57,6 +60,6 @@ impl Interpreter<'_> {
     }
 }
 
-fn ends_path(letter: char) -> bool {
-    letter.is_whitespace() || "'\"`=:;,|&<>()".contains(letter)
+fn ends_path(character: char) -> bool {
+    character.is_whitespace() || "'\"`=:;,|&<>()".contains(character)
 }

@@ -1,4 +1,4 @@
-//! `sed`, and what image libraries make of it.
+//! `sed`, and the shell functions in images that are built on `sed`.
 
 use super::call::Call;
 use super::content::Content;
@@ -16,7 +16,7 @@ impl Interpreter<'_> {
             return self.print_and_succeed(&password, state);
         }
         let Some(sed) = Some(call.arguments()).filter(|words| self.compile(words)).and_then(SedCall::read) else {
-            // Which of its words are files is not known.
+            // The arguments could not be parsed, so any of them may name a file that `sed` changes.
             return self.forget_words("sed", call, state);
         };
         if sed.may_write_others {
@@ -52,7 +52,8 @@ impl Interpreter<'_> {
         state
     }
 
-    /// Returns the output of `sed 's/[\/&]/\\&/g'` over a password: escaped, it is still one word.
+    /// Returns the output of `sed 's/[\/&]/\\&/g'` for an unknown password, which is still one word after escaping;
+    /// `None` for any other script or input.
     fn escape_password(&mut self, call: &Call, state: &State) -> Option<Text> {
         let words = call.known_arguments()?;
         let (["-e", script] | [script]) = words.as_slice() else { return None };
@@ -67,14 +68,14 @@ impl Interpreter<'_> {
         if !content.parts().iter().all(|part| self.search(call.arguments(), &part.text)) {
             return;
         }
-        state.files.unlink(path, self.world); // It puts a new file in the place of the old one.
+        state.files.unlink(path, self.world); // `sed -i` replaces the old file with a new one.
         let edited = match content.text() {
             Some(text) => Some(Content::from(program.apply_text(&text))),
             None if program.looks_at_single_lines() => Some(content.map_lines(|text| program.apply_text(text))),
             None => None,
         };
         match edited {
-            // What it leaves alone is still the file that it came from.
+            // If `sed` changed nothing, the original content is kept, with its record of the mounted source file.
             Some(edited) if content.text().is_some_and(|text| edited.text() == Some(text)) => {
                 self.write(path, content.clone(), state);
             }
@@ -103,19 +104,20 @@ impl Interpreter<'_> {
         }
     }
 
-    /// `replace_in_file FILE PATTERN WITH [POSIX]` of Bitnami's library: an extended pattern unless the last word is `false`.
+    /// Runs Bitnami's `replace_in_file FILE PATTERN WITH [POSIX]`. The pattern is an extended regex unless `POSIX` is
+    /// `false`.
     pub(super) fn replace_in_file(&mut self, call: &Call, mut state: State) -> State {
         let Some(file) = call.words.get(1) else { return state };
         let path = absolute(file, &state);
-        let (Path::Known(path), Some(pattern), Some(with)) = (&path, call.known(2), call.words.get(3)) else {
+        let (Path::Known(path), Some(pattern), Some(replacement)) = (&path, call.known(2), call.words.get(3)) else {
             self.forget_file(&path, &Needs::thing("replace_in_file"), &mut state);
             return state;
         };
         self.compile(call.arguments());
         let path = path.clone();
-        // The images have GNU's sed, where `\s` is a blank.
+        // Bitnami's images have GNU sed, in which `\s` matches whitespace.
         let pattern = pattern.replace("\\s", "[[:space:]]");
-        let program = Program::replacing(&pattern, with, call.known(4) != Some("false"));
+        let program = Program::replacing(&pattern, replacement, call.known(4) != Some("false"));
         match (self.look(&path, &state), program) {
             (AtPath::File(content), Some(program))
                 if program.looks_at_single_lines()

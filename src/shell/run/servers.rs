@@ -1,4 +1,4 @@
-//! Servers and Sentinels that are started.
+//! Records the servers and Sentinels that a script starts.
 
 use super::call::Call;
 use super::interpreter::{Frame, Interpreter};
@@ -8,7 +8,7 @@ use super::state::{State, Status};
 use super::world::AtPath;
 
 impl Interpreter<'_> {
-    /// A server or Sentinel is started. The shell goes on behind it only when it ends, or runs in the background.
+    /// Records the start of a server or Sentinel. The script continues only after the server exits or daemonizes.
     pub(super) fn start_server(&mut self, call: &Call, state: State) -> Option<State> {
         if call.known_arguments().is_some_and(|words| words.first().is_some_and(|option| ends_at_once(option))) {
             return Some(self.end_unknown("redis-server", state));
@@ -27,7 +27,7 @@ impl Interpreter<'_> {
         if state.has_server && !start.is_sentinel() && self.outcome.starts.iter().any(|other| !other.is_sentinel()) {
             self.outcome.hide(SEVERAL_SERVERS);
         }
-        // Each of them is compared, and its files are read later.
+        // The budget is charged because the start is compared with each earlier start, and its files are read later.
         self.world.meter().keep((1 + self.outcome.starts.len()) * state.files.weight()).then_some(())?;
         if !self.outcome.starts.contains(&start) {
             self.outcome.starts.push(start);
@@ -35,7 +35,7 @@ impl Interpreter<'_> {
         if detaches {
             return Some(State { has_server: true, status: Status::Success, ..state });
         }
-        // When it ends, or does not even start, the shell goes on. In a loop that is the same again.
+        // The script continues when the server exits or fails to start. A loop would only repeat the same start.
         let is_in_loop = self.frames.iter().any(|frame| matches!(frame, Frame::Loop { .. }));
         if call.is_exec || self.beside > 0 || is_in_loop {
             return None;
@@ -43,7 +43,7 @@ impl Interpreter<'_> {
         Some(State { status: Status::Unknown, ..state })
     }
 
-    /// What the script does after a server that it starts here.
+    /// Returns what the script does after it starts a server with this command.
     pub(super) fn after_server(&self, call: &Call) -> After {
         if self.beside > 0 {
             After::IsBeside
@@ -56,7 +56,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Whether the server puts itself into the background.
+    /// Returns true if the server's arguments or configuration file make it run as a daemon.
     pub(super) fn detaches(&self, call: &Call, state: &State) -> bool {
         let mut words = call.words.iter().map(|word| word.known().unwrap_or_default());
         if words.any(|word| word.trim_start_matches('-').to_ascii_lowercase().starts_with("daemonize")) {
@@ -70,8 +70,8 @@ impl Interpreter<'_> {
     }
 }
 
-fn sets_daemonize(text: &str) -> bool {
-    text.lines().any(|line| {
+fn sets_daemonize(config_text: &str) -> bool {
+    config_text.lines().any(|line| {
         let mut words = line.split_whitespace();
         words.next().is_some_and(|word| word.eq_ignore_ascii_case("daemonize"))
             && words.next().is_some_and(|word| word.eq_ignore_ascii_case("yes"))

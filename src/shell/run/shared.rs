@@ -1,13 +1,13 @@
-//! What two paths of a script have in common, until one of them changes it.
+//! Copy-on-write values, which the execution paths of a script share until one path changes them.
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-/// Bytes of an entry of a map beside its name.
+/// The estimated bytes of one map entry, not counting the text of its key.
 pub(super) const ENTRY: usize = 96;
 
-/// A value that is copied when it is changed and another path has it too.
+/// A value that execution paths share, and that is cloned when one path changes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Shared<T>(Arc<T>);
 
@@ -31,19 +31,19 @@ impl<T: Clone> DerefMut for Shared<T> {
     }
 }
 
-/// The names of which two maps do not say the same, in order.
+/// Returns, in order, the keys that only one of two maps has or whose values differ.
 pub(super) fn differing<'m, T: PartialEq>(
-    one: &'m BTreeMap<String, T>,
-    two: &'m BTreeMap<String, T>,
+    first: &'m BTreeMap<String, T>,
+    second: &'m BTreeMap<String, T>,
 ) -> Vec<&'m String> {
     let mut names = Vec::new();
-    let mut others = two.iter().peekable();
-    for (name, value) in one {
+    let mut others = second.iter().peekable();
+    for (name, value) in first {
         while let Some((other, _)) = others.next_if(|(other, _)| *other < name) {
             names.push(other);
         }
-        let is_alike = others.next_if(|(other, _)| *other == name).is_some_and(|(_, other)| other == value);
-        if !is_alike {
+        let is_equal = others.next_if(|(other, _)| *other == name).is_some_and(|(_, other)| other == value);
+        if !is_equal {
             names.push(name);
         }
     }
@@ -56,12 +56,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_what_only_one_map_says() {
+    fn lists_keys_that_are_missing_or_different() {
         let map = |entries: &[(&str, u8)]| entries.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect();
-        let (one, two) =
+        let (first, second) =
             (map(&[("b", 1), ("c", 1), ("e", 1), ("f", 1)]), map(&[("a", 1), ("c", 1), ("e", 2), ("g", 1)]));
-        assert_eq!(differing(&one, &two), ["a", "b", "e", "f", "g"]);
-        assert_eq!(differing(&two, &one), ["a", "b", "e", "f", "g"]);
-        assert!(differing(&one, &one).is_empty());
+        assert_eq!(differing(&first, &second), ["a", "b", "e", "f", "g"]);
+        assert_eq!(differing(&second, &first), ["a", "b", "e", "f", "g"]);
+        assert!(differing(&first, &first).is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! A simple command: its words, its variables, and which of functions, builtins and programs it is.
+//! Simple commands: expands their words, applies their assignments, and dispatches to a function, builtin or program.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ impl Interpreter<'_> {
         let call = Call::new(fields);
         let appends = self.dialect == Dialect::Posix && assignments.iter().any(|assignment| assignment.is_append);
         if appends && !call.words.is_empty() {
-            // For dash the assignment is the name of a command.
+            // dash does not support `NAME+=value`, and treats it as the name of a command.
             self.outcome.hide(
                 Needs::thing("a command without a `+=` before it")
                     .because("the start script has a `+=` before a command"),
@@ -47,7 +47,7 @@ impl Interpreter<'_> {
         let mut end = end?;
         for (name, variable) in before {
             if is_special {
-                // dash keeps it, bash puts it back.
+                // After a special builtin, dash keeps the assigned value, while bash restores the old one.
                 let needs = Needs::thing("the value of {}, which `sh` keeps or not").with(&name);
                 end.set(&name, Value::Text(Text::any(needs)), self.world);
                 continue;
@@ -60,8 +60,8 @@ impl Interpreter<'_> {
         Some(end)
     }
 
-    /// What a command substitution in an assignment reads is read before the redirections of the command by bash, and behind
-    /// them by dash.
+    /// Marks assigned values as unknown if they contain a command substitution and a redirection may write a file. bash
+    /// runs the substitution before the redirection, and dash runs it afterwards.
     fn hide_late_values(&self, command: &Command, assignments: &[Assignment], state: &mut State) {
         let is_late = self.dialect == Dialect::Posix && command.redirects.iter().any(opens_file);
         if !is_late || state.substituted.is_none() {
@@ -74,8 +74,8 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Assignments without a command last; so do the files that their redirections make. They end as the last command
-    /// substitution in them did.
+    /// Runs assignments without a command. The variables persist, as do the files that the redirections create. The
+    /// exit status is that of the last command substitution.
     fn run_assignments(&mut self, command: &Command, assignments: &[Assignment], mut state: State) -> Option<State> {
         for assignment in assignments {
             self.assign(assignment, &mut state)?;
@@ -90,14 +90,15 @@ impl Interpreter<'_> {
         state.substituted = None;
         if self.dialect == Dialect::Posix && !command.redirects.is_empty() && state.status != Status::Success {
             for assignment in assignments {
-                // Where the file can't be opened bash sets it, dash does not.
+                // If the redirection fails, bash sets the variable and dash does not.
                 state.set(&assignment.name, Value::Text(Text::any(Needs::variable(&assignment.name))), self.world);
             }
         }
         self.end_on_failure(state)
     }
 
-    /// Assignments before a command last as long as that; the variables as they were before.
+    /// Applies the assignments in `NAME=value command`. Returns the previous variables, to be restored after the
+    /// command.
     fn set_for_command(
         &mut self,
         assignments: &[Assignment],
@@ -115,7 +116,7 @@ impl Interpreter<'_> {
         Some(before)
     }
 
-    /// Gives a variable its value.
+    /// Runs one variable assignment; `None` if the execution path ends.
     pub(super) fn assign(&mut self, assignment: &Assignment, state: &mut State) -> Option<()> {
         let name = &assignment.name;
         let value = match &assignment.value {
@@ -147,52 +148,52 @@ impl Interpreter<'_> {
         is_append: bool,
         state: &mut State,
     ) -> Option<Value> {
-        let mut hidden: Option<Needs> = None;
+        let mut unknown_reason: Option<Needs> = None;
         let mut list = match (is_append, state.value(name, self.world)) {
             (false, _) | (true, Value::Unset) => Vec::new(),
             (true, Value::Array(list)) => list,
             (true, Value::Text(text)) if text.known().is_some() => vec![Element::One(text)],
             (true, Value::Text(_) | Value::AnyArray(_)) => {
-                hidden = Some(Needs::thing("the elements of {}").with(name));
+                unknown_reason = Some(Needs::thing("the elements of {}").with(name));
                 Vec::new()
             }
         };
         for (index, word) in elements {
             if index.is_some() {
-                hidden = Some(Needs::thing("the elements of {}").with(name));
+                unknown_reason = Some(Needs::thing("the elements of {}").with(name));
             }
-            // What its words run is run, whatever becomes of the elements.
+            // Each word is expanded even if the array is unknown, because command substitutions have side effects.
             for field in self.expand_words(std::slice::from_ref(word), state)? {
                 match field {
                     Field::One(text) => list.push(Element::One(text)),
                     Field::Maybe(texts) => list.push(Element::Maybe(texts)),
-                    Field::Any(unknown) => hidden = Some(unknown.needs),
+                    Field::Any(unknown) => unknown_reason = Some(unknown.needs),
                 }
             }
         }
-        Some(hidden.map_or(Value::Array(list), Value::AnyArray))
+        Some(unknown_reason.map_or(Value::Array(list), Value::AnyArray))
     }
 
-    /// A value with a text behind it, as `NAME+=` has it.
-    fn appended(&self, value: Value, text: &Text) -> Option<Value> {
+    /// Returns `value` with `suffix` appended, as `NAME+=suffix` does; `None` if the budget is exhausted.
+    fn appended(&self, value: Value, suffix: &Text) -> Option<Value> {
         Some(match value {
             Value::Text(mut before) => {
-                self.extend(&mut before, text).then_some(())?;
+                self.extend(&mut before, suffix).then_some(())?;
                 Value::Text(before)
             }
-            Value::Unset => Value::Text(text.clone()),
+            Value::Unset => Value::Text(suffix.clone()),
             Value::Array(mut list) => {
                 let Some(Element::One(first)) = list.first_mut() else {
                     return Some(Value::AnyArray(Needs::thing("the elements of an array")));
                 };
-                self.extend(first, text).then_some(())?;
+                self.extend(first, suffix).then_some(())?;
                 Value::Array(list)
             }
             value @ Value::AnyArray(_) => value,
         })
     }
 
-    /// An array with one element changed.
+    /// Returns the value of the array `name` after the assignment `name[index]=text`.
     fn with_element(&mut self, name: &str, index: &Word, text: Text, state: &mut State) -> Option<Value> {
         let mut list = match state.value(name, self.world) {
             Value::Array(list) => list,
@@ -202,27 +203,30 @@ impl Interpreter<'_> {
             }
         };
         match self.index(index, list.len(), state)? {
-            Some(at) if at < arrays::leading(&list).len() => {
-                if let Some(element) = list.get_mut(at) {
+            Some(position) if position < arrays::leading(&list).len() => {
+                if let Some(element) = list.get_mut(position) {
                     *element = Element::One(text);
                 }
             }
-            Some(at) if at == list.len() && arrays::certain(&list).is_some() => list.push(Element::One(text)),
+            Some(position) if position == list.len() && arrays::certain(&list).is_some() => {
+                list.push(Element::One(text))
+            }
             _ => return Some(Value::AnyArray(Needs::thing("the elements of {}").with(name))),
         }
         Some(Value::Array(list))
     }
 
-    /// Runs the command that another one names: `command command …` has as many levels as words.
+    /// Runs a command that another command invokes. The nesting is limited, because `command command …` adds a level
+    /// for each word.
     pub(super) fn run_named(&mut self, call: Call, state: State) -> Option<State> {
         self.descend(|runner| runner.run_call(call, state))
     }
 
-    /// Runs a command with its words.
+    /// Runs an expanded command as a function, a builtin or a program.
     pub(super) fn run_call(&mut self, call: Call, state: State) -> Option<State> {
         self.read_through(&call.words).then_some(())?;
         let Some(first) = call.words.first() else {
-            // Perhaps there is no command at all.
+            // All words are unknown, so there may be no command at all.
             let needs = call.rest.clone().map_or_else(|| Needs::thing("its name"), |rest| rest.needs);
             return self.run_unknown_program(&call, &needs, state);
         };
@@ -252,8 +256,8 @@ impl Interpreter<'_> {
         }
         match self.run_builtin(&name, call, state) {
             Ok(end) => end,
-            Err(back) => {
-                let (call, state) = *back;
+            Err(not_builtin) => {
+                let (call, state) = *not_builtin;
                 self.run_program(&name, call, state)
             }
         }
@@ -277,9 +281,9 @@ impl Interpreter<'_> {
         Some(end)
     }
 
-    /// Runs a text as a part of the script that runs: `eval`, a sourced file.
-    pub(super) fn run_text(&mut self, text: &str, state: State) -> Option<State> {
-        self.run_parsed(text, |runner, parsed| {
+    /// Parses and runs `script` in the current shell, as `eval` and `source` do.
+    pub(super) fn run_text(&mut self, script: &str, state: State) -> Option<State> {
+        self.run_parsed(script, |runner, parsed| {
             if let Some(broken) = parsed.broken {
                 runner.outcome.hide(
                     Needs::thing("a script without a syntax error ({})")
@@ -293,7 +297,7 @@ impl Interpreter<'_> {
     }
 }
 
-/// The builtins behind which POSIX keeps assignments.
+/// Returns true for a special builtin, after which a POSIX shell keeps the assignments that precede the command.
 fn is_special_builtin(name: &str) -> bool {
     matches!(
         name,
@@ -301,7 +305,7 @@ fn is_special_builtin(name: &str) -> bool {
     )
 }
 
-/// Whether a redirection may change a file.
+/// Returns true if a redirection may change a file.
 fn opens_file(redirect: &Redirect) -> bool {
     match &redirect.kind {
         RedirectKind::Here(_) | RedirectKind::HereString(_) | RedirectKind::Read(_) | RedirectKind::Duplicate(_) => {

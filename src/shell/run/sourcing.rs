@@ -1,4 +1,4 @@
-//! `eval` and `.`: a text that is run as a part of the script.
+//! `eval`, `.` and `source`, which run text in the current shell.
 
 use super::call::Call;
 use super::interpreter::Interpreter;
@@ -9,7 +9,7 @@ use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 
-/// The beginning of the variables that stand for the unknown words of an `eval`.
+/// The name prefix of the placeholder variables that stand for the unknown arguments of an `eval`.
 const WORD_VARIABLE: &str = "__word_of_eval_";
 
 impl Interpreter<'_> {
@@ -38,7 +38,8 @@ impl Interpreter<'_> {
         Some(state)
     }
 
-    /// Reads `eval NAME="\$PREFIX_$INDEX"`, which only assigns. The value has the shape of `PREFIX_0`.
+    /// Parses `eval NAME="\$PREFIX_$INDEX"`, which only assigns a variable. Returns `NAME` and the `Shape` of
+    /// `PREFIX_0`, which the assigned value is assumed to have.
     fn read_indexed_assignment(&self, call: &Call, state: &State) -> Option<(String, Shape)> {
         let ([text], None) = (call.arguments(), &call.rest) else { return None };
         let (start, index, end) = match text.pieces() {
@@ -65,18 +66,18 @@ impl Interpreter<'_> {
             return self.run_known(&known, call.clone(), state);
         }
         let path = match text.known() {
-            // A name without a slash is looked for on the PATH first.
+            // The shell searches `PATH` first for a name without a slash, so the file is unknown.
             Some(name) if !name.contains('/') => Path::Unknown(Needs::thing("the script {}").with(name)),
             _ => absolute(text, &state),
         };
-        let seen = match &path {
+        let entry = match &path {
             Path::Known(path) => self.look(path, &state),
             Path::Unknown(needs) => AtPath::Unknown(needs.clone()),
         };
-        if let (Path::Known(path), AtPath::Unknown(needs)) = (&path, &seen) {
+        if let (Path::Known(path), AtPath::Unknown(needs)) = (&path, &entry) {
             self.note_unread(path, needs);
         }
-        let content = match seen {
+        let content = match entry {
             AtPath::File(content) => content.text(),
             AtPath::Missing if self.dialect == Dialect::Posix => {
                 return self.exit(State { status: Status::Failure, ..state });
@@ -85,18 +86,18 @@ impl Interpreter<'_> {
             AtPath::Folder | AtPath::Unknown(_) => None,
         };
         let Some(script) = content.as_ref().and_then(Text::known) else {
-            let shown = text.known().unwrap_or("a script").to_owned();
-            self.forget_state(&mut state, &Needs::thing("the script {}, which is sourced").with(&shown));
-            self.outcome.programs.push(shown);
+            let script_name = text.known().unwrap_or("a script").to_owned();
+            self.forget_state(&mut state, &Needs::thing("the script {}, which is sourced").with(&script_name));
+            self.outcome.programs.push(script_name);
             return Some(state);
         };
         let before = state.parameters.clone();
-        let has_words = call.words.len() > 2 || call.rest.is_some();
-        if has_words && self.dialect == Dialect::Bash {
+        let has_arguments = call.words.len() > 2 || call.rest.is_some();
+        if has_arguments && self.dialect == Dialect::Bash {
             state.parameters.list = call.words.iter().skip(2).cloned().collect();
             state.parameters.rest.clone_from(&call.rest);
-        } else if has_words {
-            // dash keeps the words that the script itself was given.
+        } else if has_arguments {
+            // dash ignores the arguments of `.` and keeps the caller's positional parameters.
             state.parameters.list.clear();
             state.parameters.rest = Some(Unknown::new(Shape::Any, Needs::thing("the words of a sourced script")));
         }
@@ -104,15 +105,16 @@ impl Interpreter<'_> {
         let end = self.run_text(script, state);
         let Some(super::interpreter::Frame::Function(returned)) = self.frames.pop() else { return end };
         let mut end = self.join(end, returned)?;
-        if has_words {
+        if has_arguments {
             end.parameters = before;
         }
         Some(end)
     }
 }
 
-/// Writes the text of an `eval` with a variable for each unknown word, as in `eval redis-cli -p $PORT ping`. `None` unless it
-/// is one simple command, and those words hold no character that the shell would read again.
+/// Returns the script of an `eval`, such as `eval redis-cli -p $PORT ping`, with a placeholder variable for each
+/// unknown argument, and the placeholders' values. Returns `None` unless the script is one simple command whose unknown
+/// arguments contain no shell metacharacters.
 fn name_unknown_words(call: &Call) -> Option<(String, Vec<(String, Text)>)> {
     if call.rest.is_some() || call.known(1).is_none() {
         return None;

@@ -1,4 +1,4 @@
-//! Field splitting: what the pieces of a word after its expansions come to as words.
+//! Field splitting: turns the expanded fragments of a word into the arguments of a command.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use crate::shell::text::{Piece, Shape, Text, Unknown};
 use crate::shell::tools::pattern;
 use crate::shell::tools::split::split;
 
-/// What it takes to split words that are not known.
+/// The missing input that is reported when the result of splitting at `IFS` is unknown.
 const AT_IFS: Needs = Needs::answer("how the start script splits words at IFS");
 
-/// A piece of a word after its expansions.
+/// A piece of a word after expansion and before field splitting.
 #[derive(Debug, Clone)]
 pub(super) enum Fragment {
-    /// Characters that stay together.
+    /// Literal or quoted text, which field splitting leaves intact.
     Kept {
         text: Text,
-        /// Quoted ones are not a pattern, and make a word even when empty.
+        /// True if the text is quoted. Quoted text is not a glob pattern, and forms a word even when empty.
         is_quoted: bool,
     },
-    /// What an unquoted expansion gives.
+    /// The result of an unquoted expansion, which is split at `IFS`.
     Split(Text),
-    /// A word ends here and another begins.
+    /// The boundary between two words, such as between the elements of `"$@"`.
     Break,
-    /// All of these words or none.
+    /// Words that are either all present or all absent.
     Maybe(Arc<[Text]>),
-    /// Any number of words, each like this.
+    /// Any number of words, each of which the `Unknown` describes.
     Any(Unknown),
 }
 
 impl Fragment {
-    /// Whether it may hold blanks at which no word ends.
+    /// Returns true if the fragment may contain whitespace at which field splitting does not split.
     pub(super) fn may_keep_blanks(&self) -> bool {
         match self {
             Self::Kept { text, is_quoted } => *is_quoted && text.shape() > Shape::Field,
@@ -42,7 +42,7 @@ impl Fragment {
     }
 }
 
-/// Bytes that the words take which fragments come to.
+/// Estimates the bytes of memory that the words occupy after `fragments` are split at `ifs`.
 pub(super) fn weight_of_fields(fragments: &[Fragment], ifs: Option<&str>) -> usize {
     let ifs = ifs.unwrap_or_default();
     let mut weight = ENTRY * fragments.len();
@@ -58,7 +58,8 @@ pub(super) fn weight_of_fields(fragments: &[Fragment], ifs: Option<&str>) -> usi
     weight
 }
 
-/// The words that fragments come to, and whether each may be a pattern of path names.
+/// Splits fragments into fields, each with a flag that is true if the field may be a glob pattern. `ifs` is `None` if
+/// `$IFS` is unknown.
 pub(super) fn split_fields(fragments: &[Fragment], ifs: Option<&str>) -> Vec<(Field, bool)> {
     if let Some(fields) = ifs.and_then(|ifs| split_at_delimiters(fragments, ifs)) {
         return fields;
@@ -68,7 +69,7 @@ pub(super) fn split_fields(fragments: &[Fragment], ifs: Option<&str>) -> Vec<(Fi
         && unknown.shape == Shape::Field
         && !matches!(unknown.needs, Needs::Branch(_))
     {
-        // It is one word, unless it is empty. What branches of the script set may be a pattern of path names.
+        // The value is one word, or none if empty. A value set by a branch is excluded, as it may be a glob pattern.
         let word = Text::from(Unknown::new(Shape::Token, unknown.needs.clone()));
         return vec![(Field::Maybe(Arc::new([word])), false)];
     }
@@ -79,7 +80,8 @@ pub(super) fn split_fields(fragments: &[Fragment], ifs: Option<&str>) -> Vec<(Fi
     splitter.finish()
 }
 
-/// The same where IFS holds other characters than blanks; nothing where the shells differ, or not all is known.
+/// Splits fragments into fields when `IFS` has characters other than whitespace; `None` if shells disagree or a value
+/// is unknown.
 fn split_at_delimiters(fragments: &[Fragment], ifs: &str) -> Option<Vec<(Field, bool)>> {
     if ifs.chars().all(|letter| letter.is_ascii_whitespace()) {
         return None;
@@ -97,14 +99,14 @@ fn split_at_delimiters(fragments: &[Fragment], ifs: &str) -> Option<Vec<(Field, 
     Some(fields.into_iter().map(|field| (Field::One(field.text), field.may_be_pattern)).collect())
 }
 
-/// Puts fragments together to words.
+/// An accumulator that combines the fragments of an expanded word into fields.
 #[derive(Default)]
 struct Splitter {
     fields: Vec<(Field, bool)>,
     current: Option<Text>,
-    /// Whether the current word holds an unquoted pattern.
+    /// True if the current word contains an unquoted glob pattern.
     has_pattern: bool,
-    /// Whether what comes next belongs to any number of words that came before.
+    /// True if the next text belongs to the preceding unknown words, and so starts no new word.
     is_open: bool,
 }
 
@@ -176,11 +178,11 @@ impl Splitter {
                 Piece::Unknown(unknown) if unknown.shape == Shape::Token && is_default => {
                     self.push(&unknown.clone().into());
                 }
-                // Where the word is there already, it does not matter whether this adds to it.
+                // A word has already begun, so the number of words is the same even if this unknown piece is empty.
                 Piece::Unknown(unknown) if unknown.shape == Shape::Field && is_default && self.current.is_some() => {
                     self.push(&unknown.clone().into());
                 }
-                // Where blanks split, no word holds one.
+                // The default `IFS` splits at whitespace, so none of the resulting words contains whitespace.
                 Piece::Unknown(unknown) if is_default => {
                     self.add_any(Unknown::new(Shape::Field, unknown.needs.clone()));
                 }
@@ -190,9 +192,9 @@ impl Splitter {
         }
     }
 
-    fn split_known(&mut self, known: &str) {
-        for (at, part) in known.split([' ', '\t', '\n']).enumerate() {
-            if at > 0 {
+    fn split_known(&mut self, text: &str) {
+        for (index, part) in text.split([' ', '\t', '\n']).enumerate() {
+            if index > 0 {
                 self.flush();
                 self.is_open = false;
             }
@@ -209,11 +211,11 @@ impl Splitter {
     }
 }
 
-fn word_letter(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || "._:/-".contains(letter)
+fn word_letter(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "._:/-".contains(character)
 }
 
-/// Whether unquoted characters are a pattern of path names.
+/// Returns true if unquoted text is a glob pattern.
 fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?']) || text.find('[').is_some_and(|at| text.get(at..).is_some_and(|rest| rest.contains(']')))
 }

@@ -1,4 +1,4 @@
-//! A server that a script starts, and what of its starts could not be followed.
+//! The result of running a container's scripts: the servers that they start, and the code that could not be followed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,84 +8,85 @@ use super::shared::Shared;
 use crate::needs::Needs;
 use crate::shell::text::Text;
 
-/// What it takes to see the configuration of servers that run side by side in one container.
+/// The missing input that is reported when one container runs several servers at the same time.
 pub(crate) const SEVERAL_SERVERS: Needs =
     Needs::thing("which server is meant: the start script runs several side by side; give each its own container");
 
-/// A server or Sentinel that is started.
+/// The command line and environment with which a script starts a server or Sentinel.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Start {
-    /// The program and its words.
+    /// The program and its arguments.
     pub(crate) words: Vec<Text>,
-    /// Optional word groups (all or none), by the index of the word in `words` that they precede.
+    /// Groups of words that are either all present or all absent, each with the index in `words` that it precedes.
     pub(crate) optional: Vec<(usize, Arc<[Text]>)>,
-    /// Why any number of others may come behind those.
+    /// The reason why an unknown number of further arguments may follow `words`; `None` if none follow.
     pub(crate) rest: Option<Needs>,
-    /// Its files.
+    /// The container's files at the time when the server starts.
     pub(crate) files: Shared<Files>,
-    /// Its working directory, where it is known.
+    /// The server's working directory; `None` if unknown.
     pub(crate) directory: Option<String>,
-    /// What it can read from its standard input, where that is known.
+    /// The text on the server's standard input; `None` if unknown.
     pub(crate) input: Option<Text>,
-    /// What the script does after it.
+    /// The behaviour of the script after it starts this server.
     pub(crate) after: After,
-    /// Whether the image makes its command line.
+    /// True if the image's own start script builds the server's command line.
     pub(crate) is_of_image: bool,
 }
 
 impl Start {
-    /// Whether it is certain to be a Sentinel.
+    /// Returns true if the command line certainly starts a Sentinel.
     pub(super) fn is_sentinel(&self) -> bool {
         self.words.first().and_then(Text::known).is_some_and(|program| program.ends_with("-sentinel"))
             || self.words.iter().any(|word| word.known() == Some("--sentinel"))
     }
 }
 
-/// What a script does after it started a server.
+/// The behaviour of a script after it starts a server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) enum After {
-    /// Nothing: the server took the place of its shell.
+    /// The script does nothing more, because the server replaced the shell through `exec`.
     #[default]
     Nothing,
-    /// It waits for the server, and ends with it.
+    /// The script waits for the server and exits with it.
     Ends,
-    /// It goes on when the server ends, and may start another.
+    /// The script continues when the server exits, and may start another server.
     GoesOn,
-    /// It goes on at once: what it writes then, the server may find or not.
+    /// The script continues while the server runs, so the server may or may not see the script's later writes.
     IsBeside,
 }
 
-/// What running a container's scripts comes to.
+/// The result of running a container's scripts.
 #[derive(Debug, Clone, Default, Hash)]
 pub(crate) struct Outcome {
-    /// The starts, one of which happens.
+    /// The possible server starts, of which one happens.
     pub(crate) starts: Vec<Start>,
-    /// What may start a server and could not be followed.
+    /// The missing inputs for code that the interpreter could not follow and that may start a server.
     pub(crate) hidden: Vec<Needs>,
-    /// What it takes to see a script that is an object's.
+    /// The missing input for a script that is mounted from an object, such as a ConfigMap, that could not be read.
     pub(crate) unread: Option<Needs>,
-    /// What may change a running server's configuration.
+    /// The missing input for a command that may change a running server's configuration.
     pub(crate) changes: Option<Needs>,
-    /// Files that something else than a server was given to read: `grep requirepass /conf/redis.conf`.
+    /// The files that a program other than the server reads, as in `grep requirepass /conf/redis.conf`.
     pub(crate) searched: BTreeSet<String>,
-    /// Files and folders that a command makes if they are not there.
+    /// The files and folders that a command creates if they are missing.
     pub(crate) made: BTreeSet<String>,
-    /// Programs that were run and are not known.
+    /// The programs that were run and whose behaviour is unknown.
     pub(crate) programs: Vec<String>,
-    /// The last script that was to be run and is not there.
+    /// The path of the last script that a command tried to run and that does not exist.
     pub(crate) missing_script: Option<String>,
-    /// Whether a script was run.
+    /// True if any script was run.
     pub(crate) has_script: bool,
-    /// Whether a script speaks of a server.
+    /// True if a script contains the name of a server program.
     pub(crate) names_server: bool,
     /// The files that were run as scripts, in order.
     pub(crate) scripts: Vec<String>,
-    /// The files when the script ends, where it does.
+    /// The container's files when the script exits; `None` if the script never exits or always fails.
     pub(crate) files: Option<Shared<Files>>,
 }
 
 impl Outcome {
-    /// Adds what may start a server, once.
+    /// Records the missing input for code that could not be followed and may start a server. Keeps up to eight distinct
+    /// entries.
     pub(crate) fn hide(&mut self, needs: Needs) {
         if self.hidden.len() < 8 && !self.hidden.contains(&needs) {
             self.hidden.push(needs);

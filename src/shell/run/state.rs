@@ -1,4 +1,4 @@
-//! What is known of a running shell at one point of its script.
+//! The known state of a running shell at one point of its script.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::needs::Needs;
 use crate::shell::syntax::Command;
 use crate::shell::text::{Shape, Text, Unknown};
 
-/// How a command ended.
+/// The exit status of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Status {
     Success,
@@ -47,14 +47,14 @@ impl Status {
 pub(crate) enum Value {
     Unset,
     Text(Text),
-    /// An array of bash; nothing behind the last element is set.
+    /// A bash array, in which all indexes after the last element are unset.
     Array(Vec<Element>),
-    /// An array whose elements are not known.
+    /// An array whose elements are unknown.
     AnyArray(Needs),
 }
 
 impl Value {
-    /// Bytes that a copy of it takes. Texts are shared.
+    /// Returns the bytes that a clone of the value allocates. Clones share their text.
     pub(super) fn weight(&self) -> usize {
         match self {
             Self::Array(list) => size_of::<Element>() * list.len(),
@@ -66,14 +66,14 @@ impl Value {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Variable {
     pub(crate) value: Value,
-    /// Whether the programs that the shell runs see it.
+    /// True if the shell passes the variable to the programs that it runs.
     pub(crate) is_exported: bool,
-    /// `readonly`
+    /// True if the variable was declared `readonly`.
     pub(crate) is_read_only: bool,
 }
 
 impl Variable {
-    /// One that the programs of the shell see.
+    /// Creates a writable variable that the shell passes to the programs that it runs.
     pub(crate) fn exported(value: Value) -> Self {
         Self { value, is_exported: true, is_read_only: false }
     }
@@ -84,34 +84,34 @@ impl Variable {
 pub(crate) struct Parameters {
     pub(crate) zero: Text,
     pub(crate) list: Vec<Text>,
-    /// Any number of others that may come behind those, each like this.
+    /// The description of an unknown number of further parameters, if any may follow `list`.
     pub(crate) rest: Option<Unknown>,
 }
 
 impl Parameters {
-    /// Those of a shell that is given no words.
+    /// Returns the parameters of a shell that is started without arguments.
     pub(super) fn of_shell() -> Self {
         Self { zero: Text::from("sh"), list: Vec::new(), rest: None }
     }
 
-    /// Bytes that a copy of it takes.
+    /// Returns the bytes that a clone of the parameters allocates.
     pub(super) fn weight(&self) -> usize {
         size_of::<Text>() * self.list.len()
     }
 }
 
-/// What `set` sets; nothing where that is not known.
+/// The options of the `set` builtin. An option is `None` if its value is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Options {
-    /// `set -e`
+    /// The option `set -e`: the shell exits when a command fails.
     pub(crate) ends_on_failure: Option<bool>,
-    /// `set -f`
+    /// The option `set -f`: glob patterns are not expanded.
     pub(crate) expands_no_paths: Option<bool>,
-    /// `set -o pipefail`
+    /// The option `set -o pipefail`: a pipeline fails if any of its commands fails.
     pub(crate) fails_with_any: Option<bool>,
-    /// `set -C`
+    /// The option `set -C`: `>` does not overwrite an existing file.
     pub(crate) keeps_files: Option<bool>,
-    /// `set -u`
+    /// The option `set -u`: expanding an unset variable is an error.
     pub(crate) refuses_unset: Option<bool>,
 }
 
@@ -140,7 +140,7 @@ impl Options {
     }
 
     pub(super) fn join(self, other: Self) -> Self {
-        let joined = |one: Option<bool>, two: Option<bool>| one.filter(|_| one == two);
+        let joined = |first: Option<bool>, second: Option<bool>| first.filter(|_| first == second);
         Self {
             ends_on_failure: joined(self.ends_on_failure, other.ends_on_failure),
             expands_no_paths: joined(self.expands_no_paths, other.expands_no_paths),
@@ -161,29 +161,31 @@ impl Default for Options {
 type Variables = BTreeMap<String, Variable>;
 pub(super) type Functions = BTreeMap<String, Option<Arc<Command>>>;
 
-/// What is known of a running shell at one point of its script.
+/// The known state of a running shell at one point of its script.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct State {
-    /// The variables that differ from those that the container starts with.
+    /// The variables that differ from the container's initial environment.
     pub(crate) variables: Shared<Variables>,
-    /// Why all other variables are unknown; nothing where they are those of the container.
+    /// The reason why all variables that are not in `variables` are unknown; `None` if they have the container's
+    /// initial values.
     pub(crate) hidden_variables: Option<Needs>,
-    /// Functions; one that is defined on some paths only, or twice, is there without its body.
+    /// The shell functions by name. The body is `None` if execution paths disagree on the definition.
     pub(crate) functions: Shared<Functions>,
     pub(crate) parameters: Parameters,
-    /// The working directory, where it is known.
+    /// The working directory; `None` if unknown.
     pub(crate) directory: Option<String>,
     pub(crate) files: Shared<Files>,
     pub(crate) streams: Shared<Streams>,
     pub(crate) options: Options,
     pub(crate) status: Status,
-    /// How the last command substitution of the words that are being expanded ended.
+    /// The exit status of the last command substitution in the words that are being expanded.
     pub(crate) substituted: Option<Status>,
-    /// What the variables of each running function were before it made them its own.
+    /// The variables that `local` has shadowed, with one map for each running function.
     pub(crate) shadowed: Vec<BTreeMap<String, Option<Variable>>>,
-    /// Whether a server that was started before still runs.
+    /// True if a server that the script started earlier is still running.
     pub(crate) has_server: bool,
-    /// Whether a read-only variable was to be changed: shells end there, or go on with the next line.
+    /// True if the script tried to change a read-only variable. Some shells then exit, and others continue with the
+    /// next line.
     pub(crate) is_refused: bool,
 }
 
@@ -206,7 +208,7 @@ impl State {
         }
     }
 
-    /// The value of a variable.
+    /// Returns the value of the variable `name`, falling back to the container's environment.
     pub(crate) fn value(&self, name: &str, world: &dyn World) -> Value {
         let value = match (self.variables.get(name), &self.hidden_variables) {
             (Some(variable), _) => variable.value.clone(),
@@ -226,7 +228,7 @@ impl State {
         }
     }
 
-    /// Gives a variable a value; it stays exported where it was.
+    /// Assigns a value to a variable. An exported variable stays exported.
     pub(crate) fn set(&mut self, name: &str, value: Value, world: &dyn World) {
         if name == "GLOBIGNORE" {
             self.options.expands_no_paths = None;
@@ -237,13 +239,13 @@ impl State {
                 return;
             }
             Some(variable) => variable.is_exported,
-            // A variable of the container's is exported; one that nobody knows of may be.
+            // A variable from the container's environment is exported, and an unknown variable may be.
             None => world.variable(name).known().is_some() || self.hidden_variables.is_some(),
         };
         self.variables.insert(name.to_owned(), Variable { value, is_exported, is_read_only: false });
     }
 
-    /// Makes a variable one of the function that runs.
+    /// Makes a variable local to the running function.
     pub(crate) fn make_local(&mut self, name: &str) {
         let before = self.variables.get(name).cloned();
         if let Some(shadowed) = self.shadowed.last_mut() {
@@ -251,7 +253,7 @@ impl State {
         }
     }
 
-    /// Gives the variables of the function that ends their values from before.
+    /// Restores the variables that the returning function had shadowed with `local`.
     pub(crate) fn leave_function(&mut self) {
         for (name, before) in self.shadowed.pop().unwrap_or_default() {
             match before {
@@ -261,22 +263,22 @@ impl State {
         }
     }
 
-    /// The standard input is unknown.
+    /// Marks the standard input as unknown.
     pub(crate) fn hide_input(&mut self) {
         self.streams.open.insert(0, super::streams::Stream::Unknown(Needs::answer("what is on standard input")));
     }
 
-    /// The values of all variables are unknown.
+    /// Marks the values of all variables as unknown.
     pub(crate) fn hide_values(&mut self, needs: &Needs) {
         self.variables.clear();
         self.hidden_variables = Some(needs.clone());
     }
 
-    /// All variables but those set from now on are unknown, and so is what else a script sets.
+    /// Marks all variables, function bodies, positional parameters and the working directory as unknown.
     pub(crate) fn hide_variables(&mut self, needs: &Needs) {
         self.variables.clear();
         for body in self.functions.values_mut() {
-            *body = None; // It is what it was, or another.
+            *body = None; // The function may have been redefined.
         }
         self.hidden_variables = Some(needs.clone());
         let rest = Some(Unknown::new(Shape::Any, needs.clone()));
@@ -284,7 +286,7 @@ impl State {
         self.directory = None;
     }
 
-    /// Bytes that a second one of it takes, both of which change later. Texts are shared.
+    /// Returns the bytes that a clone of the state allocates once both copies have changed. Clones share their text.
     pub(crate) fn weight(&self) -> usize {
         let variables = self.variables.iter().map(|(name, variable)| ENTRY + name.len() + variable.value.weight());
         let shadowed = self.shadowed.iter().map(|frame| ENTRY * (1 + frame.len()));
