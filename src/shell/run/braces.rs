@@ -81,7 +81,7 @@ impl Interpreter<'_> {
                 _ => Unknown::new(Shape::Word, Needs::thing("the length of {}").with(&parameter.name)).into(),
             }),
             Operation::Assign { with_colon, word } => {
-                self.assign_default(&parameter.name, (value, *with_colon, word), state)
+                self.assign_default(&parameter.name, value, *with_colon, word, state)
             }
             Operation::Require { with_colon, .. } => match is_given(value.as_ref(), *with_colon) {
                 Some(false) => {
@@ -114,7 +114,7 @@ impl Interpreter<'_> {
                 Some(replace(&pattern, &value, *place, &with))
             }
             Operation::Substring { offset, length } if is_bash => {
-                self.substring(&parameter.name, value.unwrap_or_default(), (offset, length.as_ref()), state)
+                self.substring(&parameter.name, value.unwrap_or_default(), offset, length.as_ref(), state)
             }
             Operation::Case { is_upper, is_all } if is_bash => {
                 Some(change_case(&parameter.name, &value.unwrap_or_default(), *is_upper, *is_all))
@@ -144,15 +144,17 @@ impl Interpreter<'_> {
     pub(super) fn assign_default(
         &mut self,
         name: &str,
-        (value, with_colon, word): (Option<Text>, bool, &Word),
+        value: Option<Text>,
+        replaces_empty: bool,
+        default_word: &Word,
         state: &mut State,
     ) -> Option<Text> {
-        let text = match is_given(value.as_ref(), with_colon) {
+        let text = match is_given(value.as_ref(), replaces_empty) {
             Some(true) => return Some(value.unwrap_or_default()),
-            Some(false) => self.expand_text(word, state)?,
+            Some(false) => self.expand_text(default_word, state)?,
             None => {
                 let value = value.unwrap_or_default();
-                let default = self.expand_text(word, state)?;
+                let default = self.expand_text(default_word, state)?;
                 value.join(&default, &value.needs())
             }
         };
@@ -164,7 +166,8 @@ impl Interpreter<'_> {
         &mut self,
         name: &str,
         value: Text,
-        (offset, length): (&Word, Option<&Word>),
+        offset: &Word,
+        length: Option<&Word>,
         state: &mut State,
     ) -> Option<Text> {
         let offset = self.expand_text(offset, state)?;

@@ -104,7 +104,9 @@ fn any_of<'t>(words: impl IntoIterator<Item = &'t Text>) -> Unknown {
     let mut summary = Unknown::new(Shape::Field, Needs::thing("the elements of an array"));
     for (index, word) in words.into_iter().enumerate() {
         summary.shape = summary.shape.max(word.shape());
-        if let Some(unknown) = word.unknown().filter(|_| index == 0) {
+        if index == 0
+            && let Some(unknown) = word.unknown()
+        {
             summary.needs = unknown.needs.clone();
         }
     }

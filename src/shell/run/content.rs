@@ -23,6 +23,14 @@ pub(crate) struct Part {
     pub(crate) is_certain: bool,
 }
 
+/// One line of a file. Every line but the first starts with the line break that precedes it.
+#[derive(PartialEq, Eq)]
+struct FileLine {
+    text: Text,
+    /// True if the line exists on every execution path of the script.
+    is_certain: bool,
+}
+
 impl Content {
     /// Creates the content of a file that is mounted at `path` from an object such as a ConfigMap.
     pub(crate) fn of_object(path: &str, text: Text) -> Self {
@@ -83,7 +91,8 @@ impl Content {
         let mut changed = Self::default();
         for (index, part) in self.parts.iter().enumerate() {
             let mut text = Text::default();
-            match part.text.without_first_newline().filter(|_| index > 0) {
+            let after_line_break = if index > 0 { part.text.without_first_newline() } else { None };
+            match after_line_break {
                 Some(rest) => {
                     text.push_str("\n");
                     text.push(&change(&rest));
@@ -146,22 +155,21 @@ impl Content {
         // Matching last lines are kept for the common suffix, so that a later append continues a certain line.
         let has_same_end = own_lines.last().zip(other_lines.last()).and_then(join_lines).is_some();
         let max_prefix_len = (own_lines.len().min(other_lines.len()).saturating_sub(usize::from(has_same_end))).max(1);
-        let start: Vec<(Text, bool)> =
+        let start: Vec<FileLine> =
             own_lines.iter().zip(&other_lines).take(max_prefix_len).map_while(join_lines).collect();
         own_lines.drain(..start.len());
         other_lines.drain(..start.len());
-        let end: Vec<(Text, bool)> =
-            own_lines.iter().rev().zip(other_lines.iter().rev()).map_while(join_lines).collect();
+        let end: Vec<FileLine> = own_lines.iter().rev().zip(other_lines.iter().rev()).map_while(join_lines).collect();
         own_lines.truncate(own_lines.len() - end.len());
         other_lines.truncate(other_lines.len() - end.len());
-        for (line, is_certain) in start {
-            joined.push_line(line, is_certain);
+        for line in start {
+            joined.push_line(line.text, line.is_certain);
         }
-        for (line, _) in own_lines.into_iter().chain(other_lines) {
-            joined.push_line(line, false);
+        for line in own_lines.into_iter().chain(other_lines) {
+            joined.push_line(line.text, false);
         }
-        for (line, is_certain) in end.into_iter().rev() {
-            joined.push_line(line, is_certain);
+        for line in end.into_iter().rev() {
+            joined.push_line(line.text, line.is_certain);
         }
         Some(joined)
     }
@@ -188,37 +196,38 @@ impl From<Text> for Content {
 }
 
 /// Inserts an empty line before the first line.
-fn begin_with_break(lines: &mut Vec<(Text, bool)>) {
-    if let Some((first, _)) = lines.first_mut() {
-        let line = std::mem::replace(first, Text::from("\n"));
-        first.push(&line);
-        lines.insert(0, (Text::default(), true));
+fn begin_with_break(lines: &mut Vec<FileLine>) {
+    if let Some(first) = lines.first_mut() {
+        let text = std::mem::replace(&mut first.text, Text::from("\n"));
+        first.text.push(&text);
+        lines.insert(0, FileLine { text: Text::default(), is_certain: true });
     }
 }
 
 /// Joins two lines that differ only in their unknown values; `None` if they differ in known text or in certainty.
-fn join_lines(
-    ((first, is_certain), (second, is_second_certain)): (&(Text, bool), &(Text, bool)),
-) -> Option<(Text, bool)> {
-    if is_certain != is_second_certain {
+fn join_lines((first, second): (&FileLine, &FileLine)) -> Option<FileLine> {
+    if first.is_certain != second.is_certain {
         return None;
     }
-    Some((first.join_unknown(second).or_else(|| first.join_values(second))?, *is_certain))
+    let text = first.text.join_unknown(&second.text).or_else(|| first.text.join_values(&second.text))?;
+    Some(FileLine { text, is_certain: first.is_certain })
 }
 
-/// Splits segments into lines, each with a flag that is true if the line certainly exists. Every line but the first
-/// starts with a line break. Returns `None` if an unknown piece may contain line breaks. An empty file counts as one
-/// empty line, so that other lines can follow it.
-fn lines_of(segments: &[Part]) -> Option<Vec<(Text, bool)>> {
+/// Splits segments into lines; `None` if an unknown piece may contain line breaks. An empty file counts as one empty
+/// line, so that other lines can follow it.
+fn lines_of(segments: &[Part]) -> Option<Vec<FileLine>> {
     if segments.is_empty() {
-        return Some(vec![(Text::default(), true), (Text::from("\n"), true)]);
+        return Some(vec![
+            FileLine { text: Text::default(), is_certain: true },
+            FileLine { text: Text::from("\n"), is_certain: true },
+        ]);
     }
     let mut lines = Vec::new();
     for segment in segments {
         // A later segment starts with a line break, so the empty text before that break is not a line.
         let skipped = usize::from(!lines.is_empty() && segment.text.known_start().starts_with('\n'));
-        for line in segment.text.lines()?.into_iter().skip(skipped) {
-            lines.push((line, segment.is_certain));
+        for text in segment.text.lines()?.into_iter().skip(skipped) {
+            lines.push(FileLine { text, is_certain: segment.is_certain });
         }
     }
     Some(lines)

@@ -199,7 +199,7 @@ impl Files {
         let mut joined = Vec::new();
         for path in differing(&self.changed, &other.changed) {
             let change = match (self.change_at(path, world), other.change_at(path, world)) {
-                (Some(first), Some(second)) => join_changes(path, (&first, &second), world),
+                (Some(first), Some(second)) => join_changes(path, &first, &second, world),
                 _ => unknown(path),
             };
             joined.push((path.clone(), change));
@@ -279,7 +279,7 @@ fn unknown(location: &str) -> Change {
     Change::Unknown(Needs::branch("writes {}").with(place))
 }
 
-fn join_changes(path: &str, (first, second): (&Change, &Change), world: &dyn World) -> Change {
+fn join_changes(path: &str, first: &Change, second: &Change, world: &dyn World) -> Change {
     match (first, second) {
         _ if first == second => first.clone(),
         (Change::Written(first), Change::Written(second)) if !world.meter().keep(first.size() + second.size()) => {

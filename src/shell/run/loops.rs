@@ -127,7 +127,7 @@ impl Interpreter<'_> {
             if tested.status == Status::Unknown
                 || (tested.status == continue_status && self.is_long_retry(start, break_state.as_ref()))
             {
-                return self.run_unknown_while((condition, body), continue_status, tested, break_state);
+                return self.run_unknown_while(condition, body, continue_status, tested, break_state);
             }
             if tested.status != continue_status {
                 let done = State { status: last_status, ..tested };
@@ -145,7 +145,7 @@ impl Interpreter<'_> {
             Some(state) => {
                 let mut state = state;
                 self.forget_state(&mut state, &NEEDS);
-                self.run_unknown_while((condition, body), continue_status, state, break_state)
+                self.run_unknown_while(condition, body, continue_status, state, break_state)
             }
             None => break_state,
         }
@@ -153,7 +153,8 @@ impl Interpreter<'_> {
 
     fn run_unknown_while(
         &mut self,
-        (condition, body): (&List, &List),
+        condition: &List,
+        body: &List,
         continue_status: Status,
         tested: State,
         mut break_state: Option<State>,

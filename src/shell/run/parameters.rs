@@ -178,7 +178,7 @@ impl Interpreter<'_> {
                 return Some(());
             }
             Operation::Substring { offset, length } if rest.is_none() => {
-                match self.slice(parameter, &list, (offset, length.as_ref()), state)? {
+                match self.slice(parameter, &list, offset, length.as_ref(), state)? {
                     Some(list) => (list, None),
                     None => (Vec::new(), Some(Unknown::new(Shape::Any, Needs::thing("a part of a list")))),
                 }
@@ -235,7 +235,8 @@ impl Interpreter<'_> {
         &mut self,
         parameter: &Parameter,
         list: &[Text],
-        (offset, length): (&Word, Option<&Word>),
+        offset: &Word,
+        length: Option<&Word>,
         state: &mut State,
     ) -> Option<Option<Vec<Text>>> {
         let mut whole = list.to_vec();

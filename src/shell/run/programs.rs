@@ -180,10 +180,13 @@ impl Interpreter<'_> {
             {
                 self.outcome.hide(Needs::answer("what `{} {}` changes").with(program).with(word));
             }
-            for letter in word.chars().filter(|_| !is_long) {
+            if is_long {
+                continue;
+            }
+            for letter in word.chars() {
                 options.set_letter(letter, word.starts_with('-'));
             }
-            if !is_long && word.ends_with('o') {
+            if word.ends_with('o') {
                 options.set(call.known(index).unwrap_or_default(), word.starts_with('-'));
                 index += 1;
             }

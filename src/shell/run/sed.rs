@@ -39,7 +39,7 @@ impl Interpreter<'_> {
             }
             match (self.look(&path, &state), &sed.program) {
                 (AtPath::File(content), Some(program)) if self.world.is_writable(&path) == Some(true) => {
-                    self.edit_file((&path, &content), program, call, &mut state);
+                    self.edit_file(&path, &content, program, call, &mut state);
                 }
                 (AtPath::Missing, _) => state.status = Status::Failure,
                 _ if self.world.is_writable(&path) == Some(false) => state.status = Status::Failure,
@@ -64,7 +64,7 @@ impl Interpreter<'_> {
         (input.clone().without_final_newlines().shape() == Shape::Token).then_some(input)
     }
 
-    fn edit_file(&mut self, (path, content): (&str, &Content), program: &Program, call: &Call, state: &mut State) {
+    fn edit_file(&mut self, path: &str, content: &Content, program: &Program, call: &Call, state: &mut State) {
         if !content.parts().iter().all(|part| self.search(call.arguments(), &part.text)) {
             return;
         }

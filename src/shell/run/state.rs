@@ -140,7 +140,7 @@ impl Options {
     }
 
     pub(super) fn join(self, other: Self) -> Self {
-        let joined = |first: Option<bool>, second: Option<bool>| first.filter(|_| first == second);
+        let joined = |first: Option<bool>, second: Option<bool>| if first == second { first } else { None };
         Self {
             ends_on_failure: joined(self.ends_on_failure, other.ends_on_failure),
             expands_no_paths: joined(self.expands_no_paths, other.expands_no_paths),
