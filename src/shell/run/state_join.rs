@@ -1,4 +1,4 @@
-//! What is known of a state where one of two paths was taken.
+//! Joins the shell states of two execution paths, keeping only the facts that are true on both.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,13 @@ use crate::needs::Needs;
 use crate::shell::text::{Shape, Unknown};
 
 impl State {
-    /// What is known where one of two paths was taken.
+    /// Merges the states of two execution paths. A value that differs between the paths becomes unknown.
     pub(crate) fn join(mut self, other: Self, world: &dyn World) -> Self {
         let weight = other.weight();
-        // Joining them takes about as much again as making both.
-        let has_room = world.meter().work(self.weight() + weight);
+        // Joining two states costs about as much work as creating both.
+        let is_within_budget = world.meter().work(self.weight() + weight);
         world.meter().give_back(weight);
-        if !has_room || self == other {
+        if !is_within_budget || self == other {
             return self;
         }
         if self.variables != other.variables || self.hidden_variables != other.hidden_variables {
@@ -49,82 +49,83 @@ impl State {
     }
 }
 
-/// The variables that are not the same on both paths.
-fn join_variables(one: &State, two: &State, world: &dyn World) -> Vec<(String, Variable)> {
+/// Returns the joined value of each variable that differs between the two states.
+fn join_variables(first: &State, second: &State, world: &dyn World) -> Vec<(String, Variable)> {
     let mut joined = Vec::new();
-    for name in differing(&one.variables, &two.variables) {
-        let (first, second) = (one.value(name, world), two.value(name, world));
-        let value = join_values(name, first, &second);
-        let is_exported = is_exported(name, one, world) || is_exported(name, two, world);
-        let is_read_only = |state: &State| state.variables.get(name).is_some_and(|found| found.is_read_only);
-        let is_read_only = is_read_only(one) || is_read_only(two);
+    for name in differing(&first.variables, &second.variables) {
+        let (first_value, second_value) = (first.value(name, world), second.value(name, world));
+        let value = join_values(name, first_value, &second_value);
+        let is_exported = is_exported(name, first, world) || is_exported(name, second, world);
+        let is_read_only = |state: &State| state.variables.get(name).is_some_and(|variable| variable.is_read_only);
+        let is_read_only = is_read_only(first) || is_read_only(second);
         joined.push((name.clone(), Variable { value, is_exported, is_read_only }));
     }
     joined
 }
 
 fn is_exported(name: &str, state: &State, world: &dyn World) -> bool {
-    state.variables.get(name).map_or_else(|| world.variable(name).known().is_some(), |found| found.is_exported)
+    state.variables.get(name).map_or_else(|| world.variable(name).known().is_some(), |variable| variable.is_exported)
 }
 
-fn join_values(name: &str, one: Value, two: &Value) -> Value {
-    if one == *two {
-        return one;
+fn join_values(variable_name: &str, first: Value, second: &Value) -> Value {
+    if first == *second {
+        return first;
     }
-    let needs = Needs::branch("sets {}").with(name);
-    match (one, two) {
-        (Value::Text(one), Value::Text(two)) => Value::Text(one.join(two, &needs)),
-        (Value::Array(one), Value::Array(two)) => Value::Array(arrays::join(&one, two)),
+    let needs = Needs::branch("sets {}").with(variable_name);
+    match (first, second) {
+        (Value::Text(first), Value::Text(second)) => Value::Text(first.join(second, &needs)),
+        (Value::Array(first), Value::Array(second)) => Value::Array(arrays::join(&first, second)),
         (Value::Unset, Value::Text(text)) => Value::Text(Unknown::new(text.shape().max(Shape::Field), needs).into()),
         (Value::Text(text), Value::Unset) => Value::Text(Unknown::new(text.shape().max(Shape::Field), needs).into()),
         _ => Value::AnyArray(needs),
     }
 }
 
-fn join_functions(one: &Functions, two: &Functions) -> Functions {
-    let mut joined: Functions = two.keys().map(|name| (name.clone(), None)).collect();
-    for (name, body) in one {
-        let is_alike = two.get(name) == Some(body);
-        joined.insert(name.clone(), body.clone().filter(|_| is_alike));
+fn join_functions(first: &Functions, second: &Functions) -> Functions {
+    let mut joined: Functions = second.keys().map(|name| (name.clone(), None)).collect();
+    for (name, body) in first {
+        let is_same = second.get(name) == Some(body);
+        joined.insert(name.clone(), body.clone().filter(|_| is_same));
     }
     joined
 }
 
-fn join_parameters(one: Parameters, two: &Parameters) -> Parameters {
-    if one == *two {
-        return one;
+fn join_parameters(first: Parameters, second: &Parameters) -> Parameters {
+    if first == *second {
+        return first;
     }
     let needs = Needs::branch("sets its words");
-    let alike = one.list.iter().zip(&two.list).take_while(|(one, two)| one == two).count();
-    let mut list = one.list;
-    list.truncate(alike);
-    Parameters { zero: one.zero.join(&two.zero, &needs), list, rest: Some(Unknown::new(Shape::Any, needs)) }
+    let common_count = first.list.iter().zip(&second.list).take_while(|(first, second)| first == second).count();
+    let mut list = first.list;
+    list.truncate(common_count);
+    Parameters { zero: first.zero.join(&second.zero, &needs), list, rest: Some(Unknown::new(Shape::Any, needs)) }
 }
 
-/// What variables were before `local` hid them, by function.
+/// For each running function, the values that variables had before `local` shadowed them.
 type Shadowed = Vec<BTreeMap<String, Option<Variable>>>;
 
-fn join_shadowed(one: Shadowed, two: &Shadowed, world: &dyn World) -> Shadowed {
-    let mut joined = one;
-    for (frame, other) in joined.iter_mut().zip(two) {
-        for (name, before) in other {
+fn join_shadowed(first: Shadowed, second: &Shadowed, world: &dyn World) -> Shadowed {
+    let mut joined = first;
+    for (frame, other_frame) in joined.iter_mut().zip(second) {
+        for (name, other_saved) in other_frame {
             match frame.get_mut(name) {
-                Some(known) if known == before => {}
-                Some(known) => *known = Some(join_hidden([known.take(), before.clone()], name, world)),
-                None => drop(frame.insert(name.clone(), before.clone())),
+                Some(saved) if saved == other_saved => {}
+                Some(saved) => *saved = Some(join_hidden([saved.take(), other_saved.clone()], name, world)),
+                None => drop(frame.insert(name.clone(), other_saved.clone())),
             }
         }
     }
     joined
 }
 
-/// A variable that had one of two values; nothing for one that the script had not set.
+/// Joins the two values that a shadowed variable had on two execution paths. `None` in `variables` means that the
+/// script had not set the variable.
 fn join_hidden(variables: [Option<Variable>; 2], name: &str, world: &dyn World) -> Variable {
-    let [one, two] =
+    let [first, second] =
         variables.map(|variable| variable.unwrap_or_else(|| Variable::exported(Value::Text(world.variable(name)))));
     Variable {
-        value: join_values(name, one.value, &two.value),
-        is_exported: one.is_exported || two.is_exported,
-        is_read_only: one.is_read_only || two.is_read_only,
+        value: join_values(name, first.value, &second.value),
+        is_exported: first.is_exported || second.is_exported,
+        is_read_only: first.is_read_only || second.is_read_only,
     }
 }

@@ -1,4 +1,4 @@
-//! Programs that read and write files: what they leave behind.
+//! Simulates programs that read and write files, such as `cat`, `tee` and `grep`.
 
 use super::call::Call;
 use super::clients::{SENDERS, starts_client};
@@ -14,70 +14,70 @@ use crate::needs::Needs;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 use crate::shell::tools;
 
-/// Programs whose work on files is known.
+/// The programs whose effect on files is known.
 const TOOLS: [&str; 22] = [
     "cat", "envsubst", "cp", "mv", "ln", "install", "rm", "touch", "truncate", "tee", "mkdir", "sed", "grep", "egrep",
     "fgrep", "tail", "head", "awk", "gawk", "openssl", "test", "find",
 ];
 
-/// Programs that read their input to its end, whatever their options.
+/// The programs that read their input to its end, whatever their options.
 const READ_ALL: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"];
 
-/// Whether a file that a word names is certainly there; `-` is the standard input.
-fn is_there(word: &Text, state: &State, world: &dyn World) -> bool {
-    word.known() == Some("-")
-        || matches!(absolute(word, state), Path::Known(path) if matches!(state.files.look(&path, world), AtPath::File(_)))
+/// Returns true if the file that `operand` names certainly exists. `-` is the standard input, which always exists.
+fn is_there(operand: &Text, state: &State, world: &dyn World) -> bool {
+    operand.known() == Some("-")
+        || matches!(absolute(operand, state), Path::Known(path) if matches!(state.files.look(&path, world), AtPath::File(_)))
 }
 
-/// Whether a word of `find` makes it neither run nor write anything.
-fn finds_only(word: &str) -> bool {
-    !["-exec", "-ok", "-delete", "-fprint", "-fls"].iter().any(|action| word.starts_with(action))
+/// Returns true if this argument of `find` neither runs a command nor changes a file.
+fn finds_only(argument: &str) -> bool {
+    !["-exec", "-ok", "-delete", "-fprint", "-fls"].iter().any(|action| argument.starts_with(action))
 }
 
-/// Whether the work of a program is known.
-pub(super) fn is_tool(base: &str) -> bool {
-    TOOLS.contains(&base) || tools::filters::is_filter(base)
+/// Returns true if the interpreter knows the effect of the program with this base name.
+pub(super) fn is_tool(base_name: &str) -> bool {
+    TOOLS.contains(&base_name) || tools::filters::is_filter(base_name)
 }
 
 impl Interpreter<'_> {
-    pub(super) fn run_tool(&mut self, name: &str, call: &Call, state: State) -> Option<State> {
+    pub(super) fn run_tool(&mut self, program: &str, call: &Call, state: State) -> Option<State> {
         if self.may_refuse_options(call, &state) {
-            return self.run_or_fail(state, |runner, state| runner.run_known_tool(name, call, state));
+            return self.run_or_fail(state, |runner, state| runner.run_known_tool(program, call, state));
         }
-        self.run_known_tool(name, call, state)
+        self.run_known_tool(program, call, state)
     }
 
-    fn run_known_tool(&mut self, name: &str, call: &Call, state: State) -> Option<State> {
+    fn run_known_tool(&mut self, program: &str, call: &Call, state: State) -> Option<State> {
         self.reads_input = false;
-        let mut end = self.run_tool_alone(name, call, state)?;
+        let mut end = self.run_tool_alone(program, call, state)?;
         if std::mem::take(&mut self.reads_input)
             && let Some(Stream::Input(_)) = end.streams.open.get(&0)
         {
-            // The next command reads on where this one stopped.
-            let rest = if READ_ALL.contains(&name) {
+            // The next command continues to read the input where this program stopped.
+            let rest = if READ_ALL.contains(&program) {
                 Stream::Input(Text::default())
             } else {
-                Stream::Unknown(Needs::answer("what `{}` leaves of its input").with(name))
+                Stream::Unknown(Needs::answer("what `{}` leaves of its input").with(program))
             };
             end.streams.open.insert(0, rest);
         }
         Some(end)
     }
 
-    fn run_tool_alone(&mut self, name: &str, call: &Call, state: State) -> Option<State> {
-        self.note_operands(name, call, &state);
-        if let Some(shape) = shape_of_line(name, call.arguments()).filter(|_| call.rest.is_none()) {
-            self.reads_input = name.ends_with("sum");
-            let text = Text::from(Unknown::new(shape, Needs::answer("what `{}` prints").with(name)));
+    fn run_tool_alone(&mut self, program: &str, call: &Call, state: State) -> Option<State> {
+        self.note_operands(program, call, &state);
+        if let Some(shape) = shape_of_line(program, call.arguments()).filter(|_| call.rest.is_none()) {
+            self.reads_input = program.ends_with("sum");
+            let text = Text::from(Unknown::new(shape, Needs::answer("what `{}` prints").with(program)));
             let status = if shape == Shape::Word { Status::Success } else { Status::Unknown };
             return Some(State { status, ..self.print_line(&text, state) });
         }
-        if call.rest.is_some() && is_tool(name) && name != "echo" {
-            return Some(self.run_tool_on_unknown(name, call, state));
+        if call.rest.is_some() && is_tool(program) && program != "echo" {
+            return Some(self.run_tool_on_unknown(program, call, state));
         }
-        Some(match name {
+        Some(match program {
             "cat" => self.run_cat(call, state),
-            "cp" | "mv" | "install" => self.run_copy(name, call, state),
+            "cp" | "mv" | "install" => self.run_copy(program, call, state),
             "ln" => self.run_link(call, state),
             "rm" => self.run_remove(call, state),
             "touch" => self.run_touch(call, state),
@@ -90,12 +90,12 @@ impl Interpreter<'_> {
                 self.print_line(&text, state)
             }
             "find" if call.known_arguments().is_some_and(|words| words.into_iter().all(finds_only)) => {
-                self.end_unknown(name, state)
+                self.end_unknown(program, state)
             }
             "envsubst" => self.run_envsubst(call, state),
-            _ if tools::filters::is_filter(name) => self.run_filter(name, call, state),
-            _ if SENDERS.contains(&name) => self.run_sender(name, call, state),
-            "xargs" if starts_client(call) => self.run_sender(name, call, state),
+            _ if tools::filters::is_filter(program) => self.run_filter(program, call, state),
+            _ if SENDERS.contains(&program) => self.run_sender(program, call, state),
+            "xargs" if starts_client(call) => self.run_sender(program, call, state),
             "getent" if call.arguments().first().is_some_and(|table| table.known() == Some("hosts")) => {
                 self.run_host_lookup(state)
             }
@@ -105,13 +105,13 @@ impl Interpreter<'_> {
                 self.print(2, &Text::any(Needs::answer("what `sleep` complains of")), &mut state);
                 state
             }
-            _ if is_harmless(name) => self.end_unknown(name, state),
-            _ => return self.run_unknown_program(call, &Needs::thing("{}").with(name), state),
+            _ if is_harmless(program) => self.end_unknown(program, state),
+            _ => return self.run_unknown_program(call, &Needs::thing("{}").with(program), state),
         })
     }
 
-    /// `getent hosts NAME` prints a line for each address, or nothing. A name is taken to have one: a server refuses a file with
-    /// two addresses where it expects one.
+    /// Simulates `getent hosts NAME`, which prints a line for each address of the host, or no line. The host is assumed
+    /// to have at most one address, because a server refuses a config file with two addresses in place of one.
     fn run_host_lookup(&mut self, mut state: State) -> State {
         let needs = Needs::answer("which address a host has");
         self.print(2, &Text::any(needs.clone()), &mut state);
@@ -125,28 +125,31 @@ impl Interpreter<'_> {
         self.print_and_succeed(&line, state)
     }
 
-    /// A tool of whose words some are not known may write any file.
-    fn run_tool_on_unknown(&mut self, name: &str, call: &Call, mut state: State) -> State {
+    /// Simulates a tool with an unknown number of arguments, which may read any file and, unless the tool only reads,
+    /// write any file.
+    fn run_tool_on_unknown(&mut self, program: &str, call: &Call, mut state: State) -> State {
         self.outcome.searched.insert(ANY_FILE.to_owned());
         let only_reads = matches!(
-            name,
+            program,
             "cat" | "grep" | "egrep" | "fgrep" | "head" | "tail" | "cut" | "tr" | "wc" | "openssl" | "test"
-        ) || (tools::filters::is_filter(name) && !matches!(name, "awk" | "gawk" | "sort"));
+        ) || (tools::filters::is_filter(program) && !matches!(program, "awk" | "gawk" | "sort"));
         if !only_reads {
-            let needs = call.rest.clone().map_or_else(|| Needs::thing("{}").with(name), |rest| rest.needs);
+            let needs = call.rest.clone().map_or_else(|| Needs::thing("{}").with(program), |rest| rest.needs);
             state.files.forget_all(&needs);
             self.note_any();
         }
-        self.end_unknown(name, state)
+        self.end_unknown(program, state)
     }
 
-    /// The text of a file that a word names; `-` is the standard input.
-    pub(super) fn read_operand(&mut self, word: &Text, state: &State) -> Option<Text> {
-        if word.known() == Some("-") {
+    /// Returns the text of the file that `operand` names; `None` if it is missing or a directory. `-` is the standard
+    /// input.
+    pub(super) fn read_operand(&mut self, operand: &Text, state: &State) -> Option<Text> {
+        if operand.known() == Some("-") {
             return Some(self.input(state));
         }
-        match absolute(word, state) {
-            // Some refuse that, some go on for ever, some copy what was there.
+        match absolute(operand, state) {
+            // The output goes to the file that is being read. Some tools refuse that, some never end, and some copy the
+            // old text.
             Path::Known(path) if state.streams.get(1) == super::streams::Stream::File(path.clone()) => {
                 Some(Text::any(Needs::thing("the text of {} while it is written").with(path)))
             }
@@ -167,7 +170,7 @@ impl Interpreter<'_> {
         if files.iter().any(|word| word.known_start().len() > 1 && word.known_start().starts_with('-')) {
             return self.end_unknown("cat", state);
         }
-        // `cat FILE > OTHER` keeps what the file came from.
+        // `cat FILE > OTHER` keeps the origin of the file's content, such as a ConfigMap.
         let mut status = Status::Success;
         let mut state = state;
         if files.is_empty() {
@@ -191,44 +194,45 @@ impl Interpreter<'_> {
         State { status, ..state }
     }
 
-    /// Copies a whole file into an empty one that the output goes to, so that its origin is known.
+    /// Copies `file` whole if the standard output goes to an empty file, so that the copy keeps the content's origin.
+    /// Returns true if the file was copied.
     fn copy_whole(&mut self, file: &Text, state: &mut State) -> bool {
         let super::streams::Stream::File(target) = state.streams.get(1) else { return false };
         let Path::Known(source) = absolute(file, state) else { return false };
-        let (AtPath::File(content), AtPath::File(there)) =
+        let (AtPath::File(content), AtPath::File(target_content)) =
             (self.look(&source, state), state.files.look(&target, self.world))
         else {
             return false;
         };
-        if there != Content::default() || source == target {
+        if target_content != Content::default() || source == target {
             return false;
         }
         self.put(&target, content, state);
         true
     }
 
-    /// Forgets every file that the words name, and everything below named folders.
-    pub(super) fn forget_words(&mut self, name: &str, call: &Call, mut state: State) -> State {
+    /// Makes the content of each file that the arguments name unknown, and that of all files below named directories.
+    pub(super) fn forget_words(&mut self, program: &str, call: &Call, mut state: State) -> State {
         for word in call.arguments() {
             let path = absolute(word, &state);
             if let Path::Known(path) = &path {
-                state.files.forget_below(path, &Needs::thing("{}").with(name), self.world);
+                state.files.forget_below(path, &Needs::thing("{}").with(program), self.world);
                 self.note_any();
             }
-            self.forget_file(&path, &Needs::thing("{}").with(name), &mut state);
+            self.forget_file(&path, &Needs::thing("{}").with(program), &mut state);
         }
         State { status: Status::Unknown, ..state }
     }
 
-    /// A program that changes the files which its words name, and no others.
-    pub(super) fn run_on_files(&mut self, name: &str, call: &Call, mut state: State) -> State {
+    /// Simulates a program that makes unknown changes to the files that its operands name, and to no others.
+    pub(super) fn run_on_files(&mut self, program: &str, call: &Call, mut state: State) -> State {
         for word in call.arguments() {
             if !word.known_start().starts_with('-') {
                 let path = absolute(word, &state);
-                self.forget_file(&path, &Needs::thing("{}").with(name), &mut state);
+                self.forget_file(&path, &Needs::thing("{}").with(program), &mut state);
             }
         }
-        self.end_unknown(name, state)
+        self.end_unknown(program, state)
     }
 
     fn run_tee(&mut self, call: &Call, mut state: State) -> State {
@@ -241,7 +245,7 @@ impl Interpreter<'_> {
             }
             let path = absolute(word, &state);
             let opens = self.opens_for_writing(&path, &state);
-            // One that can't be written is enough, and the others are written all the same.
+            // `tee` fails if any file can't be written, but it still writes the other files.
             if opens != Some(true) && status != Status::Failure {
                 status = Status::of(opens);
             }
@@ -261,12 +265,12 @@ impl Interpreter<'_> {
         if !self.read_through([&input]) {
             return self.end_unknown("envsubst", state);
         }
-        let done = tools::filters::envsubst(call.arguments(), &input, &|name| self.exported_value(name, &state));
-        let end = self.print_and_succeed(&done.output, state);
-        State { status: Status::of(done.status), ..end }
+        let substituted = tools::filters::envsubst(call.arguments(), &input, &|name| self.exported_value(name, &state));
+        let end = self.print_and_succeed(&substituted.output, state);
+        State { status: Status::of(substituted.status), ..end }
     }
 
-    /// The value of a variable as a program sees it.
+    /// Returns the value of a variable as a child process sees it; `None` if it is unset or not exported.
     fn exported_value(&self, name: &str, state: &State) -> Option<Text> {
         match (state.variables.get(name), state.value(name, self.world)) {
             (Some(variable), _) if !variable.is_exported => None,
@@ -276,32 +280,32 @@ impl Interpreter<'_> {
         }
     }
 
-    fn run_filter(&mut self, name: &str, call: &Call, state: State) -> State {
-        let operands = tools::filters::operands(name, call.arguments());
-        let Some(operands) = operands else { return self.run_opaque_filter(name, call, state) };
+    fn run_filter(&mut self, program: &str, call: &Call, state: State) -> State {
+        let operands = tools::filters::operands(program, call.arguments());
+        let Some(operands) = operands else { return self.run_opaque_filter(program, call, state) };
         let mut input = Text::default();
         let mut may_be_missing = false;
-        for at in &operands {
-            let Some(word) = call.arguments().get(*at).cloned() else { continue };
+        for index in &operands {
+            let Some(word) = call.arguments().get(*index).cloned() else { continue };
             match self.read_operand(&word, &state) {
                 Some(text) => drop(self.extend(&mut input, &text)),
-                None => return self.end_unknown(name, state),
+                None => return self.end_unknown(program, state),
             }
             may_be_missing |= !is_there(&word, &state, self.world);
         }
         if operands.is_empty() {
             input = self.input(&state);
         }
-        if let Some(line) = self.select_unknown_line(name, call, &input) {
+        if let Some(line) = self.select_unknown_line(program, call, &input) {
             return State { status: Status::Unknown, ..self.print_and_succeed(&line, state) };
         }
-        if !self.filter(name, call.arguments(), &input) {
-            return self.end_unknown(name, state);
+        if !self.filter(program, call.arguments(), &input) {
+            return self.end_unknown(program, state);
         }
-        match tools::filters::run(name, call.arguments(), &input) {
-            // Of a file that is not there it prints nothing, and fails.
+        match tools::filters::run(program, call.arguments(), &input) {
+            // If the file is missing, the filter prints nothing and fails.
             Some(filtered) if may_be_missing => {
-                let output = filtered.output.join(&Text::default(), &Needs::answer("what `{}` prints").with(name));
+                let output = filtered.output.join(&Text::default(), &Needs::answer("what `{}` prints").with(program));
                 let end = self.print_and_succeed(&output, state);
                 State { status: Status::Unknown, ..end }
             }
@@ -309,21 +313,23 @@ impl Interpreter<'_> {
                 let end = self.print_and_succeed(&filtered.output, state);
                 State { status: Status::of(filtered.status), ..end }
             }
-            None => self.run_opaque_filter(name, call, state),
+            None => self.run_opaque_filter(program, call, state),
         }
     }
 
-    /// Returns the output of `grep -E PATTERN` or `grep .` over one unknown line, or of the first over an answer of redis-cli.
-    /// The pattern can't make it known, so it is not compiled: that of an IP address takes a fifth of the budget.
-    fn select_unknown_line(&self, name: &str, call: &Call, input: &Text) -> Option<Text> {
+    /// Returns the output of `grep -E PATTERN` or `grep .` for one unknown line, or of `grep -E PATTERN` for a reply of
+    /// `redis-cli`; `None` for any other call. No pattern can make that output known, so the pattern is not compiled:
+    /// compiling one for an IP address takes a fifth of the budget.
+    fn select_unknown_line(&self, program: &str, call: &Call, input: &Text) -> Option<Text> {
         let words = call.known_arguments()?;
-        let ([Piece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), name, words.as_slice()) else {
+        let ([Piece::Unknown(unknown)], "grep", ["-E", _] | ["."]) = (input.pieces(), program, words.as_slice()) else {
             return None;
         };
-        let is_answer = unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
+        let is_client_reply =
+            unknown.needs == Needs::thing("the output of {}").with(Needs::thing("{}").with("redis-cli"));
         let shape = if unknown.shape <= Shape::Ended {
             Shape::Ended
-        } else if !is_answer || words == ["."] {
+        } else if !is_client_reply || words == ["."] {
             return None;
         } else if self.world.assumes_one_address() {
             Shape::Ended
@@ -334,9 +340,10 @@ impl Interpreter<'_> {
         Some(Unknown::new(shape, unknown.needs.clone()).into())
     }
 
-    /// A filter whose options are not known: awk and sort may write files.
-    fn run_opaque_filter(&mut self, name: &str, call: &Call, mut state: State) -> State {
-        let may_write = match name {
+    /// Simulates a filter whose options or program are not supported. The output is unknown, and `awk` and `sort` may
+    /// write files.
+    fn run_opaque_filter(&mut self, program: &str, call: &Call, mut state: State) -> State {
+        let may_write = match program {
             "awk" | "gawk" | "mawk" => !call.known_arguments().is_some_and(|words| {
                 words
                     .iter()
@@ -350,10 +357,10 @@ impl Interpreter<'_> {
                 .arguments()
                 .iter()
                 .find(|word| word.known().is_none())
-                .map_or_else(|| Needs::thing("{}").with(name), Text::needs);
+                .map_or_else(|| Needs::thing("{}").with(program), Text::needs);
             state.files.forget_all(&needs);
             self.note_any();
         }
-        self.end_unknown(name, state)
+        self.end_unknown(program, state)
     }
 }

@@ -1,4 +1,4 @@
-//! From words as they are written to the words that a command gets: expansion, field splitting, path names.
+//! Turns the words of a script into a command's arguments: expansion, field splitting and pathname expansion.
 
 use super::field::Field;
 use super::interpreter::Interpreter;
@@ -12,11 +12,12 @@ use crate::shell::syntax::{CommandKind, List, Part, RedirectKind, Word};
 use crate::shell::text::{Shape, Text, Unknown};
 use crate::shell::tools::pattern::{self, Pattern};
 
-/// Bytes of one text that is expanded, a here-document at most: `x=$x$x` makes more of a few lines.
+/// The maximum size of one expanded text, such as a here-document. Without a limit, a few lines of `x=$x$x` would
+/// exceed that size.
 const MAX_TEXT_BYTES: usize = 64 << 10;
 
 impl Interpreter<'_> {
-    /// The words that a command gets. Nothing where an expansion ends the script.
+    /// Expands `words` into the fields that a command receives; `None` if an expansion ends the script.
     pub(super) fn expand_words(&mut self, words: &[Word], state: &mut State) -> Option<Vec<Field>> {
         let mut fields = Vec::new();
         for word in words {
@@ -37,7 +38,7 @@ impl Interpreter<'_> {
     }
 
     fn expand_word(&mut self, word: &Word, state: &mut State, fields: &mut Vec<Field>) -> Option<()> {
-        // Most words are plain ones.
+        // Fast path: most words are a single literal.
         if let [Part::Quoted(text)] = word.parts.as_slice() {
             fields.push(Field::One(self.literal(text)));
             return Some(());
@@ -66,14 +67,15 @@ impl Interpreter<'_> {
         Some(())
     }
 
-    /// Notes that the files of a folder are looked through by a pattern.
+    /// Records that the script searches the files that match the glob `pattern`.
     fn note_pattern(&mut self, pattern: &Text, state: &State) {
         if let Path::Known(path) = absolute(pattern, state) {
             self.outcome.searched.insert(path);
         }
     }
 
-    /// The files that a pattern names, where they are listed; a pattern that names none stays.
+    /// Appends the paths that the glob in `text` matches, or an unknown field if the directory can't be listed. A glob
+    /// without matches is appended unchanged.
     fn expand_path(&mut self, text: Text, fields: &mut Vec<Field>) {
         let pattern = text.known().map(str::to_owned);
         let Some(pattern) = pattern.filter(|pattern| pattern.starts_with('/')) else {
@@ -87,10 +89,10 @@ impl Interpreter<'_> {
             return;
         };
         let matcher = Pattern::new(&[pattern::Fragment::bare(name)], self.dialect);
-        let mut found = Vec::new();
+        let mut matched_names = Vec::new();
         for candidate in names {
             match matcher.matches(&Text::from(candidate.as_str())) {
-                Some(true) if !candidate.starts_with('.') => found.push(candidate),
+                Some(true) if !candidate.starts_with('.') => matched_names.push(candidate),
                 Some(_) => {}
                 None => {
                     fields.push(make_unknown_field(Needs::thing("the files that {} names").with(pattern)));
@@ -98,20 +100,21 @@ impl Interpreter<'_> {
                 }
             }
         }
-        found.sort();
-        if found.is_empty() {
+        matched_names.sort();
+        if matched_names.is_empty() {
             fields.push(Field::One(text));
         }
-        fields.extend(found.into_iter().map(|name| Field::One(Text::from(format!("{folder}/{name}")))));
+        fields.extend(matched_names.into_iter().map(|name| Field::One(Text::from(format!("{folder}/{name}")))));
     }
 
-    /// One text of a word, without splitting: the value of an assignment, the target of a redirection, a here-document.
+    /// Expands `word` without field splitting, as for the value of an assignment, the target of a redirection or a
+    /// here-document.
     pub(super) fn expand_text(&mut self, word: &Word, state: &mut State) -> Option<Text> {
         let fragments = self.fragments(&word.parts, state)?;
         self.join_fragments(fragments)
     }
 
-    /// One text of the pieces of a word.
+    /// Concatenates the expanded fragments of a word into one text; `None` if the budget is used up.
     pub(super) fn join_fragments(&self, fragments: Vec<Fragment>) -> Option<Text> {
         let mut whole = Text::default();
         for fragment in fragments {
@@ -129,12 +132,12 @@ impl Interpreter<'_> {
         Some(whole)
     }
 
-    /// The pieces of a word after its expansions.
+    /// Expands the parts of a word into fragments, which are not yet split into fields.
     pub(super) fn fragments(&mut self, parts: &[Part], state: &mut State) -> Option<Vec<Fragment>> {
         let mut fragments = Vec::new();
-        for (at, part) in parts.iter().enumerate() {
+        for (index, part) in parts.iter().enumerate() {
             match part {
-                Part::Bare(text) => fragments.push(self.bare(text, at == 0, state)),
+                Part::Bare(text) => fragments.push(self.bare(text, index == 0, state)),
                 Part::Quoted(text) => {
                     fragments.push(Fragment::Kept { text: self.literal(text), is_quoted: true });
                 }
@@ -154,10 +157,10 @@ impl Interpreter<'_> {
                 Part::Arithmetic(word) => {
                     let text = self.arithmetic_text(word, state)?;
                     let ifs = state.value("IFS", self.world);
-                    // A number is one word, known or not.
-                    let is_whole =
+                    // A number stays one field even if its value is unknown, unless `IFS` contains a digit or `-`.
+                    let stays_unsplit =
                         matches!(ifs, Value::Text(ifs) if ifs.known().is_some_and(|ifs| !splits_numbers(ifs)));
-                    fragments.push(if is_whole {
+                    fragments.push(if stays_unsplit {
                         Fragment::Kept { text, is_quoted: true }
                     } else {
                         Fragment::Split(text)
@@ -175,30 +178,31 @@ impl Interpreter<'_> {
         Some(fragments)
     }
 
-    /// Runs the commands of a process substitution for what they do to files.
-    fn substitute_process(&mut self, list: &List, state: &mut State) {
+    /// Runs the commands of a process substitution, and keeps only their effect on files.
+    fn substitute_process(&mut self, commands: &List, state: &mut State) {
         let mut inner = self.fork(state);
-        // `<(…)` and `>(…)` alike: one of the two goes to the command, the other is not looked at.
+        // `<(…)` and `>(…)` are treated alike: either descriptor may be connected to the outer command, so both become
+        // unknown.
         for descriptor in [0, 1] {
             let stream = Stream::Unknown(Needs::thing("a command that runs beside another"));
             if let Some(Stream::File(path)) = inner.streams.open.insert(descriptor, stream) {
                 self.forget_file(&Path::Known(path), &Needs::thing("a command that runs beside another"), &mut inner);
             }
         }
-        let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner));
+        let end = self.run_subshell(inner, |runner, inner| runner.run_list(commands, inner));
         if let Some(end) = end {
             state.files = end.files;
         }
     }
 
-    /// Characters that the script itself holds.
+    /// Converts a literal of the script to a `PartialText`, and charges its size to the memory budget.
     fn literal(&self, text: &str) -> Text {
         self.world.meter().keep(text.len());
         Text::from(text)
     }
 
-    fn bare(&self, text: &str, is_first: bool, state: &State) -> Fragment {
-        if is_first && text.starts_with('~') {
+    fn bare(&self, text: &str, starts_word: bool, state: &State) -> Fragment {
+        if starts_word && text.starts_with('~') {
             let home = match (text.strip_prefix('~'), state.value("HOME", self.world)) {
                 (Some(rest), Value::Text(mut home)) if rest.is_empty() || rest.starts_with('/') => {
                     home.push_str(rest);
@@ -212,7 +216,7 @@ impl Interpreter<'_> {
     }
 
     fn double_quoted(&mut self, inner: &[Part], state: &mut State, fragments: &mut Vec<Fragment>) -> Option<()> {
-        // `"$@"` alone may be no word at all.
+        // `"$@"` alone may expand to no field at all; any other quoted string gives at least an empty field.
         if inner.len() != 1 || !matches!(inner.first(), Some(Part::Parameter(parameter)) if parameter.is_list()) {
             fragments.push(Fragment::Kept { text: Text::default(), is_quoted: true });
         }
@@ -237,45 +241,46 @@ impl Interpreter<'_> {
         Some(())
     }
 
-    /// The output of a command substitution.
-    pub(super) fn substitute(&mut self, list: &List, state: &mut State) -> Option<Text> {
-        if let Some(word) = file_of(list) {
+    /// Runs a command substitution, and returns its output without trailing newlines; `None` if the execution path
+    /// ends.
+    pub(super) fn substitute(&mut self, commands: &List, state: &mut State) -> Option<Text> {
+        if let Some(word) = file_of(commands) {
             return self.substitute_file(word, state);
         }
         let mut inner = self.fork(state);
         inner.streams.capture();
-        // bash takes `set -e` off in it, dash does not.
+        // bash turns `set -e` off inside a command substitution; dash does not.
         inner.options.ends_on_failure = match (self.dialect, state.options.ends_on_failure) {
             (Dialect::Bash, _) | (_, Some(false)) => Some(false),
             _ => None,
         };
-        let starts = self.outcome.starts.len();
-        // Left of `||` dash minds `set -e` in it, bash does not.
+        let start_count = self.outcome.starts.len();
+        // In a command substitution on the left of `||`, dash obeys `set -e`, and bash does not.
         let conditions = self.conditions;
         let unsure = self.unsure;
         if self.dialect == Dialect::Posix && conditions > 0 {
             self.conditions = 0;
             self.unsure = true;
         }
-        let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner));
+        let end = self.run_subshell(inner, |runner, inner| runner.run_list(commands, inner));
         self.conditions = conditions;
         self.unsure = unsure;
         let Some(mut end) = end else {
-            if self.outcome.starts.len() > starts {
+            if self.outcome.starts.len() > start_count {
                 return None;
             }
             return Some(Text::any(Needs::thing("the output of a command that does not end")));
         };
         let output = end.streams.captured.pop().unwrap_or_default();
-        let before = state.status;
+        let outer_status = state.status;
         Self::leave_subshell(state, end);
-        state.substituted = Some(std::mem::replace(&mut state.status, before));
+        state.substituted = Some(std::mem::replace(&mut state.status, outer_status));
         Some(output.without_final_newlines())
     }
 
-    /// `$(< FILE)`: bash reads the file, dash opens it only.
-    fn substitute_file(&mut self, word: &Word, state: &mut State) -> Option<Text> {
-        let text = self.expand_text(word, state)?;
+    /// Expands `$(< FILE)`. bash reads the file; dash only opens it, which gives an empty text.
+    fn substitute_file(&mut self, path: &Word, state: &mut State) -> Option<Text> {
+        let text = self.expand_text(path, state)?;
         let content = self.read_operand(&text, state);
         state.substituted = Some(match &content {
             Some(content) if content.known().is_some() => Status::Success,
@@ -294,7 +299,7 @@ fn splits_numbers(ifs: &str) -> bool {
     ifs.contains(|letter: char| letter == '-' || letter.is_ascii_digit())
 }
 
-/// The file that a command substitution holds nothing but a redirection from.
+/// Returns the word `FILE` if the commands of a substitution are just `< FILE`.
 fn file_of(list: &List) -> Option<&Word> {
     let [item] = list.as_slice() else { return None };
     let [command] = item.first.commands.as_slice() else { return None };
@@ -308,22 +313,23 @@ fn file_of(list: &List) -> Option<&Word> {
     }
 }
 
-/// Any number of words of which nothing is certain.
+/// Returns a field that stands for any number of unknown words.
 fn make_unknown_field(needs: Needs) -> Field {
     Field::Any(Unknown::new(Shape::Any, needs))
 }
 
-/// Whether a word has braces that bash may expand.
+/// Returns true if `word` has unquoted braces that bash may expand.
 fn has_braces(word: &Word) -> bool {
     let bare = word.parts.iter().filter_map(|part| match part {
         Part::Bare(text) => Some(text.as_str()),
         _ => None,
     });
     let bare: String = bare.collect();
-    bare.find('{').is_some_and(|at| bare.get(at..).is_some_and(|rest| rest.contains('}') && rest.contains([',', '.'])))
+    bare.find('{')
+        .is_some_and(|start| bare.get(start..).is_some_and(|rest| rest.contains('}') && rest.contains([',', '.'])))
 }
 
-/// `a{b,c}d` of a word that is nothing but bare characters and holds one pair of braces.
+/// Expands `a{b,c}d` into `abd` and `acd`; `None` unless `word` is an unquoted literal with one pair of braces.
 fn expand_braces(word: &Word) -> Option<Vec<Word>> {
     let [Part::Bare(text)] = word.parts.as_slice() else { return None };
     let (before, rest) = text.split_once('{')?;

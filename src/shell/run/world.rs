@@ -1,104 +1,109 @@
-//! What a script finds: the files and the environment of its container, and what is known of its image.
+//! The interpreter's view of a container: its files, its environment variables and the known commands of its image.
 
 use super::content::Content;
 use crate::budget::Meter;
 use crate::needs::Needs;
 use crate::shell::text::{Shape, Text};
 
-/// What is at a path.
+/// The result of looking up a path in a container's file system.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum AtPath {
     File(Content),
     Missing,
     Folder,
-    /// What it would take to see it.
+    /// The path can't be inspected without this missing input.
     Unknown(Needs),
 }
 
-/// What a container is before its first command runs.
+/// The files, variables and commands that a container has before its first command runs.
 pub(crate) trait World {
-    /// What running its scripts has taken so far.
+    /// Returns the meter that counts the work and memory that the container's scripts have used.
     fn meter(&self) -> &Meter;
 
-    /// What is at an absolute path.
+    /// Looks up an absolute path in the container's file system.
     fn look(&self, path: &str) -> AtPath;
 
-    /// The names in a folder, where all of them are known and no script can change them.
+    /// Returns the names in `folder`; `None` unless all of them are known and no script can change them.
     fn list(&self, folder: &str) -> Option<Vec<String>>;
 
-    /// Whether a mount gives what is at a path, which no command can change: a ConfigMap, a Secret, a read-only volume.
+    /// Returns true if `path` is in a mount that no command can change: a ConfigMap, a Secret or a read-only volume.
     fn is_given(&self, path: &str) -> bool;
 
-    /// Whether a mount gives what is at a path as a link, as the kubelet does for the keys of a ConfigMap or Secret.
+    /// Returns true if a mount provides `path` as a symbolic link, as the kubelet does for the keys of a ConfigMap or
+    /// Secret.
     fn is_link(&self, _path: &str) -> bool {
         false
     }
 
-    /// Whether a command can change what is at a path; nothing where that depends on the image.
+    /// Returns true if a command can write `path`; `None` if that depends on the image.
     fn is_writable(&self, path: &str) -> Option<bool>;
 
-    /// Whether the file that a mount gives may be run as a program.
+    /// Returns true if the mounted file at `path` may be executed.
     fn is_executable(&self, path: &str) -> bool;
 
-    /// Where a path really is, in words that two containers of a Pod share where they share a volume.
+    /// Returns a location for `path` that is the same in all containers of the Pod that mount its volume: `VOLUME:PATH`
+    /// in a shared volume, and otherwise the path itself.
     fn locate(&self, path: &str) -> String;
 
-    /// What is at a [location](World::locate).
+    /// Looks up a location that [`ContainerEnvironment::locate_in_pod`] returned.
     fn look_at_location(&self, location: &str) -> AtPath;
 
-    /// The value of an environment variable that the container starts with.
+    /// Returns the value that an environment variable has when the container starts.
     fn variable(&self, name: &str) -> Text;
 
-    /// Whether a container certainly starts without a variable.
+    /// Returns true if the container certainly starts without the environment variable `name`.
     fn lacks_variable(&self, name: &str) -> bool;
 
-    /// Returns true if a variable that nobody declares is assumed to be unset.
+    /// Returns true if the environment variable, which the manifest does not declare, is assumed to be unset.
     fn assumes_unset(&self, _name: &str) -> bool {
         false
     }
 
-    /// Returns true if a symbolic link is assumed to show, in every container, what its file held when it was made.
+    /// Returns true if a symbolic link is treated, in every container, as a copy of its target made when the link was
+    /// created.
     fn assumes_link_is_copy(&self) -> bool {
         false
     }
 
-    /// Returns true if a search through the answer of a client is assumed to give one address.
+    /// Returns true if `grep` on the reply of a Redis client is assumed to print a single address.
     fn assumes_one_address(&self) -> bool {
         false
     }
 
-    /// Returns true if the value in a line of a file that begins so is assumed to hold no line break.
-    fn assumes_one_line(&self, _start: &str) -> bool {
+    /// Returns true if an unknown value is assumed to contain no line break in a file's line that begins with
+    /// `line_start`.
+    fn assumes_one_line(&self, _line_start: &str) -> bool {
         false
     }
 
-    /// What is certain of a variable of this name, whoever sets it.
+    /// Returns the characters that a variable with this name can contain, whatever sets it.
     fn shape_of_variable(&self, name: &str) -> Shape;
 
-    /// What a program or function of the image is known to do; nothing for what is not known.
+    /// Returns the behaviour of a program or shell function of the image; `None` if it is unknown.
     fn known_command(&self, name: &str, arguments: &[Text]) -> Option<Known>;
 }
 
-/// What a command of an image is known to do.
+/// The known behaviour of a program or shell function that an image provides.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Known {
-    /// It changes nothing, and prints nothing that matters.
+    /// The command changes nothing, and prints nothing that matters.
     Nothing,
-    /// It prints this.
+    /// The command prints this text.
     Prints(Text),
-    /// It succeeds or fails.
+    /// The command only succeeds (`true`) or fails (`false`); `None` if its exit status is unknown.
     Answers(Option<bool>),
-    /// It runs its arguments behind these many as a command.
+    /// The command skips this many words, its own name included, and runs the remaining words as a command.
     Runs(usize),
-    /// Called by a script it runs this script with its arguments. Called by a manifest it does the other thing: there what it
-    /// appends is a `FlagsVariable`, which fixes may write to.
+    /// When a script calls the command, it runs this script text with its arguments. When a manifest calls it directly,
+    /// it has the boxed behaviour: the flags that it appends are then modelled as a `FlagsVariable`, which fixes may
+    /// write to.
     RunsScript(&'static str, Box<Self>),
-    /// It runs this server with its arguments.
+    /// The command runs this server program with its own arguments.
     RunsServer(&'static str),
-    /// It runs this argument as a script, perhaps several times.
+    /// The command runs the word at this index as a script, perhaps several times.
     Evaluates(usize),
-    /// `replace_in_file FILE PATTERN WITH` of Bitnami's library: `sed -E` over the lines of the file.
+    /// `replace_in_file FILE PATTERN WITH` of Bitnami's library, which runs `sed -E` on the lines of the file.
     ReplacesInFile,
-    /// The server or Sentinel is started by it; the whole command line is made by the image.
+    /// The command starts the server or Sentinel, with a command line that the image builds by itself.
     StartsServer,
 }

@@ -1,29 +1,29 @@
-//! Programs that start another: where its words begin.
+//! Finds the command that a wrapper program, such as `env`, `nice` or `gosu`, starts.
 
 use super::call::Call;
 use super::names::base_name;
 use crate::shell::text::Text;
 
-/// What a program starts.
+/// The command that a wrapper program, such as `env` or `gosu`, starts.
 pub(super) enum Behind {
-    /// The command that begins at this word.
+    /// The wrapped command begins at this word index.
     Command(usize),
-    /// The same, with these variables set or taken away.
+    /// The wrapped command begins at word `start`, and `variables` are set for it, or unset if their value is `None`.
     Variables { at: usize, set: Vec<(String, Option<Text>)> },
-    /// The same, of whose variables nothing is known but these.
+    /// The wrapped command begins at word `start` in a reset environment, of which only `variables` are known.
     Cleared { at: usize, set: Vec<(String, Option<Text>)> },
-    /// A script, which is this word.
+    /// The wrapper runs the word at this index as a shell script.
     Script(usize),
-    /// Its options are not known.
+    /// The wrapper's options are not understood, so the wrapped command is unknown.
     Unknown,
 }
 
-/// How a program's options are passed over.
+/// The command-line syntax of a wrapper program, which is needed to skip its options.
 struct Wrapper {
     name: &'static str,
-    /// Options that take the next word, one letter or long.
+    /// The short and long options that take the next word as their value.
     with_value: &'static [&'static str],
-    /// Words behind the options that are not the command: a user, a duration.
+    /// The number of words between the options and the wrapped command, such as a user or a duration.
     operands: usize,
 }
 
@@ -95,12 +95,13 @@ const fn wrapper(name: &'static str, with_value: &'static [&'static str], operan
     Wrapper { name, with_value, operands }
 }
 
-/// Whether a program is known to start another.
-pub(crate) fn is_wrapper(base: &str) -> bool {
-    matches!(base, "env" | "su" | "runuser" | "tini-static") || WRAPPERS.iter().any(|wrapper| wrapper.name == base)
+/// Returns true if the program with this base name is known to start another command.
+pub(crate) fn is_wrapper(program_name: &str) -> bool {
+    matches!(program_name, "env" | "su" | "runuser" | "tini-static")
+        || WRAPPERS.iter().any(|wrapper| wrapper.name == program_name)
 }
 
-/// What a program starts; nothing for one that is not known to start any.
+/// Returns the command that `call` starts; `None` if the program is not a known wrapper.
 pub(super) fn command_behind(call: &Call) -> Option<Behind> {
     let name = base_name(call.known(0)?);
     match name {
@@ -148,7 +149,7 @@ impl Wrapper {
     }
 }
 
-/// `env [-i] [-u NAME] [NAME=VALUE]… COMMAND`
+/// Parses `env [-i] [-u NAME] [NAME=VALUE]… COMMAND`.
 fn behind_env(call: &Call) -> Behind {
     let mut at = 1;
     let mut set = Vec::new();
@@ -189,14 +190,14 @@ fn behind_env(call: &Call) -> Behind {
     if is_cleared { Behind::Cleared { at, set } } else { Behind::Variables { at, set } }
 }
 
-/// `su USER -c SCRIPT`
+/// Parses `su USER -c SCRIPT`.
 fn behind_su(call: &Call) -> Behind {
     if call.arguments().iter().any(is_login_option) {
         return Behind::Unknown;
     }
-    let at = call.words.iter().position(|word| matches!(word.known(), Some("-c" | "--command")));
-    match at {
-        Some(at) => Behind::Script(at + 1),
+    let option_index = call.words.iter().position(|word| matches!(word.known(), Some("-c" | "--command")));
+    match option_index {
+        Some(option_index) => Behind::Script(option_index + 1),
         None => Behind::Unknown,
     }
 }

@@ -1,4 +1,4 @@
-//! Whether what a real shell did is one of the things that are believed possible.
+//! Checks that the result of a real shell is among the results that the interpreter predicts.
 
 use regex::Regex;
 
@@ -6,45 +6,46 @@ use crate::shell::run::content::Content;
 use crate::shell::run::start::Start;
 use crate::shell::text::{Piece, Shape, Text};
 
-/// Whether a server with these words is this start.
+/// Returns true if `words`, a real server's command line, matches the predicted `start`.
 pub(super) fn allows_words(start: &Start, words: &[String]) -> bool {
     let mut pattern = String::from("^");
-    for at in 0..=start.words.len() {
-        for (_, run) in start.optional.iter().filter(|(before, _)| *before == at) {
-            let run: String = run.iter().map(|word| format!("{}\0", pattern_of(word))).collect();
-            pattern.extend(["(", &run, ")?"]);
+    for index in 0..=start.words.len() {
+        for (_, group) in start.optional.iter().filter(|(before, _)| *before == index) {
+            let group: String = group.iter().map(|word| format!("{}\0", to_regex(word))).collect();
+            pattern.extend(["(", &group, ")?"]);
         }
-        if let Some(word) = start.words.get(at) {
-            pattern.extend([&pattern_of(word), "\0"]);
+        if let Some(word) = start.words.get(index) {
+            pattern.extend([&to_regex(word), "\0"]);
         }
     }
     pattern.push_str(if start.rest.is_some() { "(?s:.*)$" } else { "$" });
-    let said: String = words.iter().map(|word| format!("{word}\0")).collect();
-    Regex::new(&pattern).unwrap().is_match(&said)
+    let joined_words: String = words.iter().map(|word| format!("{word}\0")).collect();
+    Regex::new(&pattern).unwrap().is_match(&joined_words)
 }
 
-/// Whether a file with this text is one that this content allows. Where lines may not be there, empty ones do not count.
+/// Returns true if `text`, a real file, matches the predicted `content`. If `content` has optional lines, empty lines
+/// are ignored.
 pub(super) fn allows_text(content: &Content, text: &str) -> bool {
     if content.parts().iter().all(|part| part.is_certain) {
         let whole = content.text().unwrap();
-        return Regex::new(&format!("^{}$", pattern_of(&whole))).unwrap().is_match(text);
+        return Regex::new(&format!("^{}$", to_regex(&whole))).unwrap().is_match(text);
     }
     let text = format!("\n{text}");
     let mut pattern = String::from("^\n*");
     for part in content.parts() {
         if part.is_certain {
-            pattern.push_str(&pattern_of(&part.text));
+            pattern.push_str(&to_regex(&part.text));
             continue;
         }
         for line in part.text.lines().unwrap() {
-            pattern.extend(["(", &pattern_of(&line), ")?"]);
+            pattern.extend(["(", &to_regex(&line), ")?"]);
         }
     }
     let pattern = format!("{}\n*$", pattern.replace('\n', "\n+").replace("^\n+*", "^\n*"));
     Regex::new(&pattern).unwrap().is_match(&text)
 }
 
-fn pattern_of(text: &Text) -> String {
+fn to_regex(text: &Text) -> String {
     let mut pattern = String::new();
     for piece in text.pieces() {
         match piece {

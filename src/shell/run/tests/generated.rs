@@ -1,4 +1,5 @@
-//! Scripts made up at random, run by real shells beside the interpreter: what is believed of a start is what happened.
+//! Runs random scripts in real shells and in the interpreter, and checks that the interpreter predicts the real server
+//! start.
 
 use std::cell::Cell;
 use std::fs::Permissions;
@@ -19,33 +20,39 @@ use crate::left_out::left_out;
 use crate::shell::run::start::Start;
 use crate::shell::run::world::AtPath;
 
-/// Writes its words down and ends the whole script, so that the files stay as it found them. The last line is there once all
-/// was written. Of several at once one counts.
+/// A fake `redis-server` that writes its arguments to `out` and kills the whole script, so that the files stay as they
+/// were at its start. `done` exists once all arguments are written. If several servers run at once, only one writes.
 const SERVER: &str =
     "#!/bin/sh\nset -C\nfor word; do printf '%s\\0' \"$word\"; done > @/out || exit 0\necho > @/done\nkill -KILL 0\n";
 
-/// The files that scripts write.
+/// The files that the generated scripts write.
 const FILES: [&str; 2] = ["a.conf", "b.conf"];
 
-/// What a variable may be that nobody knows.
+/// The real values of the variables that are unknown to the interpreter; `None` is unset.
 const VALUES: [Option<&str>; 7] = [None, Some(""), Some("1"), Some("a b"), Some("--port"), Some("-n"), Some("x*\ny")];
 
-/// Who runs the scripts where the tests run as root, who may write everywhere: the user and the group `nobody`.
+/// The ID of the user and group `nobody`. The scripts run under it if the tests run as root, since root may write
+/// everywhere.
 const NOBODY: u32 = 65534;
 
 const SIGKILL: i32 = 9;
 
-/// What a script may take: a server starts within a few milliseconds.
+/// The time limit of one script. The fake server starts within a few milliseconds.
 const MAX_TIME: Duration = Duration::from_millis(100);
 
-/// What a server was started with: its words, and the content of `FILES` then.
+/// The arguments of a real server start, and the content of `FILES` at that moment.
 struct Started {
     words: Vec<String>,
     files: [Option<String>; FILES.len()],
 }
 
-/// Runs a script in a shell: what it started first, if anything.
-fn start(shell: &[&str], script: &str, root: &Path, values: (Option<&str>, Option<&str>)) -> Option<Started> {
+/// Runs `script` in a real shell, and returns the first server start; `None` if no server started.
+fn run_in_real_shell(
+    shell: &[&str],
+    script: &str,
+    root: &Path,
+    values: (Option<&str>, Option<&str>),
+) -> Option<Started> {
     for name in ["out", "done"] {
         let _ = std::fs::remove_file(root.join(name));
     }
@@ -54,7 +61,8 @@ fn start(shell: &[&str], script: &str, root: &Path, values: (Option<&str>, Optio
     let _ = std::fs::remove_dir_all(&data);
     std::fs::create_dir(&data).unwrap();
     std::fs::write(data.join("b.conf"), "b 1\nport 2\n").unwrap();
-    // Some go on for ever, and fill files. A group of its own is what the server ends, and what runs beside it.
+    // Some scripts loop for ever and fill files, so `ulimit` caps the file size. The script gets its own process group,
+    // which the fake server kills with all background jobs.
     let [program, arguments @ ..] = shell else { return None };
     let mut command = Command::new(program);
     command.args(arguments).arg("-c").arg(format!("ulimit -f 200\n{script}"));
@@ -72,7 +80,8 @@ fn start(shell: &[&str], script: &str, root: &Path, values: (Option<&str>, Optio
     }
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let end = child.wait_timeout(MAX_TIME).unwrap();
-    // What goes on in the background would write into the folder of the next script. A server has killed all of it.
+    // A background job would write into the next script's directory. If the fake server ran, it has already killed them
+    // all.
     if end.and_then(|end| end.signal()) != Some(SIGKILL) {
         let group = format!("-{}", child.id());
         Command::new("kill").args(["-KILL", "--", &group]).stderr(Stdio::null()).status().unwrap();
@@ -84,13 +93,13 @@ fn start(shell: &[&str], script: &str, root: &Path, values: (Option<&str>, Optio
     let out = std::fs::read_to_string(root.join("out")).ok()?;
     let words = out.split_terminator('\0').map(str::to_owned).collect();
     let files = FILES.map(|name| std::fs::read_to_string(data.join(name)).ok());
-    // A file at its limit is one of a loop without end, which the limit broke.
+    // A file near the size limit comes from an endless loop that the limit interrupted.
     let is_broken = files.iter().flatten().any(|text| text.len() > 90_000);
     (!is_broken).then_some(Started { words, files })
 }
 
-/// A folder with what a script finds.
-fn make_folder() -> tempfile::TempDir {
+/// Creates a temporary directory with the config files and the fake server that the scripts use.
+fn create_script_folder() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path();
     for name in ["bin", "cfg"] {
@@ -110,14 +119,14 @@ fn make_folder() -> tempfile::TempDir {
     folder
 }
 
-/// Whether the files that were found are what this start is believed to find.
+/// Returns true if the real files in `started` match the files that `start` predicts.
 fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
-    for (name, found) in FILES.iter().zip(&started.files) {
+    for (name, real_text) in FILES.iter().zip(&started.files) {
         let path = format!("{}/data/{name}", world.root);
-        let is_allowed = match (start.files.look(&path, world), found) {
+        let is_allowed = match (start.files.look(&path, world), real_text) {
             (AtPath::File(content), Some(text)) => allows_text(&content, text),
             (AtPath::File(_), None) => false,
-            (AtPath::Missing, found) => found.is_none(),
+            (AtPath::Missing, real_text) => real_text.is_none(),
             (AtPath::Folder | AtPath::Unknown(_), _) => true,
         };
         if !is_allowed {
@@ -127,8 +136,9 @@ fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
     true
 }
 
-/// Whether one of the starts that are believed possible is the one that happened; nothing where the script is not followed.
-fn is_believed(world: &SmallWorld, shell: &str, script: &str, started: &Started) -> Option<bool> {
+/// Returns true if one of the predicted server starts matches the real start; `None` if the interpreter can't follow
+/// the script.
+fn is_start_predicted(world: &SmallWorld, shell: &str, script: &str, started: &Started) -> Option<bool> {
     let mut words = vec!["redis-server".to_owned()];
     words.extend(started.words.iter().cloned());
     let mut is_believed = true;
@@ -136,14 +146,14 @@ fn is_believed(world: &SmallWorld, shell: &str, script: &str, started: &Started)
         if !outcome.hidden.is_empty() {
             return None;
         }
-        let is_it = |start: &Start| allows_words(start, &words) && allows_files(world, start, started);
-        is_believed &= outcome.starts.iter().any(is_it);
+        let matches_real_start = |start: &Start| allows_words(start, &words) && allows_files(world, start, started);
+        is_believed &= outcome.starts.iter().any(matches_real_start);
     }
     Some(is_believed)
 }
 
-/// Holds that scripts of one dialect are believed right, as these shells run them.
-fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
+/// Asserts that the interpreter, run as `shell`, predicts what each of the real `shells` does with random scripts.
+fn assert_predicts_real_shells(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
     let config = Config {
         cases: number("PROPTEST_CASES").map_or(120, |cases: u64| u32::try_from(cases).unwrap()),
@@ -152,9 +162,9 @@ fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
         max_shrink_iters: 400,
         ..Config::default()
     };
-    let folder = make_folder();
+    let folder = create_script_folder();
     let root = folder.path().display().to_string();
-    let (followed, all) = (Cell::new(0), Cell::new(0));
+    let (followed, started_count) = (Cell::new(0), Cell::new(0));
     let values = || prop::sample::select(VALUES.as_slice());
     let mut present = Vec::new();
     for shell in shells {
@@ -163,12 +173,12 @@ fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
             Err(_) => left_out("generated scripts", &format!("{} is not installed", shell[0])),
         }
     }
-    let tries = (script(is_bash), prop::sample::select(present), values(), values());
-    let done = TestRunner::new(config).run(&tries, |(script, real, x, y)| {
+    let strategy = (script(is_bash), prop::sample::select(present), values(), values());
+    let result = TestRunner::new(config).run(&strategy, |(script, real, x, y)| {
         let script = script.replace("@/", &format!("{root}/"));
-        let Some(started) = start(real, &script, folder.path(), (x, y)) else { return Ok(()) };
-        all.set(all.get() + 1);
-        if let Some(is_believed) = is_believed(&SmallWorld::at(&root), shell, &script, &started) {
+        let Some(started) = run_in_real_shell(real, &script, folder.path(), (x, y)) else { return Ok(()) };
+        started_count.set(started_count.get() + 1);
+        if let Some(is_believed) = is_start_predicted(&SmallWorld::at(&root), shell, &script, &started) {
             followed.set(followed.get() + 1);
             let (words, files) = (&started.words, &started.files);
             prop_assert!(is_believed, "{real:?}, X={x:?}, Y={y:?}: {words:?} with {files:?} after\n{script}");
@@ -176,19 +186,24 @@ fn hold(is_bash: bool, shell: &str, shells: &'static [&[&str]]) {
         Ok(())
     });
     std::fs::set_permissions(folder.path().join("cfg"), Permissions::from_mode(0o755)).unwrap();
-    if let Err(error) = done {
+    if let Err(error) = result {
         panic!("{error}");
     }
-    println!("{shell}: {} scripts started a server, {} of them were followed", all.get(), followed.get());
-    assert!(followed.get() * 10 > all.get() * 8, "{} of {} are followed", followed.get(), all.get());
+    println!("{shell}: {} scripts started a server, {} of them were followed", started_count.get(), followed.get());
+    assert!(
+        followed.get() * 10 > started_count.get() * 8,
+        "{} of {} are followed",
+        followed.get(),
+        started_count.get()
+    );
 }
 
 #[test]
 fn scripts_of_sh_are_believed_right() {
-    hold(false, "sh", &[&["dash"], &["busybox", "ash"], &["bash", "--posix"]]);
+    assert_predicts_real_shells(false, "sh", &[&["dash"], &["busybox", "ash"], &["bash", "--posix"]]);
 }
 
 #[test]
 fn scripts_of_bash_are_believed_right() {
-    hold(true, "bash", &[&["bash"]]);
+    assert_predicts_real_shells(true, "bash", &[&["bash"]]);
 }

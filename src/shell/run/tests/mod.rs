@@ -1,4 +1,4 @@
-//! Scripts run over a small container, and what is believed of the server that they start.
+//! Runs scripts in a small fake container, and checks the server starts that the interpreter predicts.
 
 use crate::needs::Needs;
 use std::collections::BTreeMap;
@@ -17,10 +17,11 @@ mod allowed;
 mod generate;
 mod generated;
 
-/// A container with a read-only folder `/cfg`, a folder `/data` whose content is not known, and variables.
+/// A fake container with a read-only directory `/cfg`, a directory `/data` of unknown content, and environment
+/// variables.
 #[derive(Default)]
 struct SmallWorld {
-    /// The prefix of these folders, so that a real shell can run the same script.
+    /// The path prefix of `/cfg` and `/data`, so that a real shell can run the same script in a temporary directory.
     root: String,
     files: BTreeMap<String, String>,
     variables: BTreeMap<String, String>,
@@ -104,7 +105,7 @@ impl SmallWorld {
         self.run_in(Interpreter::new(self), shell, script)
     }
 
-    /// The same with the paths of its branches apart.
+    /// Runs `script` and keeps the execution paths of its branches separate instead of joining them.
     fn run_apart(&self, shell: &str, script: &str) -> Outcome {
         self.run_in(Interpreter::apart(self), shell, script)
     }
@@ -121,8 +122,8 @@ fn run(shell: &str, script: &str) -> Outcome {
     SmallWorld::at("").run(shell, script)
 }
 
-/// A text with `<Shape>` for what is not known.
-fn shown(text: &Text) -> String {
+/// Formats `text` with its shape, such as `<Word>`, in place of each unknown piece.
+fn format_text(text: &Text) -> String {
     let mut shown = String::new();
     for piece in text.pieces() {
         match piece {
@@ -133,32 +134,32 @@ fn shown(text: &Text) -> String {
     shown
 }
 
-/// The words of each start, and what is hidden.
+/// Asserts the command line of each predicted server start, followed by `?` and each missing input.
 #[track_caller]
-fn starts(shell: &str, script: &str, expected: &[&str]) {
-    assert_eq!(started(&run(shell, script)), expected, "{script}");
+fn assert_starts(shell: &str, script: &str, expected: &[&str]) {
+    assert_eq!(format_starts(&run(shell, script)), expected, "{script}");
 }
 
-fn started(outcome: &Outcome) -> Vec<String> {
-    let mut found: Vec<String> = Vec::new();
+fn format_starts(outcome: &Outcome) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
     for start in &outcome.starts {
-        let mut words: Vec<String> = start.words.iter().map(shown).collect();
+        let mut words: Vec<String> = start.words.iter().map(format_text).collect();
         words.extend(start.rest.as_ref().map(|_| "…".to_owned()));
-        found.push(words.join(" "));
+        lines.push(words.join(" "));
     }
-    found.extend(outcome.hidden.iter().map(|needs| format!("?{needs}")));
-    found
+    lines.extend(outcome.hidden.iter().map(|needs| format!("?{needs}")));
+    lines
 }
 
-/// What the server that a script starts finds in a file; `(…)` around what may not be there.
+/// Asserts the content of the file at `path` when a server starts after `script`. Optional parts are in parentheses.
 #[track_caller]
-fn finds(shell: &str, script: &str, path: &str, expected: &str) {
+fn assert_file(shell: &str, script: &str, path: &str, expected: &str) {
     let outcome = run(shell, &format!("{script}\nexec redis-server {path}"));
     let [start] = outcome.starts.as_slice() else { panic!("{:?}", outcome.starts) };
-    let found = match start.files.look(path, &SmallWorld::default()) {
+    let actual = match start.files.look(path, &SmallWorld::default()) {
         AtPath::File(content) => {
             let part = |part: &super::content::Part| {
-                if part.is_certain { shown(&part.text) } else { format!("({})", shown(&part.text)) }
+                if part.is_certain { format_text(&part.text) } else { format!("({})", format_text(&part.text)) }
             };
             content.parts().iter().map(part).collect()
         }
@@ -166,25 +167,37 @@ fn finds(shell: &str, script: &str, path: &str, expected: &str) {
         AtPath::Folder => "folder".to_owned(),
         AtPath::Unknown(needs) => format!("?{needs}"),
     };
-    assert_eq!(found, expected, "{script}");
+    assert_eq!(actual, expected, "{script}");
 }
 
 #[test]
-fn a_straight_script_is_known() {
-    starts("sh", "exec redis-server /cfg/redis.conf --port $PORT", &["redis-server /cfg/redis.conf --port 6380"]);
-    starts("sh", "A=x; A=$A.y; f() { exec redis-server \"$1\" $A; }; f \"a b\"", &["redis-server a b x.y"]);
-    starts("bash", "A=(--port 1); A+=(--bind \"*\"); redis-server \"${A[@]}\"", &["redis-server --port 1 --bind *"]);
+fn predicts_the_arguments_of_a_script_without_branches() {
+    assert_starts(
+        "sh",
+        "exec redis-server /cfg/redis.conf --port $PORT",
+        &["redis-server /cfg/redis.conf --port 6380"],
+    );
+    assert_starts("sh", "A=x; A=$A.y; f() { exec redis-server \"$1\" $A; }; f \"a b\"", &["redis-server a b x.y"]);
+    assert_starts(
+        "bash",
+        "A=(--port 1); A+=(--bind \"*\"); redis-server \"${A[@]}\"",
+        &["redis-server --port 1 --bind *"],
+    );
 }
 
 #[test]
 fn branches_are_joined() {
-    starts(
+    assert_starts(
         "sh",
         "if [ \"$X\" = 1 ]; then P=1; else P=2; fi; exec redis-server --port $P",
         &["redis-server --port <Word>"],
     );
-    starts("sh", "[ \"$X\" ] && exec redis-server a\nexec redis-server b", &["redis-server a", "redis-server b"]);
-    finds(
+    assert_starts(
+        "sh",
+        "[ \"$X\" ] && exec redis-server a\nexec redis-server b",
+        &["redis-server a", "redis-server b"],
+    );
+    assert_file(
         "sh",
         "cp /cfg/redis.conf /data/r.conf; [ \"$X\" ] && echo 'appendonly yes' >> /data/r.conf",
         "/data/r.conf",
@@ -193,8 +206,8 @@ fn branches_are_joined() {
 }
 
 #[test]
-fn paths_that_are_kept_apart_are_known_each() {
-    let apart = |script: &str| started(&SmallWorld::at("").run_apart("sh", script));
+fn predicts_a_start_for_each_separate_execution_path() {
+    let apart = |script: &str| format_starts(&SmallWorld::at("").run_apart("sh", script));
     let both = ["redis-server --port 1 --appendonly yes", "redis-server --port 1"];
     for branch in [
         "if [ $X = 1 ]; then E='--appendonly yes'; fi",
@@ -213,149 +226,177 @@ fn paths_that_are_kept_apart_are_known_each() {
 }
 
 #[test]
-fn behind_any_number_of_words_each_may_be_the_next() {
-    starts("sh", "set -- $X 'b c'; exec redis-server --port \"$1\"", &["redis-server --port <Line>"]);
-    starts("sh", "f() { A=$1; }; f $X 1 'b c'; exec redis-server --port \"$A\"", &["redis-server --port <Line>"]);
-    starts("sh", "set -- 'b c' $X; set -- a \"$@\"; exec redis-server \"$2\" \"$3\"", &["redis-server b c <Field>"]);
+fn positional_parameters_after_an_unknown_expansion_are_unknown() {
+    assert_starts("sh", "set -- $X 'b c'; exec redis-server --port \"$1\"", &["redis-server --port <Line>"]);
+    assert_starts(
+        "sh",
+        "f() { A=$1; }; f $X 1 'b c'; exec redis-server --port \"$A\"",
+        &["redis-server --port <Line>"],
+    );
+    assert_starts(
+        "sh",
+        "set -- 'b c' $X; set -- a \"$@\"; exec redis-server \"$2\" \"$3\"",
+        &["redis-server b c <Field>"],
+    );
 }
 
 #[test]
 fn a_subshell_that_loses_its_redirections_is_not_followed() {
     let script = "{ (echo a) > /data/a; } >> /data/b; exec redis-server /data/a";
     let hidden = "?to know where `sh` sends the output of `{ (…) > FILE; } > FILE`";
-    starts("sh", script, &["redis-server /data/a", hidden]);
-    starts("bash", script, &["redis-server /data/a"]);
-    starts("sh", "{ (echo a) > /data/a; :; } >> /data/b; exec redis-server /data/a", &["redis-server /data/a"]);
+    assert_starts("sh", script, &["redis-server /data/a", hidden]);
+    assert_starts("bash", script, &["redis-server /data/a"]);
+    assert_starts("sh", "{ (echo a) > /data/a; :; } >> /data/b; exec redis-server /data/a", &["redis-server /data/a"]);
 }
 
 #[test]
-fn busybox_goes_on_behind_a_compound_command_that_can_not_be_redirected() {
+fn busybox_continues_after_a_compound_command_with_a_failed_redirection() {
     let script = "set -e; while read V; do :; done < /none/x; exec redis-server a";
-    starts("sh", script, &["redis-server a"]);
-    starts("bash", script, &[]);
-    starts("sh", "set -e; cat < /none/x; exec redis-server a", &[]);
+    assert_starts("sh", script, &["redis-server a"]);
+    assert_starts("bash", script, &[]);
+    assert_starts("sh", "set -e; cat < /none/x; exec redis-server a", &[]);
 }
 
 #[test]
-fn a_failure_that_was_let_pass_ends_no_script() {
+fn set_e_ignores_a_failed_and_list_in_a_compound_command() {
     for shell in ["sh", "bash"] {
         for passes in ["if true; then false && true; fi", "case a in a) false && true; esac", "{ false && true; }"] {
-            starts(shell, &format!("set -e; {passes}; exec redis-server a"), &["redis-server a"]);
+            assert_starts(shell, &format!("set -e; {passes}; exec redis-server a"), &["redis-server a"]);
         }
         for ends in ["if true; then false; fi", "(false && true)", "f() { false && true; }; f"] {
-            starts(shell, &format!("set -e; {ends}; exec redis-server a"), &[]);
+            assert_starts(shell, &format!("set -e; {ends}; exec redis-server a"), &[]);
         }
     }
 }
 
 #[test]
-fn a_folder_may_not_be_copied() {
-    starts("sh", "mv /data/ /data/a; exec redis-server $?", &["redis-server <Word>"]);
-    starts("sh", "set -e; cp -r /cfg /tmp/a; exec redis-server a", &["redis-server a"]);
+fn copying_or_moving_a_folder_may_succeed_or_fail() {
+    assert_starts("sh", "mv /data/ /data/a; exec redis-server $?", &["redis-server <Word>"]);
+    assert_starts("sh", "set -e; cp -r /cfg /tmp/a; exec redis-server a", &["redis-server a"]);
 }
 
 #[test]
-fn a_library_replaces_lines() {
+fn replace_in_file_replaces_matching_lines() {
     let script = "f() { local value=\"$2\"; value=\"${value//\\\\/\\\\\\\\}\"; value=\"${value//&/\\\\&}\"; replace_in_file /data/r.conf \"^#*\\s*$1 .*\" \"$1 $value\" false; }\nM_HOST=$(cat /x)\ncp /cfg/redis.conf /data/r.conf\nf port \"a \"$M_HOST\" 2\"";
-    finds("bash", script, "/data/r.conf", "maxmemory 1gb\nport a <Word> 2\n");
+    assert_file("bash", script, "/data/r.conf", "maxmemory 1gb\nport a <Word> 2\n");
 }
 
 #[test]
-fn what_runs_at_the_same_time_spoils_files() {
-    finds(
+fn concurrent_writes_and_links_make_files_unknown() {
+    assert_file(
         "sh",
         "(sleep 1; echo port 1 >> /data/r.conf) & cp /cfg/redis.conf /data/r.conf",
         "/data/r.conf",
         "?a command that runs at the same time",
     );
-    finds(
+    assert_file(
         "sh",
         "trap 'rm /data/r.conf' TERM; cp /cfg/redis.conf /data/r.conf",
         "/data/r.conf",
         "maxmemory 1gb\nport 6379\n",
     );
-    finds("sh", "ln -s /data/a /data/b; cp /cfg/redis.conf /data/r.conf", "/data/r.conf", "?a link");
+    assert_file("sh", "ln -s /data/a /data/b; cp /cfg/redis.conf /data/r.conf", "/data/r.conf", "?a link");
     let outcome = run("sh", "redis-server /data/r.conf & cp /cfg/redis.conf /data/r.conf; wait");
     let seen = outcome.starts[0].files.look("/data/r.conf", &SmallWorld::default());
     assert!(matches!(seen, AtPath::Unknown(_)), "{seen:?}");
 }
 
 #[test]
-fn another_process_keeps_its_variables_to_itself() {
-    starts("sh", "A=1; env A=2 true; nice cd /; exec redis-server --port $A r.conf", &["redis-server --port 1 r.conf"]);
-    starts(
+fn a_child_process_does_not_change_the_shell_state() {
+    assert_starts(
+        "sh",
+        "A=1; env A=2 true; nice cd /; exec redis-server --port $A r.conf",
+        &["redis-server --port 1 r.conf"],
+    );
+    assert_starts(
         "bash",
         "set -e; sh -c 'false; true'; printf -v P '%s' 1; exec redis-server --port $P",
         &["redis-server --port 1"],
     );
-    starts("sh", "redis-server --version; exec redis-server -v x", &[]);
+    assert_starts("sh", "redis-server --version; exec redis-server -v x", &[]);
 }
 
 #[test]
-fn the_first_command_of_a_round_or_an_arm_sees_the_status_before() {
-    starts("sh", "false; for V in a; do exec redis-server $?; done", &["redis-server <Word>"]);
-    starts("sh", "false; case a in a) exec redis-server $?; esac", &["redis-server <Word>"]);
-    starts("bash", "false; for V in a$(true); do exec redis-server $?; done", &["redis-server 0"]);
-    starts("bash", "false; case $(true) in *) exec redis-server $?; esac", &["redis-server 0"]);
-    starts("bash", "for V in $(echo a b); do true | grep x; done; exec redis-server $?", &["redis-server <Word>"]);
+fn a_loop_body_or_case_arm_sees_the_previous_exit_status() {
+    assert_starts("sh", "false; for V in a; do exec redis-server $?; done", &["redis-server <Word>"]);
+    assert_starts("sh", "false; case a in a) exec redis-server $?; esac", &["redis-server <Word>"]);
+    assert_starts("bash", "false; for V in a$(true); do exec redis-server $?; done", &["redis-server 0"]);
+    assert_starts("bash", "false; case $(true) in *) exec redis-server $?; esac", &["redis-server 0"]);
+    assert_starts(
+        "bash",
+        "for V in $(echo a b); do true | grep x; done; exec redis-server $?",
+        &["redis-server <Word>"],
+    );
     for nothing in ["for V in; do :; done", "case a in b) :;; esac", "case a in a) ;; esac"] {
-        starts("sh", &format!("false; {nothing}; exec redis-server $?"), &["redis-server 0"]);
+        assert_starts("sh", &format!("false; {nothing}; exec redis-server $?"), &["redis-server 0"]);
     }
 }
 
 #[test]
-fn what_a_program_sees_of_the_environment() {
-    starts("sh", "env -u PORT sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port 1"]);
-    starts(
+fn passes_variables_and_arguments_to_child_programs() {
+    assert_starts("sh", "env -u PORT sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port 1"]);
+    assert_starts(
         "sh",
         "f() { exec redis-server a; }; . /data/unseen; f; exec redis-server b",
         &["redis-server b", "?the body of function f"],
     );
-    starts("sh", "set -- a ${Y-'r s'}; exec redis-server \"$2\"", &["redis-server <Any>"]);
-    starts("sh", "set -- a ${Y-r}; exec redis-server \"$2\"", &["redis-server <Field>"]);
-    starts("bash", "export -n PORT; sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port 1"]);
-    starts("sh", "env -i sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port …"]);
-    starts("sh", "A=1; A=2 :; exec redis-server --port \"$A\"", &["redis-server --port <Any>"]);
-    starts("sh", "sh -s -- --port 1 <<E\nexec redis-server \"\\$@\"\nE", &["redis-server --port 1"]);
+    assert_starts("sh", "set -- a ${Y-'r s'}; exec redis-server \"$2\"", &["redis-server <Any>"]);
+    assert_starts("sh", "set -- a ${Y-r}; exec redis-server \"$2\"", &["redis-server <Field>"]);
+    assert_starts("bash", "export -n PORT; sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port 1"]);
+    assert_starts("sh", "env -i sh -c 'exec redis-server --port ${PORT:-1}'", &["redis-server --port …"]);
+    assert_starts("sh", "A=1; A=2 :; exec redis-server --port \"$A\"", &["redis-server --port <Any>"]);
+    assert_starts("sh", "sh -s -- --port 1 <<E\nexec redis-server \"\\$@\"\nE", &["redis-server --port 1"]);
 }
 
 #[test]
-fn a_server_that_does_not_start_is_followed_by_another() {
-    starts("sh", "redis-server a || exec redis-server b", &["redis-server a", "redis-server b"]);
-    starts("sh", "redis-server a; exec redis-server b", &["redis-server a", "redis-server b"]);
+fn predicts_later_starts_after_a_server_exits() {
+    assert_starts("sh", "redis-server a || exec redis-server b", &["redis-server a", "redis-server b"]);
+    assert_starts("sh", "redis-server a; exec redis-server b", &["redis-server a", "redis-server b"]);
     let outcome = run("sh", "redis-server a; sleep 1");
     assert_eq!(outcome.starts[0].after, After::GoesOn);
-    starts("sh", "while :; do redis-server a; sleep 1; done", &["redis-server a"]);
-    starts("sh", "redis-server --check-system; exec redis-server b", &["redis-server b"]);
+    assert_starts("sh", "while :; do redis-server a; sleep 1; done", &["redis-server a"]);
+    assert_starts("sh", "redis-server --check-system; exec redis-server b", &["redis-server b"]);
 }
 
 #[test]
 fn options_of_a_shell_that_change_words_leave_them_unknown() {
-    starts("bash", "shopt -s nullglob; exec redis-server /cfg/*.none", &["redis-server …"]);
-    starts("bash", "shopt -s lastpipe; exec redis-server a", &["redis-server a", "?to know what `shopt` changes"]);
-    starts("sh", "alias s=redis-server; exec redis-server a", &["redis-server a", "?to know what an alias expands to"]);
-    finds("sh", "echo a > /data/r; set -C; echo b > /data/r", "/data/r", "?the text of /data/r after `set -C`");
+    assert_starts("bash", "shopt -s nullglob; exec redis-server /cfg/*.none", &["redis-server …"]);
+    assert_starts(
+        "bash",
+        "shopt -s lastpipe; exec redis-server a",
+        &["redis-server a", "?to know what `shopt` changes"],
+    );
+    assert_starts(
+        "sh",
+        "alias s=redis-server; exec redis-server a",
+        &["redis-server a", "?to know what an alias expands to"],
+    );
+    assert_file("sh", "echo a > /data/r; set -C; echo b > /data/r", "/data/r", "?the text of /data/r after `set -C`");
 }
 
 #[test]
-fn what_can_not_be_written_is_as_it_was() {
-    starts("sh", "echo a > /none/r || exec redis-server b; exec redis-server a", &["redis-server b"]);
-    starts("sh", ": > /none/r; exec redis-server a", &[]);
-    starts("bash", ": > /none/r; exec redis-server a", &["redis-server a"]);
-    starts("bash", "exec > /none/r; exec redis-server a", &["redis-server a"]);
-    starts("sh", "mkdir -p /none/a/b; echo a > /none/a/r && exec redis-server a", &["redis-server a"]);
-    finds("sh", "echo a > /image/r", "/image/r", "?to know whether /image/r can be written");
-    starts("sh", "rm -f /data/ && exec redis-server b; exec redis-server a", &["redis-server a"]);
-    starts("sh", "rm -rf /data; echo a > /data/r || exec redis-server b; exec redis-server a", &["redis-server a"]);
-    starts("sh", "echo a | tee /data/ /data/r && exec redis-server b; exec redis-server a", &["redis-server a"]);
-    finds("sh", "echo a | tee /data/ /data/r", "/data/r", "a\n");
-    finds("sh", "echo a > /data/r; rm /data; echo b | tee /data", "/data/r", "a\n");
-    starts("sh", "rm -r /data/sub; cp /cfg/redis.conf /data/sub/r || exec redis-server b", &["redis-server b"]);
-    // What a program that is not known may have made.
-    finds("sh", "make-it; echo a > /none/x", "/none/x", "?to know whether /none/x can be written");
-    finds("sh", "mkdir -p /data/sub; make-it; echo a > /data/sub/x", "/data/sub/x", "a\n");
-    starts("sh", "make-it; A=a; cd /none || A=b; exec redis-server $A", &["redis-server <Word>"]);
-    starts("sh", "make-it; A=a; { A=b; } > /none/x; exec redis-server $A", &["redis-server <Word>"]);
+fn a_failed_write_leaves_files_unchanged() {
+    assert_starts("sh", "echo a > /none/r || exec redis-server b; exec redis-server a", &["redis-server b"]);
+    assert_starts("sh", ": > /none/r; exec redis-server a", &[]);
+    assert_starts("bash", ": > /none/r; exec redis-server a", &["redis-server a"]);
+    assert_starts("bash", "exec > /none/r; exec redis-server a", &["redis-server a"]);
+    assert_starts("sh", "mkdir -p /none/a/b; echo a > /none/a/r && exec redis-server a", &["redis-server a"]);
+    assert_file("sh", "echo a > /image/r", "/image/r", "?to know whether /image/r can be written");
+    assert_starts("sh", "rm -f /data/ && exec redis-server b; exec redis-server a", &["redis-server a"]);
+    assert_starts(
+        "sh",
+        "rm -rf /data; echo a > /data/r || exec redis-server b; exec redis-server a",
+        &["redis-server a"],
+    );
+    assert_starts("sh", "echo a | tee /data/ /data/r && exec redis-server b; exec redis-server a", &["redis-server a"]);
+    assert_file("sh", "echo a | tee /data/ /data/r", "/data/r", "a\n");
+    assert_file("sh", "echo a > /data/r; rm /data; echo b | tee /data", "/data/r", "a\n");
+    assert_starts("sh", "rm -r /data/sub; cp /cfg/redis.conf /data/sub/r || exec redis-server b", &["redis-server b"]);
+    // An unknown program may have created the missing directory.
+    assert_file("sh", "make-it; echo a > /none/x", "/none/x", "?to know whether /none/x can be written");
+    assert_file("sh", "mkdir -p /data/sub; make-it; echo a > /data/sub/x", "/data/sub/x", "a\n");
+    assert_starts("sh", "make-it; A=a; cd /none || A=b; exec redis-server $A", &["redis-server <Word>"]);
+    assert_starts("sh", "make-it; A=a; { A=b; } > /none/x; exec redis-server $A", &["redis-server <Word>"]);
 }
 
 #[test]
@@ -368,15 +409,15 @@ fn set_e_ends_the_script_whether_its_paths_are_joined_or_apart() {
 }
 
 #[test]
-fn what_a_function_hides_comes_back_on_each_path() {
+fn restores_shadowed_variables_on_each_execution_path() {
     let world = SmallWorld::at("");
     let outcome = world.run_apart("bash", "A=x; f() { [ $X ] && A=y; local A=1; }; f; exec redis-server \"$A\"");
-    assert_eq!(started(&outcome), ["redis-server <Word>"]);
+    assert_eq!(format_starts(&outcome), ["redis-server <Word>"]);
 }
 
-/// dash runs the lines above it, and bash behaves otherwise where it is called `sh`.
+/// dash runs the lines before an array assignment, and bash behaves differently when it is invoked as `sh`.
 #[test]
-fn an_array_does_not_make_bash_of_sh() {
-    starts("sh", "A=1; A+=2; exec redis-server \"$A\"\nL=(a)", &["redis-server <Any>"]);
-    starts("sh", "L=(a); A='b c'; echo > /data/$A && exec redis-server \"${L[@]}\"", &["redis-server a"]);
+fn an_array_does_not_switch_sh_to_the_bash_dialect() {
+    assert_starts("sh", "A=1; A+=2; exec redis-server \"$A\"\nL=(a)", &["redis-server <Any>"]);
+    assert_starts("sh", "L=(a); A='b c'; echo > /data/$A && exec redis-server \"${L[@]}\"", &["redis-server a"]);
 }
