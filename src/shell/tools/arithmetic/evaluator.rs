@@ -1,19 +1,19 @@
-//! Reads an arithmetic expression and evaluates it as it goes.
+//! Parses and evaluates a shell arithmetic expression in one pass.
 
 use super::token::{Token, plain_number, read_tokens};
 use super::variables::{MAX_LENGTH, Value, Variables};
 use crate::shell::dialect::Dialect;
 
-/// How deep parentheses, `? :` and values that are expressions may be nested.
+/// The maximum nesting depth of parentheses, `? :` and variables whose values are expressions.
 const MAX_DEPTH: usize = 40;
 
-/// Tokens that an evaluation may read, those of values that are expressions included.
+/// The maximum number of tokens in one evaluation, including those of variables whose values are expressions.
 const MAX_STEPS: usize = 1 << 14;
 
-/// A number, or one that is unknown.
+/// The value of an expression; `None` if it is unknown.
 type Number = Option<i64>;
 
-/// Whether what is read takes effect.
+/// The effect of assignments in the current subexpression, which `&&`, `||` or `? :` may skip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Effect {
     Takes,
@@ -33,7 +33,7 @@ impl<'v> Evaluator<'v> {
         Self { variables, dialect, depth: 0, steps: 0 }
     }
 
-    /// What an expression comes to; none where it is a mistake or the shells read it differently.
+    /// Returns the value of `expression`; `None` if the expression is invalid or the shells disagree on it.
     pub(super) fn evaluate(&mut self, expression: &str) -> Option<Number> {
         self.evaluate_with(expression, Effect::Takes)
     }
@@ -55,7 +55,7 @@ impl<'v> Evaluator<'v> {
         reader.rest.is_empty().then_some(value)
     }
 
-    /// The number that a variable holds.
+    /// Returns the numeric value of the variable `name`; `None` if the value is invalid or the shells disagree on it.
     fn variable(&mut self, name: &str, effect: Effect) -> Option<Number> {
         if effect == Effect::Skipped {
             return Some(None);
@@ -81,12 +81,12 @@ impl<'v> Evaluator<'v> {
         self.deeper(|evaluator| evaluator.evaluate_with(known, effect))
     }
 
-    fn deeper<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+    fn deeper<T>(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         if self.depth >= MAX_DEPTH {
             return None;
         }
         self.depth += 1;
-        let value = read(self);
+        let value = evaluate(self);
         self.depth -= 1;
         value
     }
@@ -100,15 +100,15 @@ impl<'v> Evaluator<'v> {
     }
 }
 
-/// Whether a variable is assigned and used elsewhere in the same expression, but for one assignment of the whole: when
-/// busybox reads a variable is another time than in the other shells.
+/// Returns true if the expression both assigns a variable and uses it elsewhere, except for a single assignment at the
+/// start. The result then depends on the evaluation order, in which busybox differs from the other shells.
 fn hangs_on_order(tokens: &[Token]) -> bool {
     let mut names = (1..tokens.len()).filter_map(|index| assigned_at(tokens, index)).peekable();
     let is_whole_alone = names.peek().is_none();
     names.chain(assigned_at(tokens, 0).filter(|_| !is_whole_alone)).any(|name| count_uses(tokens, name) > 1)
 }
 
-/// The variable that is assigned at this token.
+/// Returns the name of the variable if an assignment begins at `tokens[index]`.
 fn assigned_at<'a>(tokens: &[Token<'a>], index: usize) -> Option<&'a str> {
     match tokens.get(index..index + 2) {
         Some([Token::Name(name), Token::Operator(operator)]) => is_assignment(operator).then_some(*name),
@@ -124,7 +124,7 @@ fn is_assignment(operator: &str) -> bool {
     operator.ends_with('=') && !matches!(operator, "==" | "<=" | ">=" | "!=")
 }
 
-/// The read position in an expression.
+/// A recursive-descent parser that evaluates the remaining tokens of an expression.
 struct Reader<'r, 't, 'v> {
     evaluator: &'r mut Evaluator<'v>,
     rest: &'t [Token<'t>],
@@ -132,7 +132,7 @@ struct Reader<'r, 't, 'v> {
 }
 
 impl Reader<'_, '_, '_> {
-    /// Expressions with commas between them.
+    /// Evaluates comma-separated expressions, and returns the value of the last.
     fn list(&mut self) -> Option<Number> {
         let mut value = self.assignment()?;
         while self.take(",") {
@@ -161,48 +161,48 @@ impl Reader<'_, '_, '_> {
         self.choice()
     }
 
-    /// `condition ? one : two`
+    /// Evaluates `condition ? if_true : if_false`.
     fn choice(&mut self) -> Option<Number> {
         let condition = self.binary(0)?;
         if !self.take("?") {
             return Some(condition);
         }
-        let holds = condition.map(|condition| condition != 0);
-        let one = self.with_effect(holds, |reader| reader.nested(Self::list))?;
+        let is_true = condition.map(|condition| condition != 0);
+        let if_true = self.with_effect(is_true, |reader| reader.nested(Self::list))?;
         if !self.take(":") {
             return None;
         }
-        let two = self.with_effect(holds.map(|holds| !holds), |reader| reader.nested(Self::choice))?;
-        Some(match holds {
-            Some(true) => one,
-            Some(false) => two,
-            None => one.filter(|_| one == two),
+        let if_false = self.with_effect(is_true.map(|is_true| !is_true), |reader| reader.nested(Self::choice))?;
+        Some(match is_true {
+            Some(true) => if_true,
+            Some(false) => if_false,
+            None => if_true.filter(|_| if_true == if_false),
         })
     }
 
-    /// Operators of this rank and of those that bind tighter.
-    fn binary(&mut self, rank: usize) -> Option<Number> {
-        let Some(operators) = RANKS.get(rank) else { return self.power() };
-        let mut one = self.binary(rank + 1)?;
+    /// Evaluates the binary operators of this precedence level and of all higher levels.
+    fn binary(&mut self, precedence: usize) -> Option<Number> {
+        let Some(operators) = RANKS.get(precedence) else { return self.power() };
+        let mut lhs = self.binary(precedence + 1)?;
         while let Some(operator) = operators.iter().find(|operator| self.take(operator)) {
             let skips = match *operator {
-                "&&" => one.map(|one| one == 0),
-                "||" => one.map(|one| one != 0),
+                "&&" => lhs.map(|lhs| lhs == 0),
+                "||" => lhs.map(|lhs| lhs != 0),
                 _ => Some(false),
             };
-            let two = self.with_effect(skips.map(|skips| !skips), |reader| reader.binary(rank + 1))?;
-            one = match (*operator, skips) {
+            let rhs = self.with_effect(skips.map(|skips| !skips), |reader| reader.binary(precedence + 1))?;
+            lhs = match (*operator, skips) {
                 ("&&", Some(true)) => Some(0),
                 ("||", Some(true)) => Some(1),
-                ("&&" | "||", Some(false)) => two.map(|two| i64::from(two != 0)),
+                ("&&" | "||", Some(false)) => rhs.map(|rhs| i64::from(rhs != 0)),
                 ("&&" | "||", None) => None,
-                (operator, _) => self.apply(operator, one, two)?,
+                (operator, _) => self.apply(operator, lhs, rhs)?,
             };
         }
-        Some(one)
+        Some(lhs)
     }
 
-    /// `**` of bash, which binds to the right.
+    /// Evaluates bash's `**`, which is right-associative.
     fn power(&mut self) -> Option<Number> {
         let base = self.unary()?;
         if !self.take("**") {
@@ -234,18 +234,18 @@ impl Reader<'_, '_, '_> {
         })
     }
 
-    /// `++NAME`, `--NAME` of bash.
-    fn step_before(&mut self, step: i64) -> Option<Number> {
+    /// Evaluates bash's `++NAME` or `--NAME`, after the operator was consumed.
+    fn step_before(&mut self, delta: i64) -> Option<Number> {
         let [Token::Name(name), rest @ ..] = self.rest else { return None };
         self.rest = rest;
-        self.step(name, step)
+        self.step(name, delta)
     }
 
-    fn step(&mut self, name: &str, step: i64) -> Option<Number> {
+    fn step(&mut self, name: &str, delta: i64) -> Option<Number> {
         if self.evaluator.dialect == Dialect::Posix {
             return None;
         }
-        let value = self.evaluator.variable(name, self.effect)?.and_then(|value| value.checked_add(step));
+        let value = self.evaluator.variable(name, self.effect)?.and_then(|value| value.checked_add(delta));
         self.evaluator.assign(name, value, self.effect);
         Some(value)
     }
@@ -274,7 +274,7 @@ impl Reader<'_, '_, '_> {
 
     fn take(&mut self, operator: &str) -> bool {
         match self.rest {
-            [Token::Operator(own), rest @ ..] if *own == operator => {
+            [Token::Operator(next), rest @ ..] if *next == operator => {
                 self.rest = rest;
                 true
             }
@@ -282,42 +282,47 @@ impl Reader<'_, '_, '_> {
         }
     }
 
-    fn nested(&mut self, read: impl FnOnce(&mut Self) -> Option<Number>) -> Option<Number> {
+    fn nested(&mut self, evaluate: impl FnOnce(&mut Self) -> Option<Number>) -> Option<Number> {
         if self.evaluator.depth >= MAX_DEPTH {
             return None;
         }
         self.evaluator.depth += 1;
-        let value = read(self);
+        let value = evaluate(self);
         self.evaluator.depth -= 1;
         value
     }
 
-    /// Reads what takes effect only if something holds.
-    fn with_effect(&mut self, holds: Option<bool>, read: impl FnOnce(&mut Self) -> Option<Number>) -> Option<Number> {
+    /// Evaluates a subexpression that `&&`, `||` or `? :` may skip. `is_reached` is `None` if that is unknown.
+    fn with_effect(
+        &mut self,
+        is_reached: Option<bool>,
+        evaluate: impl FnOnce(&mut Self) -> Option<Number>,
+    ) -> Option<Number> {
         let before = self.effect;
-        self.effect = match (before, holds) {
-            // Busybox assigns there all the same.
+        self.effect = match (before, is_reached) {
+            // busybox performs assignments even in a skipped operand.
             (Effect::Skipped, _) | (_, Some(false)) if self.evaluator.dialect == Dialect::Posix => Effect::MayTake,
             (Effect::Skipped, _) | (_, Some(false)) => Effect::Skipped,
             (_, None) => Effect::MayTake,
             (before, Some(true)) => before,
         };
-        let value = read(self);
+        let value = evaluate(self);
         self.effect = before;
         value
     }
 
-    /// What an operator makes of two numbers; an unknown one where it is a mistake that is not reached.
-    fn apply(&self, operator: &str, one: Number, two: Number) -> Option<Number> {
-        let (Some(one), Some(two)) = (one, two) else { return Some(None) };
-        let value = calculate(operator, one, two);
-        // A mistake ends the evaluation; with busybox, even where it is skipped.
-        let ends = self.effect == Effect::Takes || self.evaluator.dialect == Dialect::Posix;
-        if value.is_none() && ends { None } else { Some(value) }
+    /// Applies a binary operator; `None` on an error, such as a division by zero. An error in an operand that may be
+    /// skipped gives an unknown number instead.
+    fn apply(&self, operator: &str, lhs: Number, rhs: Number) -> Option<Number> {
+        let (Some(lhs), Some(rhs)) = (lhs, rhs) else { return Some(None) };
+        let value = calculate(operator, lhs, rhs);
+        // An error ends the evaluation; in busybox it does so even in a skipped operand.
+        let error_is_fatal = self.effect == Effect::Takes || self.evaluator.dialect == Dialect::Posix;
+        if value.is_none() && error_is_fatal { None } else { Some(value) }
     }
 }
 
-/// The operators by rank, the ones that bind least first.
+/// The binary operators, grouped from the lowest precedence to the highest.
 const RANKS: [&[&str]; 10] = [
     &["||"],
     &["&&"],
@@ -331,28 +336,28 @@ const RANKS: [&[&str]; 10] = [
     &["*", "/", "%"],
 ];
 
-fn calculate(operator: &str, one: i64, two: i64) -> Option<i64> {
+fn calculate(operator: &str, lhs: i64, rhs: i64) -> Option<i64> {
     Some(match operator {
-        "|" => one | two,
-        "^" => one ^ two,
-        "&" => one & two,
-        "==" => i64::from(one == two),
-        "!=" => i64::from(one != two),
-        "<=" => i64::from(one <= two),
-        ">=" => i64::from(one >= two),
-        "<" => i64::from(one < two),
-        ">" => i64::from(one > two),
+        "|" => lhs | rhs,
+        "^" => lhs ^ rhs,
+        "&" => lhs & rhs,
+        "==" => i64::from(lhs == rhs),
+        "!=" => i64::from(lhs != rhs),
+        "<=" => i64::from(lhs <= rhs),
+        ">=" => i64::from(lhs >= rhs),
+        "<" => i64::from(lhs < rhs),
+        ">" => i64::from(lhs > rhs),
         "<<" => {
-            let shift = u32::try_from(two).ok().filter(|shift| *shift < 63)?;
-            one.checked_mul(1_i64.checked_shl(shift)?)?
+            let shift = u32::try_from(rhs).ok().filter(|shift| *shift < 63)?;
+            lhs.checked_mul(1_i64.checked_shl(shift)?)?
         }
-        ">>" => one.checked_shr(u32::try_from(two).ok()?)?,
-        "+" => one.checked_add(two)?,
-        "-" => one.checked_sub(two)?,
-        "*" => one.checked_mul(two)?,
-        "/" => one.checked_div(two)?,
-        "%" => one.checked_rem(two)?,
-        "**" => one.checked_pow(u32::try_from(two).ok()?)?,
+        ">>" => lhs.checked_shr(u32::try_from(rhs).ok()?)?,
+        "+" => lhs.checked_add(rhs)?,
+        "-" => lhs.checked_sub(rhs)?,
+        "*" => lhs.checked_mul(rhs)?,
+        "/" => lhs.checked_div(rhs)?,
+        "%" => lhs.checked_rem(rhs)?,
+        "**" => lhs.checked_pow(u32::try_from(rhs).ok()?)?,
         _ => return None,
     })
 }

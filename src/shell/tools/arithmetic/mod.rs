@@ -1,7 +1,8 @@
-//! Arithmetic of the shell: `$(( … ))`, `(( … ))`, and what `-eq` of `[[` compares.
+//! Shell arithmetic: `$(( … ))`, `(( … ))`, and the operands of `-eq` in `[[ … ]]`.
 //!
-//! 64 bits. Unknown: an overflow, a division by zero, a shift by less than 0 or more than 63 bits, and in `sh` what one
-//! of its shells lacks: `++`, `--`, `**`, a comma, and a variable whose value is not a plain number.
+//! Numbers have 64 bits. The result is unknown for an overflow, a division by zero, and a shift by less than 0 or more
+//! than 63 bits. In `sh` it is also unknown for features that some shells lack: `++`, `--`, `**`, the comma operator,
+//! and a variable whose value is not a plain number.
 
 mod evaluator;
 mod token;
@@ -13,8 +14,8 @@ use evaluator::Evaluator;
 use variables::MAX_LENGTH;
 pub(crate) use variables::{Value, Variables};
 
-/// What an expression comes to, after its expansions; nothing where that is unknown or it is a mistake. Variables that it
-/// may have assigned are set to an unknown number then.
+/// Evaluates an already expanded `expression`; `None` if the result is unknown or the expression is invalid. If it
+/// can't be evaluated, each variable that it may assign is set to an unknown number.
 pub(crate) fn evaluate(expression: &Text, variables: &mut dyn Variables, dialect: Dialect) -> Option<i64> {
     let known = expression.known().filter(|known| known.len() <= MAX_LENGTH);
     let value = known.and_then(|known| Evaluator::new(variables, dialect).evaluate(known));
@@ -25,7 +26,7 @@ pub(crate) fn evaluate(expression: &Text, variables: &mut dyn Variables, dialect
     value
 }
 
-/// Assigns an unknown number to each variable that an expression may assign.
+/// Sets each variable that `expression` may assign to an unknown number.
 pub(super) fn give_up(expression: &Text, variables: &mut dyn Variables) {
     let mut known = String::new();
     for piece in expression.pieces() {
@@ -57,7 +58,7 @@ pub(super) mod tests {
     use super::*;
     use crate::shell::text::Unknown;
 
-    /// Variables of a test: none is set but these.
+    /// The variables of a test. Any variable that is not in the map is unset.
     #[derive(Default)]
     pub(in crate::shell::tools) struct Set(pub(in crate::shell::tools) BTreeMap<String, Text>);
 
@@ -74,7 +75,7 @@ pub(super) mod tests {
         }
     }
 
-    fn value(expression: &str, dialect: Dialect) -> Option<i64> {
+    fn evaluate_with_sample_variables(expression: &str, dialect: Dialect) -> Option<i64> {
         let mut variables = Set::default();
         variables.0.insert("FIVE".into(), "5".into());
         variables.0.insert("NAME".into(), "FIVE".into());
@@ -83,49 +84,49 @@ pub(super) mod tests {
     }
 
     #[track_caller]
-    fn comes_to(expression: &str, expected: i64) {
+    fn assert_value(expression: &str, expected: i64) {
         for dialect in [Dialect::Posix, Dialect::Bash] {
-            assert_eq!(value(expression, dialect), Some(expected), "{expression}");
+            assert_eq!(evaluate_with_sample_variables(expression, dialect), Some(expected), "{expression}");
         }
     }
 
     #[track_caller]
-    fn comes_to_in_bash(expression: &str, expected: Option<i64>) {
-        assert_eq!(value(expression, Dialect::Posix), None, "{expression}");
-        assert_eq!(value(expression, Dialect::Bash), expected, "{expression}");
+    fn assert_value_only_in_bash(expression: &str, expected: Option<i64>) {
+        assert_eq!(evaluate_with_sample_variables(expression, Dialect::Posix), None, "{expression}");
+        assert_eq!(evaluate_with_sample_variables(expression, Dialect::Bash), expected, "{expression}");
     }
 
     #[test]
-    fn reads_the_grammar() {
-        comes_to("1 + 2 * 3", 7);
-        comes_to("(1 + 2) * 3", 9);
-        comes_to("FIVE * 1024 / 100", 51);
-        comes_to("010 + 0x1F", 39);
-        comes_to("1 ? 2 : 3 ? 4 : 5", 2);
-        comes_to("1 < 2 && 2 <= 2 || 0", 1);
-        comes_to("- -5", 5);
-        comes_to("!0 + ~0", 0);
-        comes_to("1 << 4 | 1", 17);
+    fn evaluates_operators_by_precedence() {
+        assert_value("1 + 2 * 3", 7);
+        assert_value("(1 + 2) * 3", 9);
+        assert_value("FIVE * 1024 / 100", 51);
+        assert_value("010 + 0x1F", 39);
+        assert_value("1 ? 2 : 3 ? 4 : 5", 2);
+        assert_value("1 < 2 && 2 <= 2 || 0", 1);
+        assert_value("- -5", 5);
+        assert_value("!0 + ~0", 0);
+        assert_value("1 << 4 | 1", 17);
     }
 
     #[test]
-    fn leaves_open_what_shells_do_differently() {
-        comes_to_in_bash("2 ** 10", Some(1024));
-        comes_to_in_bash("1, 2", Some(2));
-        comes_to_in_bash("NAME + 1", Some(6));
-        comes_to_in_bash("FIVE++", Some(5));
-        comes_to_in_bash("++FIVE", Some(6));
-        comes_to_in_bash("16#ff", Some(255));
-        comes_to_in_bash("1 / 0", None);
-        comes_to_in_bash("9223372036854775807 + 1", None);
-        comes_to_in_bash("X + 1", None);
-        comes_to_in_bash("1 +", None);
-        comes_to_in_bash("0 && 1 / 0", Some(0));
-        comes_to("1 || X", 1);
+    fn result_is_unknown_if_shells_disagree() {
+        assert_value_only_in_bash("2 ** 10", Some(1024));
+        assert_value_only_in_bash("1, 2", Some(2));
+        assert_value_only_in_bash("NAME + 1", Some(6));
+        assert_value_only_in_bash("FIVE++", Some(5));
+        assert_value_only_in_bash("++FIVE", Some(6));
+        assert_value_only_in_bash("16#ff", Some(255));
+        assert_value_only_in_bash("1 / 0", None);
+        assert_value_only_in_bash("9223372036854775807 + 1", None);
+        assert_value_only_in_bash("X + 1", None);
+        assert_value_only_in_bash("1 +", None);
+        assert_value_only_in_bash("0 && 1 / 0", Some(0));
+        assert_value("1 || X", 1);
     }
 
     #[test]
-    fn assigns() {
+    fn assigns_variables() {
         let mut variables = Set::default();
         assert_eq!(evaluate(&"a = (b = 2) + 1".into(), &mut variables, Dialect::Posix), Some(3));
         assert_eq!(variables.get("a"), Value::Set("3".into()));

@@ -9,26 +9,26 @@ pub(super) enum Token<'e> {
     Operator(&'static str),
 }
 
-/// Every operator, the longer before what they begin with.
+/// The operators, longest first, so that `<<=` is matched before `<<` and `<`.
 const OPERATORS: [&str; 37] = [
     "<<=", ">>=", "&&", "||", "<<", ">>", "<=", ">=", "==", "!=", "+=", "-=", "*=", "/=", "%=", "&=", "|=", "^=", "++",
     "--", "**", "+", "-", "*", "/", "%", "<", ">", "=", "!", "~", "&", "|", "^", "?", ":", "(",
 ];
 const MORE_OPERATORS: [&str; 2] = [")", ","];
 
-/// The tokens of an expression; none where a character or a number is not part of one.
+/// Splits `expression` into tokens; `None` if it contains an invalid character or number.
 pub(super) fn read_tokens(expression: &str, dialect: Dialect) -> Option<Vec<Token<'_>>> {
     let mut tokens = Vec::new();
     let mut rest = expression.trim_start_matches([' ', '\t', '\n']);
     while let Some(letter) = rest.chars().next() {
         let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(rest.len());
         let token = if letter.is_ascii_digit() {
-            let (token, behind) = read_number(rest, end, dialect)?;
-            rest = behind;
+            let (token, after) = read_number(rest, end, dialect)?;
+            rest = after;
             token
         } else if end > 0 {
-            let (name, behind) = rest.split_at(end);
-            rest = behind;
+            let (name, after) = rest.split_at(end);
+            rest = after;
             Token::Name(name)
         } else {
             let operator = OPERATORS.iter().chain(&MORE_OPERATORS).find(|operator| rest.starts_with(**operator))?;
@@ -41,20 +41,20 @@ pub(super) fn read_tokens(expression: &str, dialect: Dialect) -> Option<Vec<Toke
     Some(tokens)
 }
 
-fn read_number(text: &str, end: usize, dialect: Dialect) -> Option<(Token<'_>, &str)> {
-    let (word, behind) = text.split_at(end);
-    if let Some(digits) = behind.strip_prefix('#') {
+fn read_number(text: &str, word_end: usize, dialect: Dialect) -> Option<(Token<'_>, &str)> {
+    let (word, after) = text.split_at(word_end);
+    if let Some(digits) = after.strip_prefix('#') {
         let end = digits.find(|letter: char| !letter.is_ascii_alphanumeric()).unwrap_or(digits.len());
-        let (digits, behind) = digits.split_at(end);
+        let (digits, after) = digits.split_at(end);
         let base = word.parse().ok().filter(|base| (2..=36).contains(base) && !word.starts_with('0'))?;
-        let is_read = dialect == Dialect::Bash && !behind.starts_with(['@', '_', '#']);
+        let is_read = dialect == Dialect::Bash && !after.starts_with(['@', '_', '#']);
         let number = i64::from_str_radix(digits, base).ok().filter(|_| is_read)?;
-        return Some((Token::Number(number), behind));
+        return Some((Token::Number(number), after));
     }
-    Some((Token::Number(plain_number(word)?), behind))
+    Some((Token::Number(plain_number(word)?), after))
 }
 
-/// A constant as all shells read it: decimal, octal behind `0`, hexadecimal behind `0x`.
+/// Parses an integer constant as all shells do: decimal, octal after `0`, or hexadecimal after `0x`.
 pub(super) fn plain_number(word: &str) -> Option<i64> {
     let (digits, base) = match word.as_bytes() {
         [b'0', b'x' | b'X', ..] => (word.get(2..)?, 16),

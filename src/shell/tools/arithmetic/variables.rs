@@ -1,25 +1,26 @@
-//! The variables of an expression.
+//! The interface through which an arithmetic expression reads and assigns shell variables.
 
 use crate::shell::text::Text;
 
-/// How long an expression may be, in bytes.
+/// The maximum length of an arithmetic expression, in bytes.
 pub(super) const MAX_LENGTH: usize = 1 << 12;
 
-/// What a variable holds. One whose text can't be seen is taken for one that assigns nothing when it is evaluated.
+/// The value of a shell variable in an arithmetic expression. An unknown text is assumed to assign no variable when it
+/// is evaluated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Value {
     Unset,
     Set(Text),
-    /// It may be set or not.
+    /// The variable may be set or unset.
     Unknown,
 }
 
-/// The variables that an expression reads and assigns.
+/// The shell variables that an arithmetic expression reads and assigns.
 pub(crate) trait Variables {
-    /// What this one holds.
+    /// Returns the value of the variable `name`.
     fn get(&self, name: &str) -> Value;
-    /// Assigns a number, or one that is unknown.
+    /// Assigns `value` to the variable `name`; `None` assigns an unknown number.
     fn set(&mut self, name: &str, value: Option<i64>);
-    /// The expression holds characters that can't be seen, which may assign any variable.
+    /// Makes all variables unknown, because the expression contains unknown text that may assign any of them.
     fn forget(&mut self);
 }
