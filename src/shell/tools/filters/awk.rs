@@ -1,4 +1,4 @@
-//! `awk`, for programs that print fields: `/regex/ {print $2}`.
+//! Simulates `awk` for programs that only print fields, such as `/regex/ {print $2}`.
 
 use super::fields::Fields;
 use super::options::{Options, is_number};
@@ -10,7 +10,7 @@ use crate::shell::tools::regex::{Regex, Syntax};
 use crate::shell::tools::unseen::{MAX_OUTPUT, unseen};
 
 fn read(arguments: &[Text]) -> Option<(Options, &Text)> {
-    // Options precede the program.
+    // The first operand after the options is the awk program.
     let mut options = Options::read(arguments, "", "Fv", None)?;
     if options.operands.is_empty() {
         return None;
@@ -21,28 +21,28 @@ fn read(arguments: &[Text]) -> Option<(Options, &Text)> {
 
 pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {
     let (options, _) = read(arguments)?;
-    // `name=value` is an assignment.
+    // An operand of the form `name=value` assigns a variable and is not a file.
     let assigns = options.operands.iter().any(|index| arguments.get(*index).is_none_or(|word| word.may_hold('=')));
     (!assigns).then_some(options.operands)
 }
 
-/// None where it may do more than print.
+/// Simulates `awk` on `input`; `None` if the program may do more than print, such as write a file.
 pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
     let (options, program) = read(arguments)?;
     let known = program.known()?;
-    let is_harmless =
-        !known.contains(['>', '|', '@']) && !["system", "getline", "close"].iter().any(|it| known.contains(it));
+    let is_harmless = !known.contains(['>', '|', '@'])
+        && !["system", "getline", "close"].iter().any(|keyword| known.contains(keyword));
     match Program::read(known, &options).and_then(|program| program.apply(input, needs)) {
         Some(output) => Some(Filtered::success(output)),
         None => is_harmless.then(|| Filtered::unknown(needs)),
     }
 }
 
-/// For which lines something is printed, and what.
+/// A parsed awk program with one rule: the lines that it selects, and what it prints for each.
 struct Program {
     guard: Guard,
     separator: Separator,
-    /// What is printed, with a blank between items; without any the line.
+    /// The arguments of `print`, each a concatenation of items. If there are none, the whole line is printed.
     items: Vec<Vec<Item>>,
     exits: bool,
 }
@@ -50,13 +50,13 @@ struct Program {
 enum Guard {
     All,
     Match(Regex, bool),
-    /// `NR==`
+    /// `NR==n` selects the line with this number.
     Number(usize),
 }
 
 enum Item {
     Field(usize),
-    /// `$NF`
+    /// `$NF`, the last field of the line.
     LastField,
     Literal(String),
 }
@@ -95,7 +95,7 @@ impl Program {
             match self.guard.holds(line, index + 1) {
                 Holds::Yes if line.is_certain() => self.print(&mut output, &line.text, needs),
                 Holds::No => continue,
-                // It prints one line, if any.
+                // With `exit` or `NR==n`, the program prints at most one line.
                 _ if self.exits || matches!(self.guard, Guard::Number(_)) => {
                     output.push(&unseen(Shape::Ended, needs));
                     break;
@@ -111,7 +111,7 @@ impl Program {
         Some(output)
     }
 
-    /// The most bytes that are printed for a line: a field may be all of it.
+    /// Returns an upper bound of the bytes that are printed for `line`, counting each field as the whole line.
     fn measure_printed(&self, line: &Text) -> usize {
         let whole = line.size() + 1;
         let sizes = self.items.iter().flatten().map(|item| match item {
@@ -147,7 +147,7 @@ impl Program {
     }
 }
 
-/// What fields are separated by.
+/// The field separator of awk, which `-F` sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Separator {
     Blanks,
@@ -155,7 +155,7 @@ enum Separator {
 }
 
 impl Separator {
-    /// None where it is a regular expression, or the awks read it differently.
+    /// Parses the value of `-F`; `None` if it is a regular expression or the awk implementations disagree on it.
     fn read(separator: &str) -> Option<Self> {
         let mut letters = separator.chars();
         let letter = letters.next().filter(|_| letters.next().is_none())?;
@@ -167,13 +167,13 @@ impl Separator {
     }
 }
 
-/// Whether a line is one to print.
+/// The result of testing a line against the pattern of an awk rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Holds {
     Yes,
     No,
     Unknown,
-    /// Nor is it certain of the lines that follow.
+    /// The result is unknown for this line and for all later lines.
     Lost,
 }
 
@@ -203,11 +203,11 @@ impl Guard {
         Some((Self::Match(Regex::new(&expression, Syntax::Extended)?, is_negated), rest))
     }
 
-    fn holds(&self, line: &Line, number: usize) -> Holds {
+    fn holds(&self, line: &Line, line_number: usize) -> Holds {
         match self {
             Self::All => Holds::Yes,
             Self::Number(_) if !line.is_certain() => Holds::Lost,
-            Self::Number(own) => Some(*own == number).into(),
+            Self::Number(wanted) => Some(*wanted == line_number).into(),
             Self::Match(regex, is_negated) if line.is_certain() => {
                 regex.is_match(&line.text).map(|matches| matches != *is_negated).into()
             }
@@ -217,11 +217,11 @@ impl Guard {
     }
 }
 
-/// Reads a regular expression up to its slash. Intervals, classes by a letter and escapes in brackets are not those of
-/// every awk.
-fn read_regex(program: &str) -> Option<(String, &str)> {
+/// Parses a regular expression up to its closing slash, and returns it with the remaining text. Returns `None` for
+/// intervals, classes such as `\d`, and escapes in brackets, which not every awk supports.
+fn read_regex(after_slash: &str) -> Option<(String, &str)> {
     let mut expression = String::new();
-    let mut letters = program.chars();
+    let mut letters = after_slash.chars();
     while let Some(letter) = letters.next() {
         match letter {
             '/' => return Some((expression, letters.as_str())),
@@ -249,9 +249,9 @@ fn read_regex(program: &str) -> Option<(String, &str)> {
     None
 }
 
-/// Reads what follows `print`.
-fn read_items(print: &str) -> Option<Vec<Vec<Item>>> {
-    let mut rest = print;
+/// Parses the arguments of awk's `print`; `None` unless they consist of fields and string literals.
+fn read_items(after_print: &str) -> Option<Vec<Vec<Item>>> {
+    let mut rest = after_print;
     if rest.starts_with(|letter: char| letter.is_alphanumeric() || letter == '_') {
         return None;
     }
@@ -264,24 +264,24 @@ fn read_items(print: &str) -> Option<Vec<Vec<Item>>> {
         match letter {
             ',' if !parts.is_empty() => items.push(std::mem::take(&mut parts)),
             '"' => {
-                let (literal, behind) = rest.split_once('"')?;
+                let (literal, after) = rest.split_once('"')?;
                 if literal.contains('\\') {
                     return None;
                 }
                 parts.push(Item::Literal(literal.to_owned()));
-                rest = behind;
+                rest = after;
             }
             '$' => {
-                if let Some(behind) = rest.strip_prefix("NF") {
+                if let Some(after) = rest.strip_prefix("NF") {
                     parts.push(Item::LastField);
-                    rest = behind;
+                    rest = after;
                 } else {
                     let end = rest.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(rest.len());
-                    let (digits, behind) = rest.split_at(end);
+                    let (digits, after) = rest.split_at(end);
                     parts.push(Item::Field(digits.parse().ok().filter(|_| is_number(digits))?));
-                    rest = behind;
+                    rest = after;
                 }
-                // `$1x`, `$NF-1`
+                // Expressions such as `$1x` and `$NF-1` are not supported.
                 if !rest.is_empty() && !rest.starts_with([' ', '\t', ',', '"', '$']) {
                     return None;
                 }
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn is_no_filter_where_it_may_write() {
+    fn rejects_a_program_that_may_write() {
         let run = |program: &str| super::super::run("awk", &[program.into()], &Text::default());
         assert!(run("{print > \"file\"}").is_none());
         assert!(run("BEGIN {system(\"rm x\")}").is_none());

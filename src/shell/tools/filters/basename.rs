@@ -1,4 +1,4 @@
-//! `basename` and `dirname`.
+//! Simulates `basename` and `dirname`.
 
 use crate::needs::Needs;
 use crate::shell::text::Text;
@@ -24,7 +24,7 @@ pub(super) fn dirname(arguments: &[Text], needs: &Needs) -> Option<Filtered> {
     Some(Filtered::success(format_line(find_parent(path), path, needs)))
 }
 
-/// The words that are certainly no options.
+/// Returns the operands; `None` if any argument may be an option.
 fn operands(arguments: &[Text]) -> Option<&[Text]> {
     match arguments {
         [first, rest @ ..] if first.known() == Some("--") => Some(rest),
@@ -33,13 +33,13 @@ fn operands(arguments: &[Text]) -> Option<&[Text]> {
     }
 }
 
-fn format_line(part: Option<Text>, path: &Text, needs: &Needs) -> Text {
-    let mut line = part.unwrap_or_else(|| unseen(shape_of_part(path), needs));
+fn format_line(result: Option<Text>, path: &Text, needs: &Needs) -> Text {
+    let mut line = result.unwrap_or_else(|| unseen(shape_of_part(path), needs));
     line.push_str("\n");
     line
 }
 
-/// The name behind the last slash; none where an unknown piece may hold that slash.
+/// Returns the name after the last slash of `path`; `None` if an unknown piece may contain that slash.
 fn last_part(path: &Text) -> Option<Text> {
     let mut symbols = symbols_of(path);
     strip_final_slashes(&mut symbols);
@@ -61,9 +61,9 @@ fn without_suffix(name: &Text, suffix: &str) -> Option<Text> {
     Some(stem.unwrap_or(known).into())
 }
 
-/// The folder that a path is in; none where an unknown piece may hold the last slash.
+/// Returns the parent directory of `path`; `None` if an unknown piece may contain the last slash.
 fn find_parent(path: &Text) -> Option<Text> {
-    // Two slashes at the start are more than one in POSIX.
+    // POSIX lets a leading `//` mean something other than `/`.
     if path.known_start().starts_with("//") {
         return None;
     }
@@ -77,8 +77,8 @@ fn find_parent(path: &Text) -> Option<Text> {
                 }
                 symbols.push(Symbol::Char('/'));
                 strip_final_slashes(&mut symbols);
-                let ends_seen = symbols.last().is_some_and(|symbol| symbol.letter().is_some());
-                return ends_seen.then(|| text_of(&symbols));
+                let is_end_known = symbols.last().is_some_and(|symbol| symbol.letter().is_some());
+                return is_end_known.then(|| text_of(&symbols));
             }
             Symbol::Run(unknown) if unknown.shape.may_hold('/') => return None,
             _ => {}
@@ -101,7 +101,7 @@ mod tests {
     use crate::shell::tools::filters::run;
 
     #[test]
-    fn takes_paths_apart() {
+    fn splits_paths() {
         prints(&["basename", "/etc/redis.conf"], "", "redis.conf\n", Some(true));
         prints(&["basename", "/etc/redis.conf", ".conf"], "", "redis\n", Some(true));
         prints(&["basename", "a/b//"], "", "b\n", Some(true));
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn takes_paths_apart_beside_unknown_pieces() {
+    fn splits_paths_with_unknown_pieces() {
         let mut path = Text::from("/data/");
         path.push(&Unknown::new(Shape::Word, Needs::Budget).into());
         let print = |name: &str, path: &Text| run(name, std::slice::from_ref(path), &Text::default()).unwrap().output;

@@ -1,4 +1,4 @@
-//! `wc`.
+//! Simulates `wc`.
 
 use super::options::Options;
 use crate::needs::Needs;
@@ -30,14 +30,14 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
             output.push_str(" ");
             output.push(arguments.get(*file)?);
         }
-        // One line a file, and their sum.
+        // With several files, `wc` prints a line for each file and a total, which is not simulated.
         _ => return None,
     }
     output.push_str("\n");
     Some(Filtered::success(output))
 }
 
-/// How many line breaks a text holds.
+/// Counts the line breaks in `text`; `None` if an unknown piece may contain one.
 fn count_lines(text: &Text) -> Option<usize> {
     let mut count = 0;
     for piece in text.pieces() {
@@ -61,7 +61,7 @@ mod tests {
     use crate::shell::text::{Shape, Text, Unknown};
 
     #[test]
-    fn counts() {
+    fn counts_lines_bytes_and_words() {
         prints(&["wc", "-l"], "a\nb", "1\n", Some(true));
         prints(&["wc", "-c"], "é\n", "3\n", Some(true));
         prints(&["wc", "-w"], " a b\nc", "3\n", Some(true));

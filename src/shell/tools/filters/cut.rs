@@ -1,4 +1,4 @@
-//! `cut`.
+//! Simulates `cut`.
 
 use super::fields::Fields;
 use super::options::Options;
@@ -8,7 +8,7 @@ use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::lines::{Line, is_one_line, lines_of};
 use crate::shell::tools::unseen::unseen;
 
-/// Each character of a text is compared with all ranges.
+/// The maximum number of ranges in a list of `cut`, because each character of the input is compared with all ranges.
 const MAX_RANGES: usize = 16;
 
 fn read(arguments: &[Text]) -> Option<Options> {
@@ -46,7 +46,7 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
     Some(Filtered::success(output))
 }
 
-/// First and last of each range, in order and apart from each other.
+/// The first and last position of each range that `cut` selects, sorted.
 type Ranges = Vec<(usize, usize)>;
 
 fn read_ranges(list: &str) -> Option<Ranges> {
@@ -69,8 +69,8 @@ fn read_ranges(list: &str) -> Option<Ranges> {
     Some(ranges)
 }
 
-fn is_selected(ranges: &Ranges, number: usize) -> bool {
-    ranges.iter().any(|(first, last)| (*first..=*last).contains(&number))
+fn is_selected(ranges: &Ranges, position: usize) -> bool {
+    ranges.iter().any(|(first, last)| (*first..=*last).contains(&position))
 }
 
 fn parse_delimiter(delimiter: &str) -> Option<char> {
@@ -79,7 +79,7 @@ fn parse_delimiter(delimiter: &str) -> Option<char> {
     letters.next().is_none().then_some(letter)
 }
 
-/// What is printed of a stretch that may be none or several lines.
+/// Returns the shape of the output of `cut` for a `line` that may stand for no line or for several.
 fn shape_of_uncertain(line: &Line) -> Shape {
     if is_one_line(&line.text) { Shape::Ended } else { Shape::Any }
 }
@@ -94,7 +94,7 @@ fn push_fields(output: &mut Text, line: &Line, how: (char, &Ranges, bool), needs
     let is_undelimited = fields.fields.len() < 2;
     let highest = ranges.iter().map(|(_, last)| *last).max().unwrap_or_default();
     if !fields.is_whole && (is_undelimited || highest > fields.fields.len()) {
-        // Whether a line without a delimiter is printed hangs on it too.
+        // With `-s`, the unknown text also decides if the line has a delimiter and is printed at all.
         output.push(&unseen(
             if is_strict && is_undelimited { Shape::Any } else { line.text.shape().max(Shape::Line) },
             needs,
@@ -104,7 +104,7 @@ fn push_fields(output: &mut Text, line: &Line, how: (char, &Ranges, bool), needs
     }
     if is_undelimited {
         if is_strict && !line.text.is_filled() {
-            // GNU drops an empty line, busybox does not.
+            // With `-s`, GNU `cut` drops an empty line, and busybox does not.
             output.push(&unseen(Shape::Any, needs));
         } else if !is_strict {
             output.push(&line.text);
@@ -113,7 +113,7 @@ fn push_fields(output: &mut Text, line: &Line, how: (char, &Ranges, bool), needs
         return;
     }
     if ranges.len() > 1 && fields.is_whole && ranges.iter().any(|(first, _)| *first > fields.fields.len()) {
-        // Busybox prints a delimiter before a field that is not there.
+        // busybox prints a delimiter before a selected field that the line lacks.
         output.push(&unseen(line.text.shape().max(Shape::Line), needs));
         output.push_str("\n");
         return;
@@ -139,8 +139,8 @@ fn push_letters(output: &mut Text, line: &Line, ranges: &Ranges, needs: &Needs) 
     }
     let known = line.text.known_start();
     let highest = ranges.iter().map(|(_, last)| *last).max().unwrap_or_default();
-    let is_seen = line.text.known().is_some() || highest <= known.len();
-    if known.is_ascii() && is_seen {
+    let is_selection_known = line.text.known().is_some() || highest <= known.len();
+    if known.is_ascii() && is_selection_known {
         let selected: String = known
             .chars()
             .enumerate()

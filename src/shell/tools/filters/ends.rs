@@ -1,4 +1,4 @@
-//! `head` and `tail`.
+//! Simulates `head` and `tail`.
 
 use super::options::{Options, is_number};
 use crate::needs::Needs;
@@ -7,25 +7,25 @@ use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::lines::{Line, lines_of};
 use crate::shell::tools::unseen::unseen;
 
-fn read(name: &str, arguments: &[Text]) -> Option<Options> {
-    let flags = if name == "head" { "qv" } else { "qvfF" };
+fn read(program: &str, arguments: &[Text]) -> Option<Options> {
+    let flags = if program == "head" { "qv" } else { "qvfF" };
     Options::read(arguments, flags, "nc", Some('n'))
 }
 
-pub(super) fn operands(name: &str, arguments: &[Text]) -> Option<Vec<usize>> {
-    Some(read(name, arguments)?.operands)
+pub(super) fn operands(program: &str, arguments: &[Text]) -> Option<Vec<usize>> {
+    Some(read(program, arguments)?.operands)
 }
 
-/// How much is printed.
+/// The number of lines or bytes that `head` or `tail` prints.
 enum Amount {
-    /// As much from the end that the command is for.
+    /// `head` prints this many from the start, and `tail` from the end.
     Count(usize),
-    /// All but the rest: `head -n -1`, and `tail -n +3` with the 2 that it leaves out.
+    /// All but this many are printed: 1 for `head -n -1`, and 2 for `tail -n +3`.
     AllBut(usize),
 }
 
-pub(super) fn run(name: &str, arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    let options = read(name, arguments)?;
+pub(super) fn run(program: &str, arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
+    let options = read(program, arguments)?;
     let has_headers = options.operands.len() > 1 && !options.has('q');
     if !options.has_only("ncq")
         || options.letters.iter().filter(|(letter, _)| *letter != 'q').count() > 1
@@ -33,7 +33,7 @@ pub(super) fn run(name: &str, arguments: &[Text], input: &Text, needs: &Needs) -
     {
         return None;
     }
-    let is_head = name == "head";
+    let is_head = program == "head";
     if let Some(amount) = options.value('c') {
         return print_bytes(is_head, &read_amount(is_head, amount.known()?)?, input);
     }
@@ -53,7 +53,7 @@ pub(super) fn run(name: &str, arguments: &[Text], input: &Text, needs: &Needs) -
 fn read_amount(is_head: bool, amount: &str) -> Option<Amount> {
     let sign = if is_head { '-' } else { '+' };
     let (is_rest, digits) = amount.strip_prefix(sign).map_or((false, amount), |digits| (true, digits));
-    // `tail -n -5` is `tail -n 5`; `+0` is read in more than one way.
+    // `tail -n -5` means `tail -n 5`. The implementations disagree on `+0`.
     let digits = if is_head || is_rest { digits } else { digits.strip_prefix('-').unwrap_or(digits) };
     let count: usize = digits.parse().ok().filter(|_| is_number(digits))?;
     match (is_rest, is_head) {
@@ -77,7 +77,7 @@ fn take_first<'l>(lines: impl Iterator<Item = &'l Line>, count: usize, needs: &N
     let mut output = Text::default();
     for (index, line) in lines.take(count).enumerate() {
         if !line.is_certain() {
-            // The last one to print is one line, whatever follows.
+            // If this is the last line to print, the output gains at most one line, whatever follows in the input.
             output.push(&unseen(if index + 1 == count { Shape::Ended } else { Shape::Any }, needs));
             break;
         }
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_lines_up_to_what_may_hold_several() {
+    fn counts_lines_up_to_an_unknown_piece_that_may_contain_breaks() {
         let mut input = crate::shell::text::Text::from("a\nb\n");
         input.push(&crate::shell::text::Text::any(Needs::Budget));
         input.push_str("\nc\n");

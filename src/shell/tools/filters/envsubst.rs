@@ -1,4 +1,4 @@
-//! `envsubst` of GNU gettext.
+//! Simulates `envsubst` of GNU gettext.
 
 use std::collections::BTreeSet;
 
@@ -8,9 +8,9 @@ use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::symbols::{Symbol, symbols_of};
 use crate::shell::tools::unseen::{MAX_OUTPUT, needs_of, unseen};
 
-/// The input with `$NAME` and `${NAME}` replaced by the values of exported variables; one that is not set is empty. With
-/// an argument only the variables that it names.
-pub(crate) fn envsubst(arguments: &[Text], input: &Text, variables: &dyn Fn(&str) -> Option<Text>) -> Filtered {
+/// Returns `input` with `$NAME` and `${NAME}` replaced by the values of exported variables; an unset variable is empty.
+/// If there is an argument, only the variables that it names are replaced.
+pub(crate) fn envsubst(arguments: &[Text], input: &Text, look_up_variable: &dyn Fn(&str) -> Option<Text>) -> Filtered {
     let needs = needs_of(arguments.iter().chain([input]), &Needs::answer("what `envsubst` prints"));
     let names = match arguments {
         [] => None,
@@ -24,12 +24,12 @@ pub(crate) fn envsubst(arguments: &[Text], input: &Text, variables: &dyn Fn(&str
     let mut rest = symbols.as_slice();
     let mut output = Text::default();
     let mut size = 0;
-    while let Some((symbol, behind)) = rest.split_first() {
-        rest = behind;
+    while let Some((symbol, following)) = rest.split_first() {
+        rest = following;
         match symbol {
-            Symbol::Char('$') => match read_name(behind) {
+            Symbol::Char('$') => match read_name(following) {
                 Read::Name(name, after) if names.as_ref().is_none_or(|names| names.contains(&name)) => {
-                    let value = variables(&name).unwrap_or_default();
+                    let value = look_up_variable(&name).unwrap_or_default();
                     size += value.size();
                     if size > MAX_OUTPUT {
                         return Filtered::unknown(&needs);
@@ -50,7 +50,7 @@ pub(crate) fn envsubst(arguments: &[Text], input: &Text, variables: &dyn Fn(&str
             Symbol::Run(unknown) if unknown.shape <= Shape::Token => {
                 output.push_piece(&Piece::Unknown(unknown.clone()));
             }
-            // It may hold a dollar, and the start of a name.
+            // The unknown piece may contain a `$` and the start of a variable name.
             Symbol::Run(_) => return end_with_unknown(output, &needs),
         }
     }
@@ -62,45 +62,45 @@ fn end_with_unknown(mut output: Text, needs: &Needs) -> Filtered {
     Filtered::success(output)
 }
 
-/// What follows a dollar.
+/// The result of parsing the text after a `$` as a variable name.
 enum Read<'s> {
     Name(String, &'s [Symbol]),
     Nothing,
     Unknown,
 }
 
-fn read_name(symbols: &[Symbol]) -> Read<'_> {
-    let (is_braced, symbols) = match symbols {
+fn read_name(after_dollar: &[Symbol]) -> Read<'_> {
+    let (is_braced, after_dollar) = match after_dollar {
         [Symbol::Char('{'), rest @ ..] => (true, rest),
-        _ => (false, symbols),
+        _ => (false, after_dollar),
     };
     let mut name = String::new();
-    let mut rest = symbols;
-    while let [Symbol::Char(letter), behind @ ..] = rest {
+    let mut rest = after_dollar;
+    while let [Symbol::Char(letter), following @ ..] = rest {
         let is_part = letter.is_ascii_alphabetic() || *letter == '_' || (!name.is_empty() && letter.is_ascii_digit());
         if !is_part {
             break;
         }
         name.push(*letter);
-        rest = behind;
+        rest = following;
     }
     match (rest, is_braced) {
         ([Symbol::Run(_), ..], _) => Read::Unknown,
         _ if name.is_empty() => Read::Nothing,
-        ([Symbol::Char('}'), behind @ ..], true) => Read::Name(name, behind),
+        ([Symbol::Char('}'), following @ ..], true) => Read::Name(name, following),
         (_, true) => Read::Nothing,
         (rest, false) => Read::Name(name, rest),
     }
 }
 
-fn names_in(format: &str) -> BTreeSet<String> {
-    let symbols = symbols_of(&format.into());
+fn names_in(shell_format: &str) -> BTreeSet<String> {
+    let symbols = symbols_of(&shell_format.into());
     let mut rest = symbols.as_slice();
     let mut names = BTreeSet::new();
-    while let Some((symbol, behind)) = rest.split_first() {
-        rest = behind;
+    while let Some((symbol, following)) = rest.split_first() {
+        rest = following;
         if *symbol == Symbol::Char('$')
-            && let Read::Name(name, after) = read_name(behind)
+            && let Read::Name(name, after) = read_name(following)
         {
             names.insert(name);
             rest = after;
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
     use crate::shell::text::Unknown;
 
-    fn printed(arguments: &[&str], input: impl Into<Text>) -> Text {
+    fn run_with_sample_variables(arguments: &[&str], input: impl Into<Text>) -> Text {
         let arguments: Vec<Text> = arguments.iter().map(|word| Text::from(*word)).collect();
         let variables = |name: &str| match name {
             "PORT" => Some("6379".into()),
@@ -125,20 +125,20 @@ mod tests {
     }
 
     #[test]
-    fn puts_in_values() {
-        assert_eq!(printed(&[], "port $PORT\n").known(), Some("port 6379\n"));
-        assert_eq!(printed(&[], "${PORT}0 $ $5 ${X ${UNSET}").known(), Some("63790 $ $5 ${X "));
-        assert_eq!(printed(&["$PORT"], "$PORT $OTHER").known(), Some("6379 $OTHER"));
-        let text = printed(&[], "requirepass $PASSWORD\n");
+    fn substitutes_variables() {
+        assert_eq!(run_with_sample_variables(&[], "port $PORT\n").known(), Some("port 6379\n"));
+        assert_eq!(run_with_sample_variables(&[], "${PORT}0 $ $5 ${X ${UNSET}").known(), Some("63790 $ $5 ${X "));
+        assert_eq!(run_with_sample_variables(&["$PORT"], "$PORT $OTHER").known(), Some("6379 $OTHER"));
+        let text = run_with_sample_variables(&[], "requirepass $PASSWORD\n");
         assert_eq!((text.known_start(), text.known_end()), ("requirepass ", "\n"));
     }
 
     #[test]
-    fn gives_up_behind_what_may_hold_a_dollar() {
+    fn output_is_unknown_after_a_piece_that_may_contain_a_dollar() {
         let mut input = Text::from("port $PORT\n");
         input.push(&Unknown::new(Shape::Line, Needs::Budget).into());
         input.push_str(" $PORT");
-        let text = printed(&[], input);
+        let text = run_with_sample_variables(&[], input);
         assert_eq!((text.known_start(), text.known_end()), ("port 6379\n", ""));
     }
 }

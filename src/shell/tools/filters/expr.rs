@@ -1,10 +1,10 @@
-//! `expr`.
+//! Simulates `expr`.
 
 use crate::shell::text::Text;
 use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::regex::{Found, Regex, Syntax};
 
-/// How deep parentheses may be nested.
+/// The maximum nesting depth of parentheses.
 const MAX_DEPTH: usize = 20;
 
 pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
@@ -17,7 +17,7 @@ pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
     if !reader.rest.is_empty() {
         return None;
     }
-    let status = is_nothing(&value).map(|is_nothing| !is_nothing);
+    let status = is_nothing(&value).map(|is_false| !is_false);
     Some(Filtered { output: format!("{value}\n").into(), status })
 }
 
@@ -27,13 +27,13 @@ struct Reader<'w> {
 }
 
 impl Reader<'_> {
-    /// `one | two`
+    /// Evaluates `a | b`.
     fn any(&mut self) -> Option<String> {
         let mut value = self.all()?;
         while self.take("|") {
             let other = self.all()?;
             if is_nothing(&value)? {
-                // GNU makes 0 of nothing, busybox does not.
+                // If both operands are empty or zero, GNU `expr` prints `0`, and busybox does not.
                 if is_nothing(&other)? && other != "0" {
                     return None;
                 }
@@ -43,7 +43,7 @@ impl Reader<'_> {
         Some(value)
     }
 
-    /// `one & two`
+    /// Evaluates `a & b`.
     fn all(&mut self) -> Option<String> {
         let mut value = self.comparison()?;
         while self.take("&") {
@@ -56,16 +56,16 @@ impl Reader<'_> {
     }
 
     fn comparison(&mut self) -> Option<String> {
-        let mut one = self.sum()?;
+        let mut lhs = self.sum()?;
         while let Some(operator) = self.take_one_of(&["<=", ">=", "!=", "==", "=", "<", ">"]) {
-            let two = self.sum()?;
-            let order = match (parse_number(&one), parse_number(&two)) {
-                (Some(one), Some(two)) => one.cmp(&two),
-                // How strings are ordered is a matter of the locale.
-                _ if one == two || matches!(operator, "=" | "==" | "!=") => one.cmp(&two),
+            let rhs = self.sum()?;
+            let order = match (parse_number(&lhs), parse_number(&rhs)) {
+                (Some(lhs), Some(rhs)) => lhs.cmp(&rhs),
+                // The order of two different strings depends on the locale, so only equality is evaluated.
+                _ if lhs == rhs || matches!(operator, "=" | "==" | "!=") => lhs.cmp(&rhs),
                 _ => return None,
             };
-            let holds = match operator {
+            let is_true = match operator {
                 "<" => order.is_lt(),
                 "<=" => order.is_le(),
                 ">" => order.is_gt(),
@@ -73,42 +73,42 @@ impl Reader<'_> {
                 "!=" => order.is_ne(),
                 _ => order.is_eq(),
             };
-            one = u8::from(holds).to_string();
+            lhs = u8::from(is_true).to_string();
         }
-        Some(one)
+        Some(lhs)
     }
 
     fn sum(&mut self) -> Option<String> {
-        let mut one = self.product()?;
+        let mut lhs = self.product()?;
         while let Some(operator) = self.take_one_of(&["+", "-"]) {
-            let (first, second) = (parse_number(&one)?, parse_number(&self.product()?)?);
+            let (first, second) = (parse_number(&lhs)?, parse_number(&self.product()?)?);
             let value = if operator == "+" { first.checked_add(second) } else { first.checked_sub(second) };
-            one = value?.to_string();
+            lhs = value?.to_string();
         }
-        Some(one)
+        Some(lhs)
     }
 
     fn product(&mut self) -> Option<String> {
-        let mut one = self.matched()?;
+        let mut lhs = self.matched()?;
         while let Some(operator) = self.take_one_of(&["*", "/", "%"]) {
-            let (first, second) = (parse_number(&one)?, parse_number(&self.matched()?)?);
+            let (first, second) = (parse_number(&lhs)?, parse_number(&self.matched()?)?);
             let value = match operator {
                 "*" => first.checked_mul(second),
                 "/" => first.checked_div(second),
                 _ => first.checked_rem(second),
             };
-            one = value?.to_string();
+            lhs = value?.to_string();
         }
-        Some(one)
+        Some(lhs)
     }
 
-    /// `string : regex`
+    /// Evaluates `string : regex`.
     fn matched(&mut self) -> Option<String> {
-        let mut one = self.primary()?;
+        let mut lhs = self.primary()?;
         while self.take(":") {
-            one = match_start(&one, &self.primary()?)?;
+            lhs = match_start(&lhs, &self.primary()?)?;
         }
-        Some(one)
+        Some(lhs)
     }
 
     fn primary(&mut self) -> Option<String> {
@@ -124,7 +124,8 @@ impl Reader<'_> {
                 self.depth -= 1;
                 self.take(")").then_some(value)
             }
-            // Functions of GNU and busybox, and words that may be taken for operators.
+            // The result is unknown for the functions of GNU and busybox `expr`, and for operands that look like
+            // operators.
             "match" | "substr" | "index" | "length" | "+" | "quote" | "--" | ")" | "|" | "&" | "<" | "<=" | "="
             | "==" | "!=" | ">=" | ">" | "-" | "*" | "/" | "%" | ":" => None,
             word => {
@@ -152,7 +153,7 @@ fn parse_number(word: &str) -> Option<i64> {
     word.parse().ok().filter(|_| is_number)
 }
 
-/// Whether a value is empty or zero; none where the tools differ on it.
+/// Returns true if `value` is empty or `0`; `None` for a value such as `00`, on which the implementations disagree.
 fn is_nothing(value: &str) -> Option<bool> {
     let digits = value.strip_prefix('-').unwrap_or(value);
     match value {
@@ -162,22 +163,23 @@ fn is_nothing(value: &str) -> Option<bool> {
     }
 }
 
-/// What a regular expression matches at the start of a string: its first group, or else how much it is.
+/// Matches `expression` at the start of `string`, as the `:` of `expr` does. Returns the first group, or the length of
+/// the match if there is no group.
 fn match_start(string: &str, expression: &str) -> Option<String> {
     if expression.starts_with(['^', '*']) || !string.is_ascii() {
         return None;
     }
-    // Every branch is held to the start by a group around it.
+    // The outer group anchors every alternative of the expression at the start.
     let regex = Regex::new(&format!("^\\({expression}\\)"), Syntax::Basic)?;
     let has_group = regex.groups() > 1;
     match regex.find_at(string, 0) {
         Found::Unknown => None,
         Found::Nowhere => Some(if has_group { String::new() } else { "0".to_owned() }),
-        Found::At(found) if has_group => {
-            let (start, end) = (*found.groups.get(1)?)?;
+        Found::At(regex_match) if has_group => {
+            let (start, end) = (*regex_match.groups.get(1)?)?;
             string.get(start..end).map(str::to_owned)
         }
-        Found::At(found) => Some((found.span.1 - found.span.0).to_string()),
+        Found::At(regex_match) => Some((regex_match.span.1 - regex_match.span.0).to_string()),
     }
 }
 

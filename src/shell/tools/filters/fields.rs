@@ -1,18 +1,18 @@
-//! The fields of a line, for `cut` and `awk`.
+//! Splits a line into fields, for `cut` and `awk`.
 
 use crate::shell::text::{Piece, Text};
 use crate::shell::tools::pattern::Fragment;
 use crate::shell::tools::split::split;
 
-/// The fields of a line, as far as they are certain.
+/// The leading fields of a line, up to the first field whose boundaries are unknown.
 pub(super) struct Fields {
     pub(super) fields: Vec<Text>,
-    /// Whether these are all.
+    /// True if `fields` has all fields of the line.
     pub(super) is_whole: bool,
 }
 
 impl Fields {
-    /// Splits at each of these characters.
+    /// Splits `line` at each occurrence of `delimiter`.
     pub(super) fn at_each(line: &Text, delimiter: char) -> Self {
         let mut fields = vec![];
         let mut current = Text::default();
@@ -37,7 +37,7 @@ impl Fields {
         Self { fields, is_whole: true }
     }
 
-    /// Splits at blanks; those at the ends count for nothing.
+    /// Splits `line` at runs of blanks, and ignores leading and trailing blanks.
     pub(super) fn at_blanks(line: &Text) -> Self {
         if let Some(fields) = split(&[Fragment::expanded(line.clone())], " \t\n") {
             return Self { fields: fields.into_iter().map(|field| field.text).collect(), is_whole: true };
@@ -50,7 +50,8 @@ impl Fields {
         }
     }
 
-    /// The field of this number, from 1; an empty one behind the last.
+    /// Returns the field with this number, counted from 1. A field past the end of the line is empty; `None` if the
+    /// field is unknown.
     pub(super) fn field(&self, number: usize) -> Option<Text> {
         match self.fields.get(number.checked_sub(1)?) {
             Some(field) => Some(field.clone()),

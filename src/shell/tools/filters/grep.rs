@@ -1,4 +1,4 @@
-//! `grep`.
+//! Simulates `grep`.
 
 use super::options::{Options, is_number};
 use crate::needs::Needs;
@@ -8,10 +8,10 @@ use crate::shell::tools::lines::{Line, lines_of};
 use crate::shell::tools::regex::{Found, Regex, Syntax};
 use crate::shell::tools::unseen::{MAX_OUTPUT, unseen};
 
-/// How many patterns are tried on a line.
+/// The maximum number of patterns in one call of `grep`.
 const MAX_PATTERNS: usize = 64;
 
-/// How often `-o` may look at a line, on an average.
+/// The maximum number of times that `grep -o` may scan each byte of a line, on average.
 const MAX_ROUNDS: usize = 8;
 
 fn read(arguments: &[Text]) -> Option<(Options, Vec<Text>)> {
@@ -35,28 +35,28 @@ pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {
     Some(read(arguments)?.0.operands)
 }
 
-pub(super) fn run(name: &str, arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
+pub(super) fn run(program: &str, arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
     let (options, patterns) = read(arguments)?;
     if !options.has_only("vEFGiqcxhsnome") {
         return None;
     }
     let mut matchers = Vec::new();
-    let lines: usize = patterns.iter().map(|pattern| pattern.known_start().split('\n').count()).sum();
-    if lines > MAX_PATTERNS {
+    let pattern_count: usize = patterns.iter().map(|pattern| pattern.known_start().split('\n').count()).sum();
+    if pattern_count > MAX_PATTERNS {
         return None;
     }
     for pattern in &patterns {
         for line in pattern.known()?.split('\n') {
-            matchers.push(Matcher::new(name, line, &options)?);
+            matchers.push(Matcher::new(program, line, &options)?);
         }
     }
-    let most = match options.value('m').map(|value| value.known().filter(|known| is_number(known))) {
+    let max_count = match options.value('m').map(|value| value.known().filter(|known| is_number(known))) {
         None => usize::MAX,
         Some(number) => number?.parse().ok()?,
     };
     let is_negated = options.has('v');
-    let is_by_part = options.has('o') && (is_negated || matchers.len() > 1);
-    if is_by_part || most == 0 || (options.has('c') && options.has('o')) {
+    let is_unsupported_only_matching = options.has('o') && (is_negated || matchers.len() > 1);
+    if is_unsupported_only_matching || max_count == 0 || (options.has('c') && options.has('o')) {
         return None;
     }
     let mut grep = Grep {
@@ -69,30 +69,30 @@ pub(super) fn run(name: &str, arguments: &[Text], input: &Text, needs: &Needs) -
         is_lost: false,
     };
     for (index, line) in lines_of(input).iter().enumerate() {
-        if grep.count >= most {
+        if grep.count >= max_count {
             break;
         }
         let selected = grep.selects(line).map(|matches| matches != is_negated);
         grep.print(line, index + 1, selected)?;
-        if grep.size > MAX_OUTPUT || (grep.is_lost && most != usize::MAX) {
+        if grep.size > MAX_OUTPUT || (grep.is_lost && max_count != usize::MAX) {
             return None;
         }
     }
     Some(grep.finish())
 }
 
-/// One pattern.
+/// One compiled pattern of `grep`.
 enum Matcher {
-    /// The empty one.
+    /// The empty pattern, which matches every line.
     All,
     Regex(Regex),
 }
 
 impl Matcher {
-    fn new(name: &str, pattern: &str, options: &Options) -> Option<Self> {
-        let is_fixed = name == "fgrep" || options.has('F');
-        let is_extended = name == "egrep" || options.has('E');
-        // The last of these would count; busybox and GNU differ on it.
+    fn new(program: &str, pattern: &str, options: &Options) -> Option<Self> {
+        let is_fixed = program == "fgrep" || options.has('F');
+        let is_extended = program == "egrep" || options.has('E');
+        // busybox and GNU grep disagree on a combination of `-F`, `-E` and `-G`.
         if usize::from(is_fixed) + usize::from(is_extended) + usize::from(options.has('G')) > 1 {
             return None;
         }
@@ -130,7 +130,7 @@ impl Matcher {
     }
 }
 
-/// A regular expression for these characters.
+/// Returns an extended regular expression that matches `literal` character for character.
 fn escape_literal(literal: &str) -> String {
     let mut expression = String::new();
     for letter in literal.chars() {
@@ -147,16 +147,16 @@ struct Grep<'g> {
     options: &'g Options,
     needs: &'g Needs,
     output: Text,
-    /// What the lines that are printed cost to keep.
+    /// The total size in bytes of the lines that were processed, which bounds the size of the output.
     size: usize,
-    /// Lines that are certainly selected.
+    /// The number of lines that are certainly selected.
     count: usize,
-    /// Whether it is not certain of some line.
+    /// True if, for some line, it is unknown if `grep` selects it.
     is_lost: bool,
 }
 
 impl Grep<'_> {
-    /// Whether a pattern matches a line.
+    /// Returns true if any pattern matches `line`; `None` if that is unknown.
     fn selects(&self, line: &Line) -> Option<bool> {
         let mut selected = Some(false);
         for matcher in self.matchers {
@@ -169,17 +169,17 @@ impl Grep<'_> {
         selected
     }
 
-    fn print(&mut self, line: &Line, number: usize, selected: Option<bool>) -> Option<()> {
+    fn print(&mut self, line: &Line, line_number: usize, is_selected: Option<bool>) -> Option<()> {
         self.size += line.text.size() + 1;
-        match selected {
-            // Of a stretch of lines none or several are.
+        match is_selected {
+            // The unknown text may span several lines, of which any number may be selected.
             Some(true) if !line.is_certain() => self.lose(),
             Some(true) => {
                 self.count += 1;
                 if self.options.has('o') {
                     return self.print_parts(line.text.known()?);
                 }
-                self.print_number(number);
+                self.print_number(line_number);
                 self.output.push(&line.text);
                 self.output.push_str("\n");
             }
@@ -189,12 +189,12 @@ impl Grep<'_> {
         Some(())
     }
 
-    fn print_number(&mut self, number: usize) {
+    fn print_number(&mut self, line_number: usize) {
         if self.options.has('n') {
             if self.is_lost {
                 self.output.push(&unseen(Shape::Word, self.needs));
             } else {
-                self.output.push_str(&number.to_string());
+                self.output.push_str(&line_number.to_string());
             }
             self.output.push_str(":");
         }
@@ -207,13 +207,13 @@ impl Grep<'_> {
         }
         let (mut from, mut steps) = (0, 0);
         while from < line.len() {
-            let found = match regex.find_at(line, from) {
-                Found::At(found) => found,
+            let regex_match = match regex.find_at(line, from) {
+                Found::At(regex_match) => regex_match,
                 Found::Nowhere => break,
                 Found::Unknown => return None,
             };
-            let (start, end) = found.span;
-            steps += regex.cost(line, from, &found);
+            let (start, end) = regex_match.span;
+            steps += regex.cost(line, from, &regex_match);
             if start == end || steps > MAX_ROUNDS * (line.len() + 64) {
                 return None;
             }
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn is_certain_of_lines_that_hold_unknown_pieces() {
+    fn selects_lines_that_contain_unknown_pieces() {
         let mut input = Text::from("port 1\nrequirepass ");
         input.push(&Unknown::new(Shape::Line, Needs::Budget).into());
         input.push_str("\nsave 1\n");

@@ -1,6 +1,6 @@
-//! Commands that make an output of their input and arguments and touch nothing else.
+//! Simulates filters: commands that compute their output from their input and arguments, and have no side effects.
 //!
-//! What they give as known is what coreutils, GNU's grep and mawk give and what busybox gives.
+//! A result is known only if busybox agrees on it with coreutils, GNU grep or mawk.
 
 mod awk;
 mod basename;
@@ -22,47 +22,47 @@ use crate::shell::text::Text;
 use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::unseen::{bounded, needs_of};
 
-/// Whether [`run`] knows a command of this name.
-pub(crate) fn is_filter(name: &str) -> bool {
+/// Returns true if [`run_filter`] simulates the program with this name.
+pub(crate) fn is_filter(program: &str) -> bool {
     matches!(
-        name,
+        program,
         "grep" | "egrep" | "fgrep" | "tr" | "cut" | "head" | "tail" | "basename" | "dirname" | "seq" | "expr" | "wc"
-    ) || is_awk(name)
+    ) || is_awk(program)
 }
 
-fn is_awk(name: &str) -> bool {
-    matches!(name, "awk" | "gawk" | "mawk")
+fn is_awk(program: &str) -> bool {
+    matches!(program, "awk" | "gawk" | "mawk")
 }
 
-/// Which of the arguments are files that a command reads one after the other instead of its standard input (`-` is the
-/// standard input); none where that is not certain, or the command is not a filter.
-pub(crate) fn operands(name: &str, arguments: &[Text]) -> Option<Vec<usize>> {
-    match name {
+/// Returns the indices of the arguments that are input files of the filter (`-` is the standard input); `None` if that
+/// is uncertain or `program` is not a filter.
+pub(crate) fn operands(program: &str, arguments: &[Text]) -> Option<Vec<usize>> {
+    match program {
         "grep" | "egrep" | "fgrep" => grep::operands(arguments),
         "cut" => cut::operands(arguments),
-        "head" | "tail" => ends::operands(name, arguments),
+        "head" | "tail" => ends::operands(program, arguments),
         "wc" => count::operands(arguments),
         "tr" | "basename" | "dirname" | "seq" | "expr" => Some(Vec::new()),
-        _ if is_awk(name) => awk::operands(arguments),
+        _ if is_awk(program) => awk::operands(arguments),
         _ => None,
     }
 }
 
-/// What a command prints, with all its arguments, the names of files included. `input` is what those files hold one
-/// behind the other, or else the standard input. None where the command is not a filter or may do more than print.
-pub(crate) fn run(name: &str, arguments: &[Text], input: &Text) -> Option<Filtered> {
-    let needs = needs_of(arguments.iter().chain([input]), &Needs::answer("what `{}` prints").with(name));
-    let filtered = match name {
-        "grep" | "egrep" | "fgrep" => grep::run(name, arguments, input, &needs),
+/// Simulates the filter `program`; `None` if it is not a filter or may do more than print. `arguments` includes the
+/// file names. `input` is the concatenated content of those files, or the standard input if there are none.
+pub(crate) fn run(program: &str, arguments: &[Text], input: &Text) -> Option<Filtered> {
+    let needs = needs_of(arguments.iter().chain([input]), &Needs::answer("what `{}` prints").with(program));
+    let filtered = match program {
+        "grep" | "egrep" | "fgrep" => grep::run(program, arguments, input, &needs),
         "cut" => cut::run(arguments, input, &needs),
-        "head" | "tail" => ends::run(name, arguments, input, &needs),
+        "head" | "tail" => ends::run(program, arguments, input, &needs),
         "wc" => count::run(arguments, input, &needs),
         "tr" => tr::run(arguments, input, &needs),
         "basename" => basename::basename(arguments, &needs),
         "dirname" => basename::dirname(arguments, &needs),
         "seq" => seq::run(arguments),
         "expr" => expr::run(arguments),
-        _ if is_awk(name) => Some(awk::run(arguments, input, &needs)?),
+        _ if is_awk(program) => Some(awk::run(arguments, input, &needs)?),
         _ => return None,
     };
     Some(filtered.map_or_else(|| Filtered::unknown(&needs), |filtered| bound(filtered, &needs)))
@@ -77,7 +77,8 @@ pub(super) mod tests {
     use super::*;
     use crate::shell::text::Piece;
 
-    /// What a command prints, `<Word>` standing for an unknown word, and its status.
+    /// Asserts the output and the exit status of a filter. In `expected`, `<Word>` stands for an unknown piece of that
+    /// shape.
     #[track_caller]
     pub(in crate::shell::tools) fn prints(
         words: &[&str],

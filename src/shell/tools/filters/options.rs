@@ -1,28 +1,34 @@
-//! Options of commands, as `getopt` reads them: letters in any order before and between operands.
+//! Parses a command's short options as `getopt` does: in any order, before and between the operands.
 
 use crate::shell::text::Text;
 
-/// Options and operands.
+/// The parsed short options and operands of a filter, such as `grep` or `cut`.
 #[derive(Debug, Default)]
 pub(super) struct Options {
-    /// Letters with their values, in order.
+    /// Each option's letter and value, in order. The value of a flag is empty.
     pub(super) letters: Vec<(char, Text)>,
-    /// Which of the arguments are operands.
+    /// The indices of the arguments that are operands, not options.
     pub(super) operands: Vec<usize>,
 }
 
-/// Where the value of an option is.
+/// The argument that contains the value of an option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum ValueIs {
-    /// In the word that is read, or there is none.
+    /// The value is in the same word as the option, or the option takes no value.
     Read,
     NextWord,
 }
 
 impl Options {
-    /// Reads arguments; none where one may be an option that is not among these. Those of `with_value` take one. `number`
-    /// is the letter that `-5` stands for.
-    pub(super) fn read(arguments: &[Text], flags: &str, with_value: &str, number: Option<char>) -> Option<Self> {
+    /// Parses `arguments`; `None` if an argument may be an unsupported option. The letters in `flag_letters` take no
+    /// value, and those in `value_letters` take one. `number_letter` is the option that a bare number such as `-5`
+    /// sets.
+    pub(super) fn read(
+        arguments: &[Text],
+        flag_letters: &str,
+        value_letters: &str,
+        number_letter: Option<char>,
+    ) -> Option<Self> {
         let mut options = Self::default();
         let mut index = 0;
         while let Some(word) = arguments.get(index) {
@@ -40,11 +46,11 @@ impl Options {
                 return None;
             }
             let digits = start.strip_prefix('-')?;
-            if let Some(letter) = number.filter(|_| is_number(digits) && word.known().is_some()) {
+            if let Some(letter) = number_letter.filter(|_| is_number(digits) && word.known().is_some()) {
                 options.letters.push((letter, digits.into()));
                 continue;
             }
-            if options.read_letters(word, flags, with_value)? == ValueIs::NextWord {
+            if options.read_letters(word, flag_letters, value_letters)? == ValueIs::NextWord {
                 let (_, value) = options.letters.last_mut()?;
                 *value = arguments.get(index)?.clone();
                 index += 1;
@@ -53,43 +59,43 @@ impl Options {
         Some(options)
     }
 
-    /// Reads the letters of one word, and says where the value of the last is.
-    fn read_letters(&mut self, word: &Text, flags: &str, with_value: &str) -> Option<ValueIs> {
+    /// Parses the option letters in `word`, such as `-vn`, and returns the position of the last option's value.
+    fn read_letters(&mut self, word: &Text, flag_letters: &str, value_letters: &str) -> Option<ValueIs> {
         let letters = word.known_start().strip_prefix('-')?;
         for (index, letter) in letters.char_indices() {
-            if with_value.contains(letter) {
+            if value_letters.contains(letter) {
                 let mut value = Text::from(letters.get(index + letter.len_utf8()..)?);
                 word.pieces().iter().skip(1).for_each(|piece| value.push_piece(piece));
-                let place = if value.is_empty() { ValueIs::NextWord } else { ValueIs::Read };
+                let position = if value.is_empty() { ValueIs::NextWord } else { ValueIs::Read };
                 self.letters.push((letter, value));
-                return Some(place);
+                return Some(position);
             }
-            if !flags.contains(letter) {
+            if !flag_letters.contains(letter) {
                 return None;
             }
             self.letters.push((letter, Text::default()));
         }
-        // What follows in the word are options too.
+        // An unknown rest of the word would contain more options, so the whole word must be known.
         word.known().map(|_| ValueIs::Read)
     }
 
-    /// Whether this letter is given.
+    /// Returns true if the option `letter` is given.
     pub(super) fn has(&self, letter: char) -> bool {
-        self.letters.iter().any(|(own, _)| *own == letter)
+        self.letters.iter().any(|(given, _)| *given == letter)
     }
 
-    /// The value of this letter, the last where it is given more than once.
+    /// Returns the value of the option `letter`; the last value if the option is repeated.
     pub(super) fn value(&self, letter: char) -> Option<&Text> {
-        self.letters.iter().rev().find(|(own, _)| *own == letter).map(|(_, value)| value)
+        self.letters.iter().rev().find(|(given, _)| *given == letter).map(|(_, value)| value)
     }
 
-    /// Whether only letters of these are given.
+    /// Returns true if every given option is one of `letters`.
     pub(super) fn has_only(&self, letters: &str) -> bool {
-        self.letters.iter().all(|(own, _)| letters.contains(*own))
+        self.letters.iter().all(|(given, _)| letters.contains(*given))
     }
 }
 
-/// Whether a text is a number without a sign.
+/// Returns true if `text` consists of one or more ASCII digits.
 pub(super) fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }

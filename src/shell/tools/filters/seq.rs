@@ -1,4 +1,4 @@
-//! `seq`, for whole numbers.
+//! Simulates `seq` for integers.
 
 use std::fmt::Write;
 
@@ -18,7 +18,7 @@ pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
         [first, rest @ ..] if first.len() > 2 && first.starts_with("-s") => (first.get(2..)?, rest),
         words => ("\n", words),
     };
-    // Escapes in a separator are read by some.
+    // Only some implementations of `seq` interpret escapes in the separator.
     if separator.contains(['\\', '%']) {
         return None;
     }
@@ -31,7 +31,7 @@ pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
     format_sequence(first, step, last, separator).map(Filtered::success)
 }
 
-/// A number without a sign, which could be an option, and without zeros before it.
+/// Parses a number that has no leading zeros and no sign, which `seq` could read as an option.
 fn parse_number(word: &str) -> Option<i64> {
     let is_plain = is_number(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
     word.parse().ok().filter(|_| is_plain)
@@ -70,7 +70,7 @@ mod tests {
     use super::super::tests::prints;
 
     #[test]
-    fn counts() {
+    fn prints_integer_sequences() {
         prints(&["seq", "3"], "", "1\n2\n3\n", Some(true));
         prints(&["seq", "0", "2"], "", "0\n1\n2\n", Some(true));
         prints(&["seq", "5", "-2", "1"], "", "5\n3\n1\n", Some(true));

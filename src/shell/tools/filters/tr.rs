@@ -1,4 +1,4 @@
-//! `tr`, for sets of ASCII characters.
+//! Simulates `tr` for sets of ASCII characters.
 
 use super::options::Options;
 use crate::needs::Needs;
@@ -7,20 +7,20 @@ use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::pattern::named_ranges;
 
 pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Filtered> {
-    // Options precede the sets.
+    // The options of `tr` precede its character sets.
     let count =
         arguments.iter().take_while(|word| word.known_start().starts_with('-') && word.known() != Some("-")).count();
     let (words, sets) = arguments.split_at_checked(count)?;
     let options = Options::read(words, "cCds", "", None)?;
     let is_complement = options.has('c') || options.has('C');
-    let (one, two) = (sets.first()?.known()?, sets.get(1).map(Text::known));
-    let first = read_set(one)?;
-    let second = match two {
-        Some(two) => {
-            let second = read_set(two?)?;
-            // A class stands for letters in an order that is not certain.
-            let are_cases = matches!((one, two?), ("[:lower:]", "[:upper:]") | ("[:upper:]", "[:lower:]"));
-            let has_class = two?.contains("[:") || (one.contains("[:") && second.len() > 1);
+    let (first_set, second_set) = (sets.first()?.known()?, sets.get(1).map(Text::known));
+    let first = read_set(first_set)?;
+    let second = match second_set {
+        Some(second_set) => {
+            let second = read_set(second_set?)?;
+            // The order of the characters in a class is unspecified, so only a conversion between the cases is certain.
+            let are_cases = matches!((first_set, second_set?), ("[:lower:]", "[:upper:]") | ("[:upper:]", "[:lower:]"));
+            let has_class = second_set?.contains("[:") || (first_set.contains("[:") && second.len() > 1);
             Some(Some(second).filter(|_| are_cases || !has_class)?)
         }
         None => None,
@@ -34,12 +34,12 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
     (sets.len() <= 2).then(|| Filtered::success(table.apply(input, needs)))
 }
 
-/// What becomes of each character.
+/// The translation, deletion or squeezing that `tr` applies to each character.
 struct Table {
-    /// By the code of an ASCII character; nothing where it is deleted.
+    /// The replacement of each ASCII character, indexed by its code; `None` if the character is deleted.
     ascii: Vec<Option<char>>,
     deletes_others: bool,
-    /// Of which characters several in a row become one.
+    /// For each ASCII code, true if a run of that character is squeezed into one, as by `tr -s`.
     squeezed: Vec<bool>,
     squeezes_others: bool,
 }
@@ -53,8 +53,8 @@ impl Table {
     fn deleting(set: &[char], is_complement: bool) -> Self {
         let mut table = Self::identity();
         table.deletes_others = is_complement;
-        for place in &mut table.ascii {
-            *place = place.filter(|letter| set.contains(letter) == is_complement);
+        for replacement in &mut table.ascii {
+            *replacement = replacement.filter(|letter| set.contains(letter) == is_complement);
         }
         table
     }
@@ -66,22 +66,22 @@ impl Table {
         table
     }
 
-    fn mapping(first: &[char], second: &[char], squeezes: bool) -> Option<Self> {
+    fn mapping(from_set: &[char], to_set: &[char], squeezes: bool) -> Option<Self> {
         let mut table = Self::identity();
-        let last = *second.last()?;
-        for (index, letter) in first.iter().enumerate() {
-            let image = second.get(index).copied().unwrap_or(last);
-            *table.ascii.get_mut(usize::try_from(u32::from(*letter)).ok()?)? = Some(image);
+        let last = *to_set.last()?;
+        for (index, letter) in from_set.iter().enumerate() {
+            let replacement = to_set.get(index).copied().unwrap_or(last);
+            *table.ascii.get_mut(usize::try_from(u32::from(*letter)).ok()?)? = Some(replacement);
         }
         if squeezes {
-            table.squeezed = ('\0'..='\u{7f}').map(|letter| second.contains(&letter)).collect();
+            table.squeezed = ('\0'..='\u{7f}').map(|letter| to_set.contains(&letter)).collect();
         }
         Some(table)
     }
 
     fn image(&self, letter: char) -> Option<char> {
         match usize::try_from(u32::from(letter)).ok().and_then(|code| self.ascii.get(code)) {
-            Some(image) => *image,
+            Some(replacement) => *replacement,
             None if self.deletes_others => None,
             None => Some(letter),
         }
@@ -100,16 +100,16 @@ impl Table {
                 Piece::Known(known) => {
                     let mut changed = String::with_capacity(known.len());
                     for letter in known.chars() {
-                        // Bytes of one character may be alike.
+                        // `tr` works on bytes, so it may squeeze equal bytes within one multi-byte character.
                         if !letter.is_ascii() && self.squeezes_others {
                             return Text::any(needs.clone());
                         }
-                        let Some(image) = self.image(letter) else { continue };
-                        if last == Some(image) && self.squeezes(image) {
+                        let Some(replacement) = self.image(letter) else { continue };
+                        if last == Some(replacement) && self.squeezes(replacement) {
                             continue;
                         }
-                        last = Some(image);
-                        changed.push(image);
+                        last = Some(replacement);
+                        changed.push(replacement);
                     }
                     output.push_str(&changed);
                 }
@@ -124,24 +124,25 @@ impl Table {
         output
     }
 
-    /// The result for unknown characters; `None` if it depends on their neighbours.
+    /// Returns the piece that `tr` makes of the `unknown` piece; `None` if that depends on the neighbouring characters.
     fn apply_unseen(&self, unknown: &Unknown) -> Option<Unknown> {
         let letters = || ('\u{1}'..='\u{7f}').filter(|letter| unknown.shape.may_hold(*letter));
-        let beyond = unknown.shape != Shape::Word;
+        let may_be_non_ascii = unknown.shape != Shape::Word;
         if letters().any(|letter| self.squeezes(letter))
-            || letters().filter_map(|it| self.image(it)).any(|it| self.squeezes(it))
-            || (beyond && self.squeezes_others)
+            || letters().filter_map(|letter| self.image(letter)).any(|letter| self.squeezes(letter))
+            || (may_be_non_ascii && self.squeezes_others)
         {
             return None;
         }
         let is_unchanged =
-            letters().all(|letter| self.image(letter) == Some(letter)) && !(beyond && self.deletes_others);
+            letters().all(|letter| self.image(letter) == Some(letter)) && !(may_be_non_ascii && self.deletes_others);
         if is_unchanged {
             return Some(unknown.clone());
         }
-        let images: Option<String> = letters().map(|letter| self.image(letter)).collect();
+        let replacements: Option<String> = letters().map(|letter| self.image(letter)).collect();
         let is_word = unknown.shape == Shape::Word
-            && images.is_some_and(|images| images.chars().all(|image| Shape::Word.may_hold(image)))
+            && replacements
+                .is_some_and(|replacements| replacements.chars().all(|replacement| Shape::Word.may_hold(replacement)))
             && !letters().any(|letter| unknown.shape.may_begin_with(letter) && self.image(letter) == Some('-'));
         let shape = if is_word {
             Shape::Word
@@ -158,26 +159,27 @@ impl Table {
     }
 }
 
-/// The characters of a set, in order; none where it holds more than ASCII, ranges, classes and plain escapes.
+/// Expands a set of `tr` into its characters, in order; `None` if it has anything but ASCII characters, ranges, classes
+/// and simple escapes.
 fn read_set(set: &str) -> Option<Vec<char>> {
     let mut letters = Vec::new();
     let mut rest = set;
     while !rest.is_empty() {
         if let Some(named) = rest.strip_prefix("[:") {
-            let (name, behind) = named.split_once(":]")?;
+            let (name, after) = named.split_once(":]")?;
             let ranges = named_ranges(name)?;
             letters.extend(ranges.iter().flat_map(|(first, last)| *first..=*last));
-            rest = behind;
+            rest = after;
             continue;
         }
         if rest.starts_with("[=") || (rest.starts_with('[') && rest.contains('*')) {
             return None;
         }
         let first = read_letter(&mut rest)?;
-        let range = rest.strip_prefix('-').filter(|behind| !behind.is_empty());
+        let range = rest.strip_prefix('-').filter(|after| !after.is_empty());
         let last = match range {
-            Some(behind) => {
-                rest = behind;
+            Some(after) => {
+                rest = after;
                 read_letter(&mut rest)?
             }
             None => first,
@@ -211,7 +213,7 @@ fn read_letter(rest: &mut &str) -> Option<char> {
     Some(letter)
 }
 
-/// Reads `\012`.
+/// Parses and consumes an octal escape, such as `\012`.
 fn read_octal(rest: &mut &str) -> Option<char> {
     let digits = rest.get(1..4)?;
     let code = u32::from_str_radix(digits, 8).ok()?;
@@ -239,13 +241,13 @@ mod tests {
     }
 
     #[test]
-    fn is_certain_of_the_shape_of_unknown_pieces() {
-        let of = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        prints(&["tr", ",", " "], of(Shape::Word), "<Word>", Some(true));
-        prints(&["tr", "A-Z", "a-z"], of(Shape::Word), "<Word>", Some(true));
-        prints(&["tr", "_", "-"], of(Shape::Word), "<Field>", Some(true));
-        prints(&["tr", "-d", "\\n"], of(Shape::Any), "<Line>", Some(true));
-        prints(&["tr", "-d", ":"], of(Shape::Word), "<Field>", Some(true));
-        prints(&["tr", "-s", " "], of(Shape::Line), "<Any>", Some(true));
+    fn derives_the_shape_of_unknown_pieces() {
+        let unknown_text = |shape| Text::from(Unknown::new(shape, Needs::Budget));
+        prints(&["tr", ",", " "], unknown_text(Shape::Word), "<Word>", Some(true));
+        prints(&["tr", "A-Z", "a-z"], unknown_text(Shape::Word), "<Word>", Some(true));
+        prints(&["tr", "_", "-"], unknown_text(Shape::Word), "<Field>", Some(true));
+        prints(&["tr", "-d", "\\n"], unknown_text(Shape::Any), "<Line>", Some(true));
+        prints(&["tr", "-d", ":"], unknown_text(Shape::Word), "<Field>", Some(true));
+        prints(&["tr", "-s", " "], unknown_text(Shape::Line), "<Any>", Some(true));
     }
 }
