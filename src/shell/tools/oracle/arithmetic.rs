@@ -58,8 +58,8 @@ const TOKENS: &[&str] = &[
     "  ",
 ];
 
-/// An expression that is well formed in all shells.
-fn expression() -> impl Strategy<Value = String> {
+/// Generates an arithmetic expression that is valid in all shells.
+fn portable_expression() -> impl Strategy<Value = String> {
     let leaf = prop::sample::select(&["0", "1", "2", "7", "010", "0x1F", "63", "a", "b", "c", "1000000"][..])
         .prop_map(str::to_owned);
     leaf.prop_recursive(4, 24, 3, |inner| {
@@ -70,28 +70,28 @@ fn expression() -> impl Strategy<Value = String> {
         let assignment = prop::sample::select(&["=", "+=", "-=", "*=", "/=", "%=", "<<=", ">>=", "&=", "|=", "^="][..]);
         let name = prop::sample::select(&["a", "b", "c"][..]);
         prop_oneof![
-            4 => (inner.clone(), binary, inner.clone()).prop_map(|(one, operator, two)| format!("{one} {operator} {two}")),
+            4 => (inner.clone(), binary, inner.clone()).prop_map(|(first, operator, second)| format!("{first} {operator} {second}")),
             2 => inner.clone().prop_map(|inner| format!("({inner})")),
             1 => (unary, inner.clone()).prop_map(|(operator, inner)| format!("{operator} {inner}")),
             1 => (name, assignment, inner.clone()).prop_map(|(name, operator, inner)| format!("({name} {operator} {inner})")),
-            1 => (inner.clone(), inner.clone(), inner).prop_map(|(one, two, three)| format!("({one} ? {two} : {three})")),
+            1 => (inner.clone(), inner.clone(), inner).prop_map(|(first, second, third)| format!("({first} ? {second} : {third})")),
         ]
     })
 }
 
-/// An expression with what bash has more.
-fn expression_of_bash() -> impl Strategy<Value = String> {
+/// Generates an arithmetic expression that also uses bash's extensions.
+fn bash_expression() -> impl Strategy<Value = String> {
     let part = prop::sample::select(&["a++", "--b", "2 ** 3", "(1, 2)", "2#11", "a", "-b ** 2", "c-- + 1"][..]);
-    (expression(), part).prop_map(|(one, two)| format!("{one} + {two}"))
+    (portable_expression(), part).prop_map(|(first, second)| format!("{first} + {second}"))
 }
 
-fn check(expression: &str, values: &[String], dialect: Dialect) -> Option<bool> {
+fn compare_with_shells(expression: &str, values: &[String], dialect: Dialect) -> Option<bool> {
     let mut variables = Set::default();
     for (name, value) in ["a", "b"].into_iter().zip(values) {
         variables.0.insert(name.to_owned(), value.as_str().into());
     }
     let value = evaluate(&expression.into(), &mut variables, dialect);
-    // It would end before its end.
+    // An unmatched `)` would close the script's `$((` too early, so the sample is skipped.
     let mut depth = 0_i32;
     if !expression.chars().all(|letter| {
         depth += i32::from(letter == '(') - i32::from(letter == ')');
@@ -122,27 +122,35 @@ fn check(expression: &str, values: &[String], dialect: Dialect) -> Option<bool> 
     Some(value.is_some())
 }
 
-fn values(plain: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
+fn variable_values(plain: &'static [&'static str]) -> impl Strategy<Value = Vec<String>> {
     prop::collection::vec(known(plain, 1), 2)
 }
 
 #[test]
-fn expressions_come_to_what_the_shells_say() {
-    draw((expression(), values(&["0", "5", "-3", "12"])), 70, |(it, values)| check(&it, &values, Dialect::Posix));
-    draw((expression(), values(VALUES)), 25, |(it, values)| check(&it, &values, Dialect::Posix));
-}
-
-#[test]
-fn expressions_come_to_what_bash_says() {
-    draw((expression_of_bash(), values(&["0", "5", "-3", "12"])), 60, |(it, values)| {
-        check(&it, &values, Dialect::Bash)
+fn expressions_agree_with_the_shells() {
+    draw((portable_expression(), variable_values(&["0", "5", "-3", "12"])), 70, |(expression, values)| {
+        compare_with_shells(&expression, &values, Dialect::Posix)
     });
-    draw((expression_of_bash(), values(VALUES)), 20, |(it, values)| check(&it, &values, Dialect::Bash));
+    draw((portable_expression(), variable_values(VALUES)), 25, |(expression, values)| {
+        compare_with_shells(&expression, &values, Dialect::Posix)
+    });
 }
 
 #[test]
-fn rows_of_tokens_come_to_what_the_shells_say() {
+fn bash_expressions_agree_with_bash() {
+    draw((bash_expression(), variable_values(&["0", "5", "-3", "12"])), 60, |(expression, values)| {
+        compare_with_shells(&expression, &values, Dialect::Bash)
+    });
+    draw((bash_expression(), variable_values(VALUES)), 20, |(expression, values)| {
+        compare_with_shells(&expression, &values, Dialect::Bash)
+    });
+}
+
+#[test]
+fn random_token_sequences_agree_with_the_shells() {
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        draw((known(TOKENS, 5), values(VALUES)), 0, |(it, values)| check(&it, &values, dialect));
+        draw((known(TOKENS, 5), variable_values(VALUES)), 0, |(expression, values)| {
+            compare_with_shells(&expression, &values, dialect)
+        });
     }
 }

@@ -1,4 +1,5 @@
-//! Any text is taken, and a long one ends soon: a panic or work that grows with the square of the input shows here.
+//! Checks that the simulated commands accept any text and finish quickly on long texts, to catch panics and quadratic
+//! work.
 
 use crate::needs::Needs;
 use std::cell::Cell;
@@ -24,8 +25,8 @@ use crate::shell::tools::test::evaluate_test;
 const FILTERS: [&str; 14] =
     ["grep", "egrep", "fgrep", "tr", "cut", "head", "tail", "basename", "dirname", "seq", "expr", "wc", "awk", "none"];
 
-/// Gives these words and this input to everything.
-fn use_all(words: &[Text], input: &Text) {
+/// Runs every simulated command and expansion with these arguments and this input.
+fn run_every_tool(words: &[Text], input: &Text) {
     let mut variables = Set::default();
     for dialect in [Dialect::Posix, Dialect::Bash] {
         echo(words, dialect);
@@ -61,7 +62,7 @@ fn use_all(words: &[Text], input: &Text) {
 }
 
 #[test]
-fn any_text_is_taken() {
+fn no_text_causes_a_panic() {
     let piece = || prop_oneof![3 => ".{0,6}".prop_map(|text: String| Sample::known(&text)), 1 => unseen()];
     let text = move || {
         prop::collection::vec(piece(), 0..4).prop_map(|pieces| {
@@ -73,12 +74,12 @@ fn any_text_is_taken() {
         })
     };
     draw((prop::collection::vec(text(), 0..5), text()), 0, |(words, input)| {
-        use_all(&words, &input);
+        run_every_tool(&words, &input);
         None
     });
 }
 
-/// Long texts: one line, many lines, many unknown pieces.
+/// Returns four long texts: one long line, many lines, and two with many unknown pieces.
 fn long_texts() -> [Text; 4] {
     let many = 1 << 13;
     let mut unknown = Text::default();
@@ -94,7 +95,7 @@ fn long_texts() -> [Text; 4] {
 }
 
 #[test]
-fn long_texts_end_soon() {
+fn long_texts_finish_quickly() {
     let calls: [&[&str]; 12] = [
         &["*a*a*a*b"],
         &["s/a*b/x/g"],
@@ -113,10 +114,10 @@ fn long_texts_end_soon() {
     for input in long_texts() {
         for words in calls {
             let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
-            use_all(&words, &input);
+            run_every_tool(&words, &input);
             ended.set(ended.get() + 1);
         }
-        use_all(std::slice::from_ref(&input), &"a".into());
+        run_every_tool(std::slice::from_ref(&input), &"a".into());
     }
     assert_eq!(ended.get(), 48);
 }

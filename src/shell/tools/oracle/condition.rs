@@ -9,7 +9,7 @@ use crate::shell::tools::condition::{ConditionWord, evaluate_condition};
 use crate::shell::tools::pattern::Fragment;
 use crate::shell::tools::truth::Truth;
 
-/// A word of a condition: as the script has it, or an argument of the script with quotes or without.
+/// A part of a word in `[[ … ]]`: a literal, or an unquoted or quoted expansion of a script argument.
 #[derive(Debug, Clone)]
 enum Part {
     Bare(&'static str),
@@ -19,7 +19,7 @@ enum Part {
 
 type Word = Vec<Part>;
 
-fn operand() -> impl Strategy<Value = Word> {
+fn arbitrary_operand() -> impl Strategy<Value = Word> {
     let value = || sample(&["a", "b", "-", "*", "?", "[ab]", "5", "redis-0", ".", "^", "$", "+", "(a|b)", "x"], 3);
     let part = prop_oneof![
         3 => prop::sample::select(&["a", "b", "*", "?", "[a-c]", "redis", "5", "x", "a.c", "ab"][..]).prop_map(Part::Bare),
@@ -29,21 +29,23 @@ fn operand() -> impl Strategy<Value = Word> {
     prop::collection::vec(part, 1..3)
 }
 
-fn comparison() -> impl Strategy<Value = Vec<Word>> {
-    let of = |operators: &'static [&'static str]| prop::sample::select(operators).prop_map(|it| vec![Part::Bare(it)]);
+fn arbitrary_comparison() -> impl Strategy<Value = Vec<Word>> {
+    let literal_from = |operators: &'static [&'static str]| {
+        prop::sample::select(operators).prop_map(|literal| vec![Part::Bare(literal)])
+    };
     prop_oneof![
-        4 => (operand(), of(&["==", "!=", "=", "=~"]), operand()).prop_map(|(one, operator, two)| vec![one, operator, two]),
-        1 => (of(&["-n", "-z", "-f", "-d"]), operand()).prop_map(|(operator, word)| vec![operator, word]),
-        1 => (of(&["5", "FIVE", "6", "FIVE+1"]), of(&["-eq", "-ne", "-lt", "-gt"]), of(&["5", "FIVE", "7"]))
-            .prop_map(|(one, operator, two)| vec![one, operator, two]),
-        1 => of(&["FIVE", "SIX"]).prop_map(|name| vec![vec![Part::Bare("-v")], name]),
+        4 => (arbitrary_operand(), literal_from(&["==", "!=", "=", "=~"]), arbitrary_operand()).prop_map(|(lhs, operator, rhs)| vec![lhs, operator, rhs]),
+        1 => (literal_from(&["-n", "-z", "-f", "-d"]), arbitrary_operand()).prop_map(|(operator, word)| vec![operator, word]),
+        1 => (literal_from(&["5", "FIVE", "6", "FIVE+1"]), literal_from(&["-eq", "-ne", "-lt", "-gt"]), literal_from(&["5", "FIVE", "7"]))
+            .prop_map(|(lhs, operator, rhs)| vec![lhs, operator, rhs]),
+        1 => literal_from(&["FIVE", "SIX"]).prop_map(|name| vec![vec![Part::Bare("-v")], name]),
     ]
 }
 
-fn condition() -> impl Strategy<Value = Vec<Word>> {
+fn arbitrary_condition() -> impl Strategy<Value = Vec<Word>> {
     let connector = prop::sample::select(&["&&", "||"][..]);
-    let more = prop::collection::vec((connector, any::<bool>(), comparison()), 0..3);
-    (any::<bool>(), comparison(), more).prop_map(|(is_negated, first, more)| {
+    let more = prop::collection::vec((connector, any::<bool>(), arbitrary_comparison()), 0..3);
+    (any::<bool>(), arbitrary_comparison(), more).prop_map(|(is_negated, first, more)| {
         let mut words = first;
         if is_negated {
             words.insert(0, vec![Part::Bare("!")]);
@@ -63,11 +65,11 @@ fn condition() -> impl Strategy<Value = Vec<Word>> {
 }
 
 #[test]
-fn conditions_are_what_bash_says() {
-    draw(condition(), 60, |words| {
+fn conditions_agree_with_bash() {
+    draw(arbitrary_condition(), 60, |words| {
         let mut script = "FIVE=5; [[".to_owned();
         let mut arguments = Vec::new();
-        let mut read = Vec::new();
+        let mut condition_words = Vec::new();
         let mut is_known = true;
         for word in &words {
             script.push(' ');
@@ -91,16 +93,16 @@ fn conditions_are_what_bash_says() {
                 }
             }
             let is_bare = word.iter().all(|part| matches!(part, Part::Bare(_)));
-            read.push(ConditionWord { fragments, is_bare });
+            condition_words.push(ConditionWord { fragments, is_bare });
         }
         script.push_str(" ]]");
         let mut variables = Set::default();
         variables.set("FIVE", Some(5));
-        let truth = evaluate_condition(&read, &RealFiles, &mut variables);
+        let truth = evaluate_condition(&condition_words, &RealFiles, &mut variables);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
         for real in run_shells(Dialect::Bash, &script, &arguments) {
-            if let Some(holds) = truth.status() {
-                assert_eq!(Some(holds), real.status.map(|code| code == 0), "{script} {arguments:?} gives {truth:?}");
+            if let Some(is_true) = truth.status() {
+                assert_eq!(Some(is_true), real.status.map(|code| code == 0), "{script} {arguments:?} gives {truth:?}");
             }
         }
         is_known.then_some(truth != Truth::Unknown)

@@ -11,7 +11,7 @@ const LINES: &[&str] = &[
     "12", "é",
 ];
 
-fn check(name: &str, arguments: &[Sample], input: &Sample) -> Option<bool> {
+fn compare_with_real(name: &str, arguments: &[Sample], input: &Sample) -> Option<bool> {
     let filtered = filters::run(name, &texts(arguments), &input.text)?;
     for real in run_both(name, &reals(arguments), &input.real) {
         holds(&filtered.output, &real, &(name, arguments, input));
@@ -21,30 +21,30 @@ fn check(name: &str, arguments: &[Sample], input: &Sample) -> Option<bool> {
     is_known.then(|| filtered.output.known().is_some())
 }
 
-fn check_words(name: &str, words: &[&str], input: &Sample) -> Option<bool> {
+fn compare_literal_call(name: &str, words: &[&str], input: &Sample) -> Option<bool> {
     let arguments: Vec<Sample> = words.iter().map(|word| Sample::known(word)).collect();
-    check(name, &arguments, input)
+    compare_with_real(name, &arguments, input)
 }
 
 #[test]
-fn grep_selects_what_both_do() {
+fn grep_agrees_with_real_tools() {
     let flags = prop::sample::select(&["-v", "-i", "-q", "-c", "-x", "-n", "-vc", "-m1", "-s", "-h", "-e", "--"][..]);
     let patterns = any::<bool>().prop_flat_map(|is_extended| (Just(is_extended), regex(is_extended)));
     draw((prop::option::of(flags), patterns, sample(LINES, 12)), 75, |(flag, (is_extended, regex), input)| {
         let mut words = if is_extended { vec!["-E"] } else { Vec::new() };
         words.extend(flag);
         words.push(&regex);
-        check_words("grep", &words, &input)
+        compare_literal_call("grep", &words, &input)
     });
     draw((known(LINES, 3), sample(LINES, 12)), 60, |(literal, input)| {
-        check_words("grep", &["-F", "--", &literal], &input)?;
-        check_words("fgrep", &["-ix", "-e", &literal], &input)
+        compare_literal_call("grep", &["-F", "--", &literal], &input)?;
+        compare_literal_call("fgrep", &["-ix", "-e", &literal], &input)
     });
 }
 
 #[test]
-fn grep_prints_the_parts_that_both_do() {
-    draw((regex(true), sample(LINES, 12)), 50, |(regex, input)| check_words("grep", &["-oE", &regex], &input));
+fn grep_only_matching_agrees_with_real_tools() {
+    draw((regex(true), sample(LINES, 12)), 50, |(regex, input)| compare_literal_call("grep", &["-oE", &regex], &input));
 }
 
 const COMMON_OF_TR: &[&[&str]] = &[
@@ -60,7 +60,7 @@ const COMMON_OF_TR: &[&[&str]] = &[
 ];
 
 #[test]
-fn tr_changes_what_both_do() {
+fn tr_agrees_with_real_tools() {
     let pieces = &[
         "a",
         "b",
@@ -95,19 +95,19 @@ fn tr_changes_what_both_do() {
     draw(
         (flags, known(pieces, 3), prop::option::of(known(pieces, 3)), sample(LINES, 10)),
         4,
-        |(flag, one, two, input)| {
+        |(flag, first_set, second_set, input)| {
             let mut words = if flag.is_empty() { Vec::new() } else { vec![flag] };
-            words.push(&one);
-            words.extend(two.as_deref());
-            check_words("tr", &words, &input)
+            words.push(&first_set);
+            words.extend(second_set.as_deref());
+            compare_literal_call("tr", &words, &input)
         },
     );
     let common = prop::sample::select(COMMON_OF_TR);
-    draw((common, sample(LINES, 10)), 100, |(words, input)| check_words("tr", words, &input));
+    draw((common, sample(LINES, 10)), 100, |(words, input)| compare_literal_call("tr", words, &input));
 }
 
 #[test]
-fn cut_prints_what_both_do() {
+fn cut_agrees_with_real_tools() {
     let lists = || prop::sample::select(&["1", "2", "1,3", "2-", "-2", "3,1", "2-3", "0", "-", "1-1,2", "3-2", ""][..]);
     let delimiters = prop::sample::select(&[":", ",", " ", "a", "::", "-", ""][..]);
     draw((lists(), delimiters, any::<bool>(), sample(LINES, 12)), 30, |(list, delimiter, is_strict, input)| {
@@ -115,10 +115,10 @@ fn cut_prints_what_both_do() {
         if is_strict {
             words.push("-s");
         }
-        check_words("cut", &words, &input)
+        compare_literal_call("cut", &words, &input)
     });
     draw((lists(), prop::sample::select(&["-c", "-b", "-f"][..]), sample(LINES, 12)), 30, |(list, flag, input)| {
-        check_words("cut", &[flag, list], &input)
+        compare_literal_call("cut", &[flag, list], &input)
     });
 }
 
@@ -142,23 +142,23 @@ const ENDS: &[&[&str]] = &[
 ];
 
 #[test]
-fn head_and_tail_print_what_both_do() {
+fn head_and_tail_agree_with_real_tools() {
     let words = prop::sample::select(ENDS);
     draw((words, prop::sample::select(&["head", "tail"][..]), sample(LINES, 14)), 50, |(words, name, input)| {
-        check_words(name, words, &input)
+        compare_literal_call(name, words, &input)
     });
 }
 
 const COUNTS: &[&[&str]] = &[&["-l"], &["-c"], &["-w"], &[], &["-lw"], &["-m"]];
 
 #[test]
-fn wc_counts_what_both_do() {
+fn wc_agrees_with_real_tools() {
     let words = prop::sample::select(COUNTS);
-    draw((words, sample(LINES, 14)), 40, |(words, input)| check_words("wc", words, &input));
+    draw((words, sample(LINES, 14)), 40, |(words, input)| compare_literal_call("wc", words, &input));
 }
 
 #[test]
-fn basename_and_dirname_print_what_both_do() {
+fn basename_and_dirname_agree_with_real_tools() {
     let pieces = &["/", "/", "a", "b.conf", "etc", ".", "-", "//", "redis.conf", " "];
     let names = prop::sample::select(&["basename", "dirname"][..]);
     draw(
@@ -167,28 +167,28 @@ fn basename_and_dirname_print_what_both_do() {
         |(name, path, suffix)| {
             let mut arguments = vec![path];
             arguments.extend(suffix);
-            check(name, &arguments, &Sample::default())
+            compare_with_real(name, &arguments, &Sample::default())
         },
     );
 }
 
 #[test]
-fn seq_prints_what_both_do() {
+fn seq_agrees_with_real_tools() {
     let pieces = &["1", "2", "3", "10", "0", "-1", "-2", "05", "1.5", "x", "", "-s,", "-w", "7"];
     draw((1..30_i32, 1..9_i32, 0..60_i32), 100, |(first, step, last)| {
         let (first, step, last) = (first.to_string(), step.to_string(), last.to_string());
-        check_words("seq", &[&last], &Sample::default())?;
-        check_words("seq", &[&last, &format!("-{step}"), &first], &Sample::default())?;
-        check_words("seq", &["-s,", &first, &step, &last], &Sample::default())
+        compare_literal_call("seq", &[&last], &Sample::default())?;
+        compare_literal_call("seq", &[&last, &format!("-{step}"), &first], &Sample::default())?;
+        compare_literal_call("seq", &["-s,", &first, &step, &last], &Sample::default())
     });
     draw(prop::collection::vec(known(pieces, 1), 0..4), 2, |words| {
         let arguments: Vec<Sample> = words.iter().map(|word| Sample::known(word)).collect();
-        check("seq", &arguments, &Sample::default())
+        compare_with_real("seq", &arguments, &Sample::default())
     });
 }
 
 #[test]
-fn expr_prints_what_both_do() {
+fn expr_agrees_with_real_tools() {
     let pieces = &[
         "1",
         "2",
@@ -227,20 +227,24 @@ fn expr_prints_what_both_do() {
     ];
     draw(prop::collection::vec(known(pieces, 1), 0..6), 5, |words| {
         let arguments: Vec<Sample> = words.iter().map(|word| Sample::known(word)).collect();
-        check("expr", &arguments, &Sample::default())
+        compare_with_real("expr", &arguments, &Sample::default())
     });
     let numbers = || prop::sample::select(&["1", "2", "10", "0", "-3", "64"][..]);
     let operators = || prop::sample::select(&["+", "-", "*", "/", "%", "=", "<", ">=", "|", "&", "!="][..]);
-    draw((numbers(), operators(), numbers(), operators(), numbers()), 80, |(one, first, two, second, three)| {
-        check_words("expr", &[one, first, two, second, three], &Sample::default())
-    });
+    draw(
+        (numbers(), operators(), numbers(), operators(), numbers()),
+        80,
+        |(first, first_operator, second, second_operator, third)| {
+            compare_literal_call("expr", &[first, first_operator, second, second_operator, third], &Sample::default())
+        },
+    );
     draw((known(&["a", "b", "1", "redis-"], 4), regex(false)), 70, |(string, regex)| {
-        check_words("expr", &[&format!("x{string}"), ":", &format!("x{regex}")], &Sample::default())
+        compare_literal_call("expr", &[&format!("x{string}"), ":", &format!("x{regex}")], &Sample::default())
     });
 }
 
 #[test]
-fn awk_prints_what_both_do() {
+fn awk_agrees_with_real_tools() {
     let guards = prop_oneof![
         3 => Just(String::new()),
         2 => regex(true).prop_map(|regex| format!("/{regex}/")),
@@ -271,12 +275,12 @@ fn awk_prints_what_both_do() {
         }
         let mut words = if separator.is_empty() { Vec::new() } else { vec!["-F", separator] };
         words.push(&program);
-        check_words("awk", &words, &input)
+        compare_literal_call("awk", &words, &input)
     });
 }
 
 #[test]
-fn envsubst_prints_what_it_does() {
+fn envsubst_agrees_with_the_real_tool() {
     let pieces =
         &["$", "$PORT", "${PORT}", "${", "}", "PORT", "$UNSET", "a", " ", "\n", "$5", "\\", "${PORT", "_", "é"];
     draw((sample(pieces, 6), prop::option::of(known(pieces, 2))), 95, |(input, format)| {

@@ -1,7 +1,7 @@
-//! What is given as known, held against the real tools: dash, busybox, bash, coreutils, GNU's sed and grep, mawk.
+//! Compares the simulated commands with the real tools: dash, busybox, bash, coreutils, GNU sed and grep, and mawk.
 //!
-//! Each sample is a text that may hold unknown pieces and what those pieces are this once; what the real tool makes of
-//! the latter must be one of the things that the result for the former may be. A tool that is not installed is left out.
+//! Each sample is a text that may have unknown pieces, together with a real value for it. The real tool's output for
+//! the real value must be among the outputs that the simulation allows. A tool that is not installed is skipped.
 
 mod arithmetic;
 mod bounds;
@@ -27,10 +27,11 @@ use crate::shell::dialect::Dialect;
 use crate::shell::testing::real_program;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 
-/// Samples a test draws; `ORACLE_CASES` and `ORACLE_SEED` ask for other ones.
+/// The number of samples that a test draws. The variables `ORACLE_CASES` and `ORACLE_SEED` override the number and the
+/// seed.
 const CASES: u32 = 48;
 
-/// A text and what it is this once.
+/// A text that may have unknown pieces, with a concrete value that the real tool receives.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Sample {
     pub(super) text: Text,
@@ -42,12 +43,12 @@ impl Sample {
         self.text.known().is_some()
     }
 
-    /// Whether what can't be seen of it holds a backslash.
+    /// Returns true if the real value has a backslash inside an unknown piece.
     pub(super) fn hides_backslash(&self) -> bool {
         let count = |text: &str| text.matches('\\').count();
-        let seen: usize =
+        let known_count: usize =
             self.text.pieces().iter().map(|piece| if let Piece::Known(known) = piece { count(known) } else { 0 }).sum();
-        count(&self.real) > seen
+        count(&self.real) > known_count
     }
 
     pub(super) fn known(text: &str) -> Self {
@@ -68,11 +69,11 @@ pub(super) fn reals(samples: &[Sample]) -> Vec<&str> {
     samples.iter().map(|sample| sample.real.as_str()).collect()
 }
 
-/// Pieces one behind the other, some of which can't be seen.
-pub(super) fn sample(pieces: &'static [&'static str], most: usize) -> impl Strategy<Value = Sample> {
+/// Generates a concatenation of up to `max_pieces` pieces, each either taken from `pieces` or unknown.
+pub(super) fn sample(pieces: &'static [&'static str], max_pieces: usize) -> impl Strategy<Value = Sample> {
     let known = prop::sample::select(pieces).prop_map(Sample::known);
     let piece = prop_oneof![12 => known, 1 => unseen()];
-    prop::collection::vec(piece, 0..=most).prop_map(|pieces| {
+    prop::collection::vec(piece, 0..=max_pieces).prop_map(|pieces| {
         let mut sample = Sample::default();
         for piece in &pieces {
             sample.push(piece);
@@ -81,12 +82,12 @@ pub(super) fn sample(pieces: &'static [&'static str], most: usize) -> impl Strat
     })
 }
 
-/// As [`sample`], all of it seen.
-pub(super) fn known(pieces: &'static [&'static str], most: usize) -> impl Strategy<Value = String> {
-    prop::collection::vec(prop::sample::select(pieces), 0..=most).prop_map(|pieces| pieces.concat())
+/// Generates a fully known concatenation of up to `max_pieces` of `pieces`.
+pub(super) fn known(pieces: &'static [&'static str], max_pieces: usize) -> impl Strategy<Value = String> {
+    prop::collection::vec(prop::sample::select(pieces), 0..=max_pieces).prop_map(|pieces| pieces.concat())
 }
 
-/// Characters that can't be seen, of each shape.
+/// Generates one unknown piece, with a real value that fits its shape.
 pub(super) fn unseen() -> impl Strategy<Value = Sample> {
     let shaped = |shape: Shape| {
         move |real: &str| Sample { text: Unknown::new(shape, Needs::Budget).into(), real: real.to_owned() }
@@ -102,15 +103,15 @@ pub(super) fn unseen() -> impl Strategy<Value = Sample> {
     ]
 }
 
-/// What a real tool does.
+/// The output and the exit status of a real tool.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Real {
-    /// Nothing where it is not UTF-8 or holds a NUL.
+    /// The standard output; `None` if it is not UTF-8, contains a NUL or never ends.
     pub(super) output: Option<String>,
     pub(super) status: Option<i32>,
 }
 
-/// Runs a tool in an empty environment; `None` if it is not installed and may be left out.
+/// Runs a real tool with only `PATH` in its environment; `None` if the tool is not installed and may be skipped.
 pub(super) fn run(words: &[&str], input: &str) -> Option<Real> {
     let (program, arguments) = words.split_first()?;
     let path = std::env::var("PATH").unwrap_or_default();
@@ -118,7 +119,7 @@ pub(super) fn run(words: &[&str], input: &str) -> Option<Real> {
     command.args(arguments).env_clear().env("PATH", path);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     match command.spawn() {
-        Ok(child) => Some(wait(child, input)),
+        Ok(child) => Some(feed_input_and_wait(child, input)),
         Err(error) => {
             left_out("the comparison with real tools", &format!("{program} does not start: {error}"));
             None
@@ -126,14 +127,14 @@ pub(super) fn run(words: &[&str], input: &str) -> Option<Real> {
     }
 }
 
-fn wait(mut child: Child, input: &str) -> Real {
-    // A tool may end without reading.
+fn feed_input_and_wait(mut child: Child, input: &str) -> Real {
+    // A tool may exit without reading its input, so a write error is ignored.
     let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
-    // Some count without end.
-    let most = 1 << 21;
+    // Some tools, such as `seq`, may print without end, so the output is capped.
+    let max_bytes = 1 << 21;
     let mut bytes = Vec::new();
-    child.stdout.take().unwrap().take(most).read_to_end(&mut bytes).unwrap();
-    let is_endless = bytes.len() as u64 == most;
+    child.stdout.take().unwrap().take(max_bytes).read_to_end(&mut bytes).unwrap();
+    let is_endless = bytes.len() as u64 == max_bytes;
     if is_endless {
         let _ = child.kill();
     }
@@ -142,58 +143,62 @@ fn wait(mut child: Child, input: &str) -> Real {
     Real { output, status }
 }
 
-/// The shells of a dialect.
-pub(super) fn shells(dialect: Dialect) -> &'static [&'static [&'static str]] {
+/// Returns the command lines of the real shells that implement `dialect`.
+pub(super) fn list_real_shells(dialect: Dialect) -> &'static [&'static [&'static str]] {
     match dialect {
         Dialect::Posix => &[&["dash"], &["busybox", "sh"], &["bash"], &["bash", "--posix"]],
         Dialect::Bash => &[&["bash"]],
     }
 }
 
-/// What each shell of a dialect makes of a script with these arguments.
+/// Runs `script` with `arguments` in each real shell of `dialect`.
 pub(super) fn run_shells(dialect: Dialect, script: &str, arguments: &[&str]) -> Vec<Real> {
-    let mut all = Vec::new();
-    for shell in shells(dialect) {
+    let mut results = Vec::new();
+    for shell in list_real_shells(dialect) {
         let mut words = shell.to_vec();
         words.extend(["-c", script, "sh"]);
         words.extend(arguments);
-        all.extend(run(&words, ""));
+        results.extend(run(&words, ""));
     }
-    all
+    results
 }
 
-/// The plain tool and busybox's.
+/// Runs both the system's version and the busybox version of the tool `name`.
 pub(super) fn run_both(name: &str, arguments: &[&str], input: &str) -> Vec<Real> {
-    let mut all = Vec::new();
+    let mut results = Vec::new();
     for tool in [&[name][..], &["busybox", name]] {
         let mut words = tool.to_vec();
         words.extend(arguments);
-        all.extend(run(&words, input));
+        results.extend(run(&words, input));
     }
-    all
+    results
 }
 
-/// Whether an output may be what the real tool prints.
+/// Asserts that the real tool's output is a possible value of the predicted `output`.
 #[track_caller]
-pub(super) fn holds(output: &Text, real: &Real, of: &dyn Debug) {
+pub(super) fn holds(output: &Text, real: &Real, test_case: &dyn Debug) {
     match &real.output {
-        Some(text) => assert!(output.may_be(text), "{of:?}\n  gives {output:?}\n  but is {text:?}"),
-        // A text can't hold it.
-        None => assert!(output.known().is_none(), "{of:?}\n  gives {output:?}\n  but is no text"),
+        Some(text) => assert!(output.may_be(text), "{test_case:?}\n  gives {output:?}\n  but is {text:?}"),
+        // A `PartialText` can't represent the real output, so the prediction must be unknown.
+        None => assert!(output.known().is_none(), "{test_case:?}\n  gives {output:?}\n  but is no text"),
     }
 }
 
-/// Whether a status may be the real one.
+/// Asserts that the predicted exit `status`, if it is known, agrees with the real tool's.
 #[track_caller]
-pub(super) fn status_holds(status: Option<bool>, real: &Real, of: &dyn Debug) {
+pub(super) fn status_holds(status: Option<bool>, real: &Real, test_case: &dyn Debug) {
     if let Some(status) = status {
-        assert_eq!(Some(status), real.status.map(|code| code == 0), "{of:?}\n  {real:?}");
+        assert_eq!(Some(status), real.status.map(|code| code == 0), "{test_case:?}\n  {real:?}");
     }
 }
 
-/// Draws samples and checks each. `check` says whether the result was known, or nothing where it could not be; at least
-/// `least` of a hundred must be.
-pub(super) fn draw<T: Debug>(strategy: impl Strategy<Value = T>, least: u32, check: impl Fn(T) -> Option<bool>) {
+/// Draws samples from `strategy` and runs `check` on each. `check` returns true if the simulated result was known, or
+/// `None` if the sample does not count. At least `min_known_percent` of the counted results must be known.
+pub(super) fn draw<T: Debug>(
+    strategy: impl Strategy<Value = T>,
+    min_known_percent: u32,
+    check: impl Fn(T) -> Option<bool>,
+) {
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse().ok());
     let cases = number("ORACLE_CASES").map_or(CASES, |cases: u64| u32::try_from(cases).unwrap());
     let seed = RngSeed::Fixed(number("ORACLE_SEED").unwrap_or(7));
@@ -211,5 +216,5 @@ pub(super) fn draw<T: Debug>(strategy: impl Strategy<Value = T>, least: u32, che
         panic!("{error}");
     }
     let (known, counted): (u32, u32) = (known.get(), counted.get());
-    assert!(known * 100 >= least * counted, "only {known} of {counted} are known");
+    assert!(known * 100 >= min_known_percent * counted, "only {known} of {counted} are known");
 }

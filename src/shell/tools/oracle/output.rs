@@ -44,8 +44,9 @@ const PRINTED: &[&str] = &[
     "1e3",
 ];
 
-/// Text that can't be seen is taken to hold no backslash that `echo` reads.
-fn check_echo(words: &[Sample], dialect: Dialect) -> Option<bool> {
+/// Compares the simulated `echo` with the real shells. Samples with a backslash in an unknown piece are skipped,
+/// because the simulation assumes there is none.
+fn compare_echo_with_shells(words: &[Sample], dialect: Dialect) -> Option<bool> {
     if words.iter().any(Sample::hides_backslash) {
         return None;
     }
@@ -57,21 +58,21 @@ fn check_echo(words: &[Sample], dialect: Dialect) -> Option<bool> {
 }
 
 #[test]
-fn echo_prints_what_the_shells_do() {
+fn echo_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        draw(prop::collection::vec(sample(ECHOED, 3), 0..4), 25, |words| check_echo(&words, dialect));
+        draw(prop::collection::vec(sample(ECHOED, 3), 0..4), 25, |words| compare_echo_with_shells(&words, dialect));
     }
 }
 
 #[test]
-fn echo_is_known_of_common_words() {
+fn echo_output_is_known_for_common_words() {
     let words = &["maxmemory", "1gb", "port 6379", "-x", "a=b", "# redis", "\"\"", "/data", "\n"];
     for dialect in DIALECTS {
-        draw(prop::collection::vec(sample(words, 3), 0..4), 100, |words| check_echo(&words, dialect));
+        draw(prop::collection::vec(sample(words, 3), 0..4), 100, |words| compare_echo_with_shells(&words, dialect));
     }
 }
 
-fn check_printf(words: &[Sample], dialect: Dialect) -> Option<bool> {
+fn compare_printf_with_shells(words: &[Sample], dialect: Dialect) -> Option<bool> {
     let printed = printf(&texts(words), dialect);
     for real in run_shells(dialect, "printf \"$@\"", &reals(words)) {
         holds(&printed.output, &real, &words);
@@ -81,26 +82,26 @@ fn check_printf(words: &[Sample], dialect: Dialect) -> Option<bool> {
 }
 
 #[test]
-fn printf_prints_what_the_shells_do() {
+fn printf_agrees_with_the_shells() {
     for dialect in DIALECTS {
         let arguments = prop::collection::vec(sample(PRINTED, 1), 0..4);
         draw((sample(FORMATS, 4), arguments), 15, |(format, arguments)| {
             let mut words = vec![format];
             words.extend(arguments);
-            check_printf(&words, dialect)
+            compare_printf_with_shells(&words, dialect)
         });
     }
 }
 
 #[test]
-fn printf_is_known_of_common_formats() {
+fn printf_output_is_known_for_common_formats() {
     let formats = &["%s", "%s\\n", "maxmemory %s\\n", "%d", "%5d", "%x", "\\t", "%%", "a b", "%-4s", "%.2s", "%b"];
     for dialect in DIALECTS {
         let arguments = prop::collection::vec(sample(&["5", "12", "010", "-3"], 1), 1..4);
         draw((sample(formats, 4), arguments), 70, |(format, arguments)| {
             let mut words = vec![format];
             words.extend(arguments);
-            check_printf(&words, dialect)
+            compare_printf_with_shells(&words, dialect)
         });
     }
 }

@@ -41,29 +41,29 @@ const COMMON: &[&str] = &["*", "?", "a", "b", "-", "/", "[ab]", "[!a]", "[0-9]",
 const SUBJECTS: &[&str] = &["a", "b", "c", "-", "/", ".", "1", "ab", "]", "[", "*", "^", "é", "\n", " ", "\\", "!"];
 const COMMON_SUBJECTS: &[&str] = &["a", "b", "c", "-", "/", ".", "1", "ab"];
 
-/// A pattern out of an expansion, one in quotes, another expansion.
-type Parts = (Sample, Sample, Sample);
+/// The three parts of a test pattern: an unquoted expansion, a quoted expansion, and another unquoted expansion.
+type PatternParts = (Sample, Sample, Sample);
 
-fn parts(pieces: &'static [&'static str]) -> impl Strategy<Value = Parts> {
+fn pattern_parts(pieces: &'static [&'static str]) -> impl Strategy<Value = PatternParts> {
     (sample(pieces, 3), sample(pieces, 1), sample(pieces, 2))
 }
 
-fn pattern(parts: &Parts, dialect: Dialect) -> Pattern {
-    let (one, two, three) = parts;
+fn build_pattern(parts: &PatternParts, dialect: Dialect) -> Pattern {
+    let (prefix, quoted, suffix) = parts;
     let fragments = [
-        Fragment::expanded(one.text.clone()),
-        Fragment::quoted(two.text.clone()),
-        Fragment::expanded(three.text.clone()),
+        Fragment::expanded(prefix.text.clone()),
+        Fragment::quoted(quoted.text.clone()),
+        Fragment::expanded(suffix.text.clone()),
     ];
     Pattern::new(&fragments, dialect)
 }
 
-fn is_known(subject: &Sample, parts: &Parts) -> bool {
+fn are_all_known(subject: &Sample, parts: &PatternParts) -> bool {
     subject.is_known() && parts.0.is_known() && parts.1.is_known() && parts.2.is_known()
 }
 
-fn check_match(subject: &Sample, parts: &Parts, dialect: Dialect) -> Option<bool> {
-    let matches = pattern(parts, dialect).matches(&subject.text);
+fn compare_match_with_shells(subject: &Sample, parts: &PatternParts, dialect: Dialect) -> Option<bool> {
+    let matches = build_pattern(parts, dialect).matches(&subject.text);
     let script = "case $1 in $2\"$3\"$4) exit 0;; esac; exit 1";
     let arguments = [subject.real.as_str(), &parts.0.real, &parts.1.real, &parts.2.real];
     for real in run_shells(dialect, script, &arguments) {
@@ -71,19 +71,21 @@ fn check_match(subject: &Sample, parts: &Parts, dialect: Dialect) -> Option<bool
             assert_eq!(Some(i32::from(!matches)), real.status, "{subject:?} {parts:?}");
         }
     }
-    is_known(subject, parts).then_some(matches.is_some())
+    are_all_known(subject, parts).then_some(matches.is_some())
 }
 
 #[test]
-fn patterns_match_what_they_do_in_the_shells() {
+fn matching_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        draw((sample(SUBJECTS, 5), parts(PATTERNS)), 30, |(subject, parts)| check_match(&subject, &parts, dialect));
-        let common = (sample(COMMON_SUBJECTS, 5), parts(COMMON));
-        draw(common, 100, |(subject, parts)| check_match(&subject, &parts, dialect));
+        draw((sample(SUBJECTS, 5), pattern_parts(PATTERNS)), 30, |(subject, parts)| {
+            compare_match_with_shells(&subject, &parts, dialect)
+        });
+        let common = (sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON));
+        draw(common, 100, |(subject, parts)| compare_match_with_shells(&subject, &parts, dialect));
     }
 }
 
-fn check_removal(subject: &Sample, parts: &Parts, dialect: Dialect) -> Option<bool> {
+fn compare_removal_with_shells(subject: &Sample, parts: &PatternParts, dialect: Dialect) -> Option<bool> {
     let mut all_known = true;
     let operations = [
         ("#", End::Start, Length::Shortest),
@@ -92,44 +94,46 @@ fn check_removal(subject: &Sample, parts: &Parts, dialect: Dialect) -> Option<bo
         ("%%", End::Finish, Length::Longest),
     ];
     let arguments = [subject.real.as_str(), &parts.0.real, &parts.1.real, &parts.2.real];
-    for (sign, end, length) in operations {
-        let output = pattern(parts, dialect).remove(&subject.text, end, length);
-        let script = format!("printf %s \"${{1{sign}$2\"$3\"$4}}\"");
+    for (operator, end, length) in operations {
+        let output = build_pattern(parts, dialect).remove(&subject.text, end, length);
+        let script = format!("printf %s \"${{1{operator}$2\"$3\"$4}}\"");
         for real in run_shells(dialect, &script, &arguments) {
-            holds(&output, &real, &(sign, subject, parts));
+            holds(&output, &real, &(operator, subject, parts));
         }
         all_known &= output.known().is_some();
     }
-    is_known(subject, parts).then_some(all_known)
+    are_all_known(subject, parts).then_some(all_known)
 }
 
 #[test]
-fn removal_leaves_what_the_shells_leave() {
+fn removal_agrees_with_the_shells() {
     for dialect in DIALECTS {
-        draw((sample(SUBJECTS, 5), parts(PATTERNS)), 20, |(subject, parts)| check_removal(&subject, &parts, dialect));
-        let common = (sample(COMMON_SUBJECTS, 5), parts(COMMON));
-        draw(common, 100, |(subject, parts)| check_removal(&subject, &parts, dialect));
+        draw((sample(SUBJECTS, 5), pattern_parts(PATTERNS)), 20, |(subject, parts)| {
+            compare_removal_with_shells(&subject, &parts, dialect)
+        });
+        let common = (sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON));
+        draw(common, 100, |(subject, parts)| compare_removal_with_shells(&subject, &parts, dialect));
     }
 }
 
 #[test]
-fn replacement_gives_what_bash_gives() {
+fn replacement_agrees_with_bash() {
     let places =
         [("/", ReplacePlace::First), ("//", ReplacePlace::All), ("/#", ReplacePlace::Start), ("/%", ReplacePlace::End)];
-    let samples = (sample(COMMON_SUBJECTS, 5), parts(COMMON), sample(&["x", "", "&", "\\", "-"], 2));
+    let samples = (sample(COMMON_SUBJECTS, 5), pattern_parts(COMMON), sample(&["x", "", "&", "\\", "-"], 2));
     draw(samples, 35, |(subject, parts, with)| {
         let mut all_known = true;
         let arguments = [subject.real.as_str(), &parts.0.real, &parts.1.real, &parts.2.real, &with.real];
-        for (sign, place) in places {
-            let output = pattern(&parts, Dialect::Bash).replace(&subject.text, place, &with.text);
+        for (operator, place) in places {
+            let output = build_pattern(&parts, Dialect::Bash).replace(&subject.text, place, &with.text);
             for with in ["$5", "\"$5\""] {
-                let script = format!("v=$1; printf %s \"${{v{sign}$2\"$3\"$4/{with}}}\"");
+                let script = format!("v=$1; printf %s \"${{v{operator}$2\"$3\"$4/{with}}}\"");
                 for real in run_shells(Dialect::Bash, &script, &arguments) {
-                    holds(&output, &real, &(sign, &subject, &parts, with));
+                    holds(&output, &real, &(operator, &subject, &parts, with));
                 }
             }
             all_known &= output.known().is_some();
         }
-        (is_known(&subject, &parts) && with.is_known()).then_some(all_known)
+        (are_all_known(&subject, &parts) && with.is_known()).then_some(all_known)
     });
 }

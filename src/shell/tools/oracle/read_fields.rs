@@ -7,7 +7,7 @@ use crate::shell::tools::read_fields::{all_fields, read_fields};
 const PIECES: &[&str] = &["a", "b", " ", "  ", "\t", ":", ",", "=", "x y"];
 
 #[test]
-fn read_gives_variables_what_shells_give_them() {
+fn read_assigns_the_same_fields_as_the_shells() {
     let ifs = prop::sample::select(&[" \t\n", ":", ", ", "=", " ", ","][..]);
     draw((known(PIECES, 8), ifs, 1..4_usize), 100, |(line, ifs, count)| {
         let names = ["one", "two", "three"].get(..count).unwrap().join(" ");

@@ -5,9 +5,9 @@ use super::{Real, Sample, draw, holds, run, run_both, sample};
 use crate::shell::text::{Shape, Text, Unknown};
 use crate::shell::tools::sed::SedCall;
 
-/// A regular expression, basic or extended.
+/// Generates a basic or an extended regular expression.
 pub(super) fn regex(is_extended: bool) -> impl Strategy<Value = String> {
-    let sign = move |sign: &str| if is_extended { sign.to_owned() } else { format!("\\{sign}") };
+    let operator = move |operator: &str| if is_extended { operator.to_owned() } else { format!("\\{operator}") };
     let atoms = &[
         "a",
         "b",
@@ -31,9 +31,9 @@ pub(super) fn regex(is_extended: bool) -> impl Strategy<Value = String> {
         prop_oneof![
             6 => Just(String::new()),
             2 => Just("*".to_owned()),
-            1 => Just(sign("+")),
-            1 => Just(sign("?")),
-            1 => Just(format!("{}1,2{}", sign("{"), sign("}"))),
+            1 => Just(operator("+")),
+            1 => Just(operator("?")),
+            1 => Just(format!("{}1,2{}", operator("{"), operator("}"))),
         ]
     };
     let body = atom.prop_recursive(3, 12, 3, move |inner| {
@@ -41,15 +41,15 @@ pub(super) fn regex(is_extended: bool) -> impl Strategy<Value = String> {
         let row = prop::collection::vec(part, 1..4).prop_map(|parts| parts.concat());
         prop_oneof![
             3 => row,
-            1 => (inner.clone(), times()).prop_map(move |(inner, times)| format!("{}{inner}{}{times}", sign("("), sign(")"))),
-            1 => (inner.clone(), inner).prop_map(move |(one, two)| format!("{}{one}{}{two}{}", sign("("), sign("|"), sign(")"))),
+            1 => (inner.clone(), times()).prop_map(move |(inner, times)| format!("{}{inner}{}{times}", operator("("), operator(")"))),
+            1 => (inner.clone(), inner).prop_map(move |(first, second)| format!("{}{first}{}{second}{}", operator("("), operator("|"), operator(")"))),
         ]
     });
     (prop::sample::select(&["", "", "^"][..]), body, prop::sample::select(&["", "", "$"][..]))
         .prop_map(|(start, body, end)| format!("{start}{body}{end}"))
 }
 
-fn address(is_extended: bool) -> impl Strategy<Value = String> {
+fn arbitrary_address(is_extended: bool) -> impl Strategy<Value = String> {
     let single = || {
         prop_oneof![
             3 => regex(is_extended).prop_map(|regex| format!("/{regex}/")),
@@ -64,7 +64,7 @@ fn address(is_extended: bool) -> impl Strategy<Value = String> {
     ]
 }
 
-fn command(is_extended: bool) -> impl Strategy<Value = String> {
+fn arbitrary_command(is_extended: bool) -> impl Strategy<Value = String> {
     let with =
         prop::sample::select(&["", "x", "[&]", "\\1", "b\\1-", "port 1", "\\n", "\\&", "\\\\", "<\\2>", "\\/"][..]);
     let flags = prop::sample::select(&["", "", "g", "2", "p", "I", "gI"][..]);
@@ -73,26 +73,26 @@ fn command(is_extended: bool) -> impl Strategy<Value = String> {
         1 => prop::sample::select(&["d", "p", "q", "a more", "i\\\nmore", "c other", "s,a,b,;s|b|c|"][..]).prop_map(str::to_owned),
     ];
     prop_oneof![
-        8 => (address(is_extended), function).prop_map(|(address, function)| format!("{address}{function}")),
-        1 => (regex(is_extended), regex(is_extended)).prop_map(|(one, two)| format!("/{one}/{{s/{two}/y/;s/a/b/}}")),
+        8 => (arbitrary_address(is_extended), function).prop_map(|(address, function)| format!("{address}{function}")),
+        1 => (regex(is_extended), regex(is_extended)).prop_map(|(first, second)| format!("/{first}/{{s/{second}/y/;s/a/b/}}")),
     ]
 }
 
 const LINES: &[&str] =
     &["a", "b", "c", "x", " ", "1", "-", ".", "#", "port", "ab", "\n", "\n", "aab", "[", "\\", "&", "A"];
 
-/// Commands, options and an input.
-type Call = (bool, bool, Vec<String>, Sample);
+/// A call of `sed`: its flags `-E` and `-n`, its commands and its input.
+type SedCase = (bool, bool, Vec<String>, Sample);
 
-fn call(lines: &'static [&'static str]) -> impl Strategy<Value = Call> {
+fn arbitrary_call(lines: &'static [&'static str]) -> impl Strategy<Value = SedCase> {
     any::<bool>().prop_flat_map(move |is_extended| {
-        let commands = prop::collection::vec(command(is_extended), 1..3);
+        let commands = prop::collection::vec(arbitrary_command(is_extended), 1..3);
         let is_quiet = prop::bool::weighted(0.2);
         (Just(is_extended), is_quiet, commands, sample(lines, 12))
     })
 }
 
-fn check((is_extended, is_quiet, commands, input): Call) -> Option<bool> {
+fn compare_with_real_sed((is_extended, is_quiet, commands, input): SedCase) -> Option<bool> {
     let script = commands.join("\n");
     let mut words = Vec::new();
     if is_extended {
@@ -115,13 +115,13 @@ fn check((is_extended, is_quiet, commands, input): Call) -> Option<bool> {
 }
 
 #[test]
-fn sed_prints_what_both_do() {
-    draw(call(LINES), 40, check);
+fn sed_output_agrees_with_real_tools() {
+    draw(arbitrary_call(LINES), 40, compare_with_real_sed);
 }
 
-/// Any characters as a script.
+/// Uses random sequences of `sed` syntax as the script, which may be invalid.
 #[test]
-fn sed_reads_scripts_as_both_do() {
+fn sed_parsing_agrees_with_real_tools() {
     let pieces = &[
         "s", "/", "/", "/", "a", "b", "\\", "&", "g", "p", "d", ";", "{", "}", "1", "$", ",", "!", "^", "*", "[", "]",
         "\\(", "\\)", "(", ")", "|", "\n", " ", "s/a/b/", "/a/", "q", "#", "\\1", "\\n", "+", "?", "i", "c", "n", "=",
@@ -129,37 +129,37 @@ fn sed_reads_scripts_as_both_do() {
     ];
     draw((sample(pieces, 7), any::<bool>()), 0, |(script, is_extended)| {
         let script = script.text.known().map(str::to_owned)?;
-        check((is_extended, false, vec![script], Sample::known("ab\nb/a\n\nc\n")))
+        compare_with_real_sed((is_extended, false, vec![script], Sample::known("ab\nb/a\n\nc\n")))
     });
 }
 
-/// Edits a file in place.
-fn edit(tool: &[&str], words: &[&str], content: &str) -> Option<String> {
+/// Runs a real `sed` on a temporary file that contains `content`, and returns the file's content afterwards.
+fn edit_with_real_sed(tool: &[&str], words: &[&str], content: &str) -> Option<String> {
     let folder =
         std::env::temp_dir().join(format!("sed-oracle-{}-{:?}", std::process::id(), std::thread::current().id()));
     std::fs::create_dir_all(&folder).ok()?;
     let file = folder.join("file");
     std::fs::write(&file, content).ok()?;
-    let mut all = tool.to_vec();
-    all.extend(words);
+    let mut command_line = tool.to_vec();
+    command_line.extend(words);
     let path = file.to_str()?;
-    all.push(path);
-    run(&all, "")?;
+    command_line.push(path);
+    run(&command_line, "")?;
     let edited = std::fs::read_to_string(&file).ok();
     std::fs::remove_dir_all(&folder).ok()?;
     edited
 }
 
 #[test]
-fn sed_leaves_files_as_both_do() {
-    draw(call(LINES), 40, |(_, _, commands, input)| {
+fn sed_in_place_agrees_with_real_tools() {
+    draw(arbitrary_call(LINES), 40, |(_, _, commands, input)| {
         let script = commands.join("\n");
         let words = ["-i", "-E", &script];
         let arguments: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
         let program = SedCall::read(&arguments)?.program;
         let output = program.map(|program| program.apply_text(&input.text));
         for tool in [&["sed"][..], &["busybox", "sed"]] {
-            let (Some(output), Some(edited)) = (&output, edit(tool, &words, &input.real)) else { break };
+            let (Some(output), Some(edited)) = (&output, edit_with_real_sed(tool, &words, &input.real)) else { break };
             holds(output, &Real { output: Some(edited), status: None }, &(&words, &input));
         }
         input.is_known().then(|| output.is_some_and(|output| output.known().is_some()))
@@ -167,7 +167,7 @@ fn sed_leaves_files_as_both_do() {
 }
 
 #[test]
-fn sed_puts_in_unknown_words() {
+fn sed_substitutes_unknown_words() {
     let words = prop::sample::select(&["a", "/data", "a/g", "a/p/b", "a/w/nonexistent/x", "b/e", "a:b", "a|b"][..]);
     let delimiters = prop::sample::select(&["/", "|", ",", ":"][..]);
     let flags = prop::sample::select(&["", "g"][..]);
@@ -183,7 +183,9 @@ fn sed_puts_in_unknown_words() {
         let program = SedCall::read(&["-i".into(), script])?.program;
         let output = program.map(|program| program.apply_text(&input.text));
         for tool in [&["sed"][..], &["busybox", "sed"]] {
-            let (Some(output), Some(edited)) = (&output, edit(tool, &["-i", &real], &input.real)) else { break };
+            let (Some(output), Some(edited)) = (&output, edit_with_real_sed(tool, &["-i", &real], &input.real)) else {
+                break;
+            };
             holds(output, &Real { output: Some(edited), status: None }, &(&real, &input));
         }
         None

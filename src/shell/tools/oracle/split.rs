@@ -8,7 +8,7 @@ use crate::shell::tools::split::split;
 const VALUES: &[&str] = &["a", "b", " ", "  ", "\t", "\n", ":", ",", "::", "x y", "-", "é"];
 
 #[test]
-fn words_fall_into_the_fields_that_the_shells_see() {
+fn field_splitting_agrees_with_the_shells() {
     let kinds = prop::collection::vec(0..3_usize, 0..4);
     let ifs = prop::sample::select(&[" \t\n", " \t\n", ":", ", ", "", " ", "a"][..]);
     let values = prop::collection::vec(sample(VALUES, 4), 3);

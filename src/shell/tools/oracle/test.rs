@@ -6,7 +6,7 @@ use super::{Sample, draw, reals, run_shells, sample, texts};
 use crate::shell::dialect::Dialect;
 use crate::shell::tools::test::{FileTests, Truth, evaluate_test};
 
-/// The files of this machine, seen by one who may read all.
+/// Answers the file operators of `test` from this machine's real file system.
 pub(super) struct RealFiles;
 
 impl FileTests for RealFiles {
@@ -14,13 +14,13 @@ impl FileTests for RealFiles {
         Some(metadata(path).is_ok())
     }
     fn is_file(&self, path: &str) -> Option<bool> {
-        Some(metadata(path).is_ok_and(|it| it.is_file()))
+        Some(metadata(path).is_ok_and(|file| file.is_file()))
     }
     fn is_folder(&self, path: &str) -> Option<bool> {
-        Some(metadata(path).is_ok_and(|it| it.is_dir()))
+        Some(metadata(path).is_ok_and(|file| file.is_dir()))
     }
     fn is_filled(&self, path: &str) -> Option<bool> {
-        Some(metadata(path).is_ok_and(|it| it.len() > 0))
+        Some(metadata(path).is_ok_and(|file| file.len() > 0))
     }
     fn is_readable(&self, path: &str) -> Option<bool> {
         Some(File::open(path).is_ok())
@@ -32,7 +32,7 @@ impl FileTests for RealFiles {
         None
     }
     fn is_link(&self, path: &str) -> Option<bool> {
-        Some(symlink_metadata(path).is_ok_and(|it| it.is_symlink()))
+        Some(symlink_metadata(path).is_ok_and(|file| file.is_symlink()))
     }
 }
 
@@ -90,7 +90,7 @@ const WORDS: &[&str] = &[
     "-ff",
 ];
 
-fn check(name: &str, words: &[Sample], dialect: Dialect) -> Option<bool> {
+fn compare_with_shells(name: &str, words: &[Sample], dialect: Dialect) -> Option<bool> {
     let truth = evaluate_test(name, &texts(words), dialect, &RealFiles);
     let expected = match truth {
         Truth::True => Some(0),
@@ -104,18 +104,18 @@ fn check(name: &str, words: &[Sample], dialect: Dialect) -> Option<bool> {
     words.iter().all(Sample::is_known).then_some(truth != Truth::Unknown)
 }
 
-fn words(most: usize) -> impl Strategy<Value = Vec<Sample>> {
-    prop::collection::vec(sample(WORDS, 1), 0..=most)
+fn arbitrary_words(max_words: usize) -> impl Strategy<Value = Vec<Sample>> {
+    prop::collection::vec(sample(WORDS, 1), 0..=max_words)
 }
 
-/// A comparison that means something.
-fn comparison() -> impl Strategy<Value = Vec<Sample>> {
+/// Generates the arguments of a valid unary or binary `test`, which may be negated.
+fn arbitrary_comparison() -> impl Strategy<Value = Vec<Sample>> {
     let operand = || sample(&["a", "b", "ab", "5", "6", "", "/etc"], 2);
     let binary =
         prop::sample::select(&["=", "!=", "-eq", "-ne", "-lt", "-gt", "-le", "-ge"][..]).prop_map(Sample::known);
     let unary = prop::sample::select(&["-z", "-n", "-f", "-d", "-e", "-s", "-h"][..]).prop_map(Sample::known);
     let plain = prop_oneof![
-        (operand(), binary, operand()).prop_map(|(one, operator, two)| vec![one, operator, two]),
+        (operand(), binary, operand()).prop_map(|(lhs, operator, rhs)| vec![lhs, operator, rhs]),
         (unary, operand()).prop_map(|(operator, word)| vec![operator, word]),
     ];
     (any::<bool>(), plain).prop_map(|(is_negated, mut words)| {
@@ -127,28 +127,28 @@ fn comparison() -> impl Strategy<Value = Vec<Sample>> {
 }
 
 #[test]
-fn test_is_what_the_shells_say_of_any_words() {
+fn test_agrees_with_the_shells_on_any_words() {
     for dialect in [Dialect::Posix, Dialect::Bash] {
-        draw(words(3), 70, |words| check("test", &words, dialect));
-        draw(words(6), 30, |words| check("test", &words, dialect));
+        draw(arbitrary_words(3), 70, |words| compare_with_shells("test", &words, dialect));
+        draw(arbitrary_words(6), 30, |words| compare_with_shells("test", &words, dialect));
     }
 }
 
 #[test]
 fn brackets_must_be_closed() {
-    draw(words(3), 40, |words| check("[", &words, Dialect::Posix));
+    draw(arbitrary_words(3), 40, |words| compare_with_shells("[", &words, Dialect::Posix));
 }
 
 #[test]
-fn test_is_what_the_shells_say_of_comparisons() {
-    draw(comparison(), 97, |words| check("test", &words, Dialect::Posix));
+fn test_agrees_with_the_shells_on_comparisons() {
+    draw(arbitrary_comparison(), 97, |words| compare_with_shells("test", &words, Dialect::Posix));
     let connector = prop::sample::select(&["-a", "-o"][..]).prop_map(Sample::known);
-    let more = prop::collection::vec((connector, comparison()), 1..3);
-    draw((comparison(), more), 25, |(mut words, more)| {
+    let more = prop::collection::vec((connector, arbitrary_comparison()), 1..3);
+    draw((arbitrary_comparison(), more), 25, |(mut words, more)| {
         for (connector, comparison) in more {
             words.push(connector);
             words.extend(comparison);
         }
-        check("test", &words, Dialect::Posix)
+        compare_with_shells("test", &words, Dialect::Posix)
     });
 }
