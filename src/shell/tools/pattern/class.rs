@@ -1,39 +1,39 @@
-//! `[…]` in a pattern: a set of characters.
+//! Parses bracket expressions in shell patterns, such as `[a-z]`.
 
 use crate::shell::dialect::Dialect;
 use crate::shell::text::Shape;
 
-/// A character of a pattern, or several that can't be seen.
+/// A character of a shell pattern before parsing, or a run of unknown characters.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Letter {
-    /// Means what it means in a pattern.
+    /// An unquoted character, which may be special, such as `*`.
     Bare(char),
-    /// Stands for itself.
+    /// A quoted character, which matches only itself.
     Quoted(char),
     Unseen(Shape),
 }
 
-/// A set of characters, or all but these.
+/// A bracket expression, such as `[a-z]` or `[!0-9]`: a set of characters or its complement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Class {
     is_negated: bool,
-    /// First and last character of each range.
+    /// The first and last character of each range.
     ranges: Vec<(char, char)>,
 }
 
 impl Class {
-    /// Whether this character is one of the set.
+    /// Returns true if the bracket expression matches `letter`.
     pub(super) fn holds(&self, letter: char) -> bool {
         self.ranges.iter().any(|(first, last)| (*first..=*last).contains(&letter)) != self.is_negated
     }
 }
 
-/// First and last character of each range.
+/// Ranges of characters, each given by its first and last character.
 type Ranges = &'static [(char, char)];
 
-/// The ASCII characters of a named set, as in the C locale.
-pub(crate) fn named_ranges(name: &str) -> Option<Ranges> {
-    Some(match name {
+/// Returns the ASCII ranges of a POSIX character class, such as `alpha`, in the C locale.
+pub(crate) fn named_ranges(class_name: &str) -> Option<Ranges> {
+    Some(match class_name {
         "alpha" => &[('a', 'z'), ('A', 'Z')],
         "digit" => &[('0', '9')],
         "alnum" => &[('a', 'z'), ('A', 'Z'), ('0', '9')],
@@ -50,7 +50,8 @@ pub(crate) fn named_ranges(name: &str) -> Option<Ranges> {
     })
 }
 
-/// Reads what follows `[` and gives what is behind the `]`; none where the shells may read it otherwise.
+/// Parses a bracket expression from the characters after `[`, and returns it with the characters after `]`; `None` if
+/// the shells may disagree on it.
 pub(super) fn read(letters: &[Letter], dialect: Dialect) -> Option<(Class, &[Letter])> {
     let (is_negated, mut letters) = match letters {
         [Letter::Bare('!'), rest @ ..] => (true, rest),
@@ -63,20 +64,20 @@ pub(super) fn read(letters: &[Letter], dialect: Dialect) -> Option<(Class, &[Let
         match letters {
             [Letter::Bare(']'), rest @ ..] if !ranges.is_empty() => return Some((Class { is_negated, ranges }, rest)),
             [Letter::Bare('['), Letter::Bare(':'), rest @ ..] => {
-                let (named, behind) = read_name(rest)?;
+                let (named, after) = read_name(rest)?;
                 ranges.extend_from_slice(named);
-                letters = behind;
+                letters = after;
             }
             _ => {
-                let (range, behind) = read_range(letters, ranges.is_empty())?;
+                let (range, after) = read_range(letters, ranges.is_empty())?;
                 ranges.push(range);
-                letters = behind;
+                letters = after;
             }
         }
     }
 }
 
-/// Reads `alpha:]`.
+/// Parses the rest of a character class after `[:`, such as `alpha:]`.
 fn read_name(mut letters: &[Letter]) -> Option<(Ranges, &[Letter])> {
     let mut name = String::new();
     while let [Letter::Bare(letter @ 'a'..='z'), rest @ ..] = letters {
@@ -87,21 +88,22 @@ fn read_name(mut letters: &[Letter]) -> Option<(Ranges, &[Letter])> {
     Some((named_ranges(&name)?, rest))
 }
 
-/// Reads a character or a range.
+/// Parses a single character or a range, such as `a-z`, in a bracket expression.
 fn read_range(letters: &[Letter], is_first: bool) -> Option<((char, char), &[Letter])> {
     let (first, rest) = letters.split_first()?;
     let first = read_member(*first, is_first)?;
     match rest {
         [Letter::Bare('-'), Letter::Bare(']'), ..] => Some(((first, first), rest)),
-        [Letter::Bare('-'), last, behind @ ..] => {
+        [Letter::Bare('-'), last, after @ ..] => {
             let last = read_member(*last, false)?;
-            (first <= last && first != '-').then_some(((first, last), behind))
+            (first <= last && first != '-').then_some(((first, last), after))
         }
         _ => Some(((first, first), rest)),
     }
 }
 
-/// A character of a set: plain ones, and those that mean something only where they stand for themselves.
+/// Returns `letter` as a member of a bracket expression; `None` if it is unknown, is not ASCII, or may be special in
+/// this position.
 fn read_member(letter: Letter, is_first: bool) -> Option<char> {
     let (Letter::Bare(letter) | Letter::Quoted(letter)) = letter else { return None };
     let is_plain = match letter {

@@ -1,26 +1,26 @@
-//! Whether a pattern matches a text.
+//! Matches a shell pattern against a partly unknown text.
 
 use super::items::{Item, Pattern};
 use crate::shell::text::{Shape, Text};
 use crate::shell::tools::symbols::{Symbol, symbols_of};
 
-/// Items times characters that a match may cost.
+/// The maximum cost of one match: the number of pattern items times the number of characters.
 const MAX_STEPS: usize = 1 << 18;
 
-/// Work of holding an item against a character, for both kinds of certainty.
+/// The work charged to the budget for comparing one pattern item with one character, under both `Must` and `May`.
 const WORK_OF_ITEM: usize = 8;
 
-/// Which matches count.
+/// The kind of match to look for if the text or the pattern has unknown pieces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Certainty {
-    /// Whatever the unknown pieces are.
+    /// The pattern must match for every value of the unknown pieces.
     Must,
-    /// For some content of the unknown pieces at least.
+    /// The pattern must match for at least one value of the unknown pieces.
     May,
 }
 
 impl Pattern {
-    /// Whether it matches the whole of a text; nothing where that hangs on what is unknown.
+    /// Returns true if the pattern matches all of `text`; `None` if that depends on an unknown piece.
     pub(crate) fn matches(&self, text: &Text) -> Option<bool> {
         let symbols = symbols_of(text);
         if !self.can_read(&symbols) {
@@ -32,20 +32,20 @@ impl Pattern {
         if self.accepts(&symbols, Certainty::May) { None } else { Some(false) }
     }
 
-    /// Work of matching a text, in bytes that are looked at one by one.
+    /// Returns the work to charge to the budget for matching `text`, in units of one scanned byte.
     pub(crate) fn work_on(&self, text: &Text) -> usize {
         WORK_OF_ITEM * (self.items.len() + 1) * (text.size() + 1)
     }
 
-    /// Whether a match costs no more than it may and does not hang on what a character is: outside ASCII that is a
-    /// matter of the locale.
+    /// Returns true if matching `symbols` stays within `MAX_STEPS` and does not depend on the locale, which decides
+    /// what `?` and `[…]` match outside ASCII.
     pub(super) fn can_read(&self, symbols: &[Symbol]) -> bool {
-        let counts = self.items.iter().any(|item| matches!(item, Item::One | Item::Class(_)));
+        let matches_single_characters = self.items.iter().any(|item| matches!(item, Item::One | Item::Class(_)));
         let is_ascii = symbols.iter().all(|symbol| match symbol {
             Symbol::Char(letter) => letter.is_ascii(),
             Symbol::Run(_) => true,
         });
-        (is_ascii || !counts) && self.items.len().saturating_mul(symbols.len()) <= MAX_STEPS
+        (is_ascii || !matches_single_characters) && self.items.len().saturating_mul(symbols.len()) <= MAX_STEPS
     }
 
     fn accepts(&self, symbols: &[Symbol], certainty: Certainty) -> bool {
@@ -57,7 +57,7 @@ impl Pattern {
     }
 }
 
-/// Which parts of a pattern are matched: at `n` the first `n` items are.
+/// The state of a running pattern match: `matched[n]` is true if the first `n` items match the text read so far.
 pub(super) struct States<'p> {
     items: &'p [Item],
     certainty: Certainty,
@@ -75,7 +75,7 @@ impl<'p> States<'p> {
         states
     }
 
-    /// Whether the whole pattern is matched.
+    /// Returns true if the whole pattern matches the text read so far.
     pub(super) fn is_accepted(&self) -> bool {
         self.matched.last().copied().unwrap_or_default()
     }
@@ -93,25 +93,32 @@ impl<'p> States<'p> {
         }
     }
 
-    /// Whether nothing that follows can match any more.
+    /// Returns true if the pattern can no longer match, whatever text follows.
     pub(super) fn is_over(&self) -> bool {
         !self.matched.contains(&true)
     }
 
-    /// Takes one character, which the items that `takes` names take; `*` takes any.
-    fn take(&mut self, takes: impl Fn(&Item) -> bool) {
-        // What the items before the one at hand have matched, before this character.
-        let mut before = false;
+    /// Advances the match by one character. `item_matches` returns true for the items that match the character; `*`
+    /// matches any.
+    fn take(&mut self, item_matches: impl Fn(&Item) -> bool) {
+        // This is true if the previous state was matched before the current character.
+        let mut was_previous_matched = false;
         let items = std::iter::once(None).chain(self.items.iter().map(Some));
-        for ((state, own), last) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])).zip(items) {
-            let moves = before && last.is_some_and(|last| !matches!(last, Item::Many | Item::Unseen(_)) && takes(last));
-            before = *state;
-            *state = moves || (*state && own.is_some_and(|item| stays_at(item, self.certainty, &takes)));
+        for ((state, next_item), previous_item) in
+            self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])).zip(items)
+        {
+            let moves = was_previous_matched
+                && previous_item.is_some_and(|previous_item| {
+                    !matches!(previous_item, Item::Many | Item::Unseen(_)) && item_matches(previous_item)
+                });
+            was_previous_matched = *state;
+            *state = moves || (*state && next_item.is_some_and(|item| stays_at(item, self.certainty, &item_matches)));
         }
         self.skip_empty();
     }
 
-    /// Takes any characters of a shape, or none: a `Word` is taken for one that may be empty, which allows more.
+    /// Advances the match by any number of unknown characters of `shape`. Even a `Word` is treated as possibly empty,
+    /// which only allows more matches.
     fn may_take_run(&mut self, shape: Shape) {
         let mut is_matched = false;
         for (state, item) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])) {
@@ -120,7 +127,7 @@ impl<'p> States<'p> {
         }
     }
 
-    /// Counts what may match nothing at all as matched.
+    /// Advances the match past the items that can match the empty string, such as `*`.
     fn skip_empty(&mut self) {
         let mut is_matched = false;
         for (state, item) in self.matched.iter_mut().zip(self.items.iter().map(Some).chain([None])) {
@@ -135,31 +142,33 @@ impl<'p> States<'p> {
     }
 }
 
-/// Whether an item takes a character and may take more.
-fn stays_at(item: &Item, certainty: Certainty, takes: impl Fn(&Item) -> bool) -> bool {
+/// Returns true if `item` matches the current character and can match more characters after it, as `*` does.
+fn stays_at(item: &Item, certainty: Certainty, item_matches: impl Fn(&Item) -> bool) -> bool {
     match item {
         Item::Many => true,
-        Item::Unseen(_) => certainty == Certainty::May && takes(item),
+        Item::Unseen(_) => certainty == Certainty::May && item_matches(item),
         _ => false,
     }
 }
 
 impl Item {
-    /// Whether it takes this character.
+    /// Returns true if the pattern item matches `letter`.
     fn takes(&self, letter: char) -> bool {
         match self {
-            Self::Char(own) => *own == letter,
+            Self::Char(literal) => *literal == letter,
             Self::One | Self::Many => true,
             Self::Class(class) => class.holds(letter),
             Self::Unseen(shape) => shape.may_hold(letter),
         }
     }
 
-    /// Whether it may take some character of this shape.
+    /// Returns true if the pattern item may match some character of a text of `shape`.
     fn may_take(&self, shape: Shape) -> bool {
         match self {
-            Self::Char(own) => shape.may_hold(*own),
-            Self::Class(class) => shape != Shape::Word || (' '..='~').any(|it| shape.may_hold(it) && class.holds(it)),
+            Self::Char(literal) => shape.may_hold(*literal),
+            Self::Class(class) => {
+                shape != Shape::Word || (' '..='~').any(|letter| shape.may_hold(letter) && class.holds(letter))
+            }
             Self::One | Self::Many | Self::Unseen(_) => true,
         }
     }
@@ -198,14 +207,14 @@ mod tests {
     }
 
     #[test]
-    fn takes_quoted_characters_for_themselves() {
+    fn matches_quoted_characters_literally() {
         let pattern = Pattern::new(&[Fragment::quoted("*"), Fragment::bare("?")], Dialect::Posix);
         assert_eq!(pattern.matches(&"*a".into()), Some(true));
         assert_eq!(pattern.matches(&"aa".into()), Some(false));
     }
 
     #[test]
-    fn is_certain_of_texts_that_hold_unknown_pieces() {
+    fn matches_texts_with_unknown_pieces() {
         let mut text = Text::from("redis-");
         text.push(&Unknown::new(Shape::Word, Needs::Budget).into());
         let matches = |pattern: &str| Pattern::new(&[Fragment::bare(pattern)], Dialect::Posix).matches(&text);
@@ -219,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn is_certain_of_patterns_that_hold_unknown_pieces() {
+    fn matches_patterns_with_unknown_pieces() {
         let unknown = |shape| Text::from(Unknown::new(shape, Needs::Budget));
         let word = Pattern::new(&[Fragment::bare("a"), Fragment::expanded(unknown(Shape::Word))], Dialect::Posix);
         assert_eq!(word.matches(&"b".into()), Some(false));
