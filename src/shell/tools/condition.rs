@@ -1,4 +1,4 @@
-//! `[[ … ]]` of bash.
+//! Evaluates bash's conditional command, `[[ … ]]`.
 
 use crate::shell::dialect::Dialect;
 use crate::shell::text::{Text, Unknown};
@@ -9,14 +9,14 @@ use crate::shell::tools::test::{FileTests, NumberOrder, equal, filled, unary};
 use crate::shell::tools::truth::Truth;
 use crate::shell::tools::unseen::shape_of_part;
 
-/// How deep parentheses and `!` may be nested.
+/// The maximum nesting depth of parentheses and `!`.
 const MAX_DEPTH: usize = 40;
 
-/// A word between `[[` and `]]` after its expansions, which are neither split nor taken for names of files.
+/// An expanded word between `[[` and `]]`, where bash does neither field splitting nor pathname expansion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ConditionWord {
     pub(crate) fragments: Vec<Fragment>,
-    /// Whether it is nothing but unquoted characters of the script, hence may be an operator.
+    /// True if the word is an unquoted literal, and so can be an operator.
     pub(crate) is_bare: bool,
 }
 
@@ -34,7 +34,7 @@ impl ConditionWord {
     }
 }
 
-/// What the words between `[[` and `]]` come to.
+/// Evaluates the words between `[[` and `]]`.
 pub(crate) fn evaluate_condition(
     words: &[ConditionWord],
     files: &dyn FileTests,
@@ -47,25 +47,26 @@ pub(crate) fn evaluate_condition(
     }
 }
 
-/// What `BASH_REMATCH` holds after `[[ text =~ regex ]]` alone: the match and its groups. Nothing where that is not known.
+/// Returns the value of `BASH_REMATCH` after a lone `[[ text =~ regex ]]`: the match, then its groups; `None` if it is
+/// unknown.
 pub(crate) fn matched_groups(words: &[ConditionWord]) -> Option<Vec<Text>> {
-    let [one, operator, two] = words else { return None };
+    let [subject, operator, pattern] = words else { return None };
     if !operator.is("=~") {
         return None;
     }
-    let (regex, text) = (regex_of(two)?, one.text());
+    let (regex, text) = (regex_of(pattern)?, subject.text());
     let Some(known) = text.known() else {
-        // A part of it, or nothing where it does not match.
+        // Each group is a substring of the unknown text, or empty if the regex does not match.
         let part = Unknown::new(shape_of_part(&text), text.needs());
         return Some(vec![Text::from(part); regex.groups() + 1]);
     };
-    let found = match regex.find_at(known, 0) {
-        Found::At(found) => found,
+    let regex_match = match regex.find_at(known, 0) {
+        Found::At(regex_match) => regex_match,
         Found::Nowhere => return Some(Vec::new()),
         Found::Unknown => return None,
     };
-    let mut groups = vec![Text::from(known.get(found.span.0..found.span.1)?)];
-    for group in found.groups {
+    let mut groups = vec![Text::from(known.get(regex_match.span.0..regex_match.span.1)?)];
+    for group in regex_match.groups {
         let (start, end) = group?;
         groups.push(Text::from(known.get(start..end)?));
     }
@@ -80,22 +81,22 @@ struct Reader<'r> {
 }
 
 impl Reader<'_> {
-    /// `one || two`
+    /// Evaluates `a || b`.
     fn any(&mut self) -> Option<Truth> {
         let mut truth = self.all()?;
         while self.take("||") {
-            let more = self.all()?;
-            truth = if truth == Truth::True { truth } else { truth.or(more) };
+            let rhs = self.all()?;
+            truth = if truth == Truth::True { truth } else { truth.or(rhs) };
         }
         Some(truth)
     }
 
-    /// `one && two`
+    /// Evaluates `a && b`.
     fn all(&mut self) -> Option<Truth> {
         let mut truth = self.term()?;
         while self.take("&&") {
-            let more = self.term()?;
-            truth = if truth == Truth::False { truth } else { truth.and(more) };
+            let rhs = self.term()?;
+            truth = if truth == Truth::False { truth } else { truth.and(rhs) };
         }
         Some(truth)
     }
@@ -134,7 +135,7 @@ impl Reader<'_> {
             [operator, word, rest @ ..] if rest.first().is_none_or(is_end) => {
                 (self.unary(&operator.operator()?, word), rest)
             }
-            [one, operator, two, rest @ ..] => (self.binary(one, &operator.operator()?, two)?, rest),
+            [lhs, operator, rhs, rest @ ..] => (self.binary(lhs, &operator.operator()?, rhs)?, rest),
             _ => return None,
         };
         self.rest = rest;
@@ -153,30 +154,31 @@ impl Reader<'_> {
         }
     }
 
-    fn binary(&mut self, one: &ConditionWord, operator: &str, two: &ConditionWord) -> Option<Truth> {
+    fn binary(&mut self, lhs: &ConditionWord, operator: &str, rhs: &ConditionWord) -> Option<Truth> {
         Some(match operator {
-            "=" | "==" => matches(&one.text(), two),
-            "!=" => matches(&one.text(), two).not(),
-            "=~" => matches_regex(&one.text(), two),
+            "=" | "==" => matches(&lhs.text(), rhs),
+            "!=" => matches(&lhs.text(), rhs).not(),
+            "=~" => matches_regex(&lhs.text(), rhs),
             "<" | ">" | "-nt" | "-ot" | "-ef" => Truth::Unknown,
-            _ => self.compare(&one.text(), NumberOrder::of(operator)?, &two.text()),
+            _ => self.compare(&lhs.text(), NumberOrder::of(operator)?, &rhs.text()),
         })
     }
 
-    /// Compares what two arithmetic expressions come to.
-    fn compare(&mut self, one: &Text, order: NumberOrder, two: &Text) -> Truth {
-        // It is not known here whether it is reached.
-        let assigns =
-            |text: &Text| text.may_hold('=') || text.known().is_some_and(|it| it.contains("++") || it.contains("--"));
-        if assigns(one) || assigns(two) {
-            give_up(one, self.variables);
-            give_up(two, self.variables);
+    /// Evaluates two arithmetic expressions and compares their values, as `-eq` and `-lt` do.
+    fn compare(&mut self, lhs: &Text, order: NumberOrder, rhs: &Text) -> Truth {
+        // `&&` or `||` may skip this comparison, so any variable that an operand assigns becomes unknown.
+        let assigns = |text: &Text| {
+            text.may_hold('=') || text.known().is_some_and(|known| known.contains("++") || known.contains("--"))
+        };
+        if assigns(lhs) || assigns(rhs) {
+            give_up(lhs, self.variables);
+            give_up(rhs, self.variables);
             return Truth::Unknown;
         }
-        let one = evaluate(one, self.variables, Dialect::Bash);
-        let two = evaluate(two, self.variables, Dialect::Bash);
-        match (one, two) {
-            (Some(one), Some(two)) => order.holds(one, two).into(),
+        let lhs = evaluate(lhs, self.variables, Dialect::Bash);
+        let rhs = evaluate(rhs, self.variables, Dialect::Bash);
+        match (lhs, rhs) {
+            (Some(lhs), Some(rhs)) => order.holds(lhs, rhs).into(),
             _ => Truth::Unknown,
         }
     }
@@ -186,16 +188,16 @@ fn is_name(name: &str) -> bool {
     name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
 }
 
-fn matches(text: &Text, word: &ConditionWord) -> Truth {
-    let pattern = Pattern::new(&word.fragments, Dialect::Bash);
+fn matches(text: &Text, pattern_word: &ConditionWord) -> Truth {
+    let pattern = Pattern::new(&pattern_word.fragments, Dialect::Bash);
     match pattern.literal() {
         Some(literal) => equal(text, &literal.into()),
         None => pattern.matches(text).into(),
     }
 }
 
-fn matches_regex(text: &Text, word: &ConditionWord) -> Truth {
-    match regex_of(word) {
+fn matches_regex(text: &Text, pattern_word: &ConditionWord) -> Truth {
+    match regex_of(pattern_word) {
         Some(regex) => regex.is_match(text).into(),
         None => Truth::Unknown,
     }
@@ -223,8 +225,9 @@ mod tests {
     use crate::shell::tools::arithmetic::tests::Set;
     use crate::shell::tools::test::tests::Files;
 
-    /// Words between blanks; one in single quotes is quoted, one behind a dollar is an expansion.
-    fn words(condition: &str) -> Vec<ConditionWord> {
+    /// Splits `condition` at spaces. A word in single quotes is quoted, and a word after `$` is the result of an
+    /// expansion.
+    fn parse_words(condition: &str) -> Vec<ConditionWord> {
         let mut words = Vec::new();
         for word in condition.split(' ') {
             let unknown = |shape| Fragment::expanded(Unknown::new(shape, Needs::Budget));
@@ -244,38 +247,38 @@ mod tests {
     }
 
     #[track_caller]
-    fn comes_to(condition: &str, expected: Truth) {
+    fn assert_truth(condition: &str, expected: Truth) {
         let mut variables = Set::default();
         variables.set("FIVE", Some(5));
-        assert_eq!(evaluate_condition(&words(condition), &Files, &mut variables), expected, "{condition}");
+        assert_eq!(evaluate_condition(&parse_words(condition), &Files, &mut variables), expected, "{condition}");
     }
 
     #[test]
     fn evaluates_conditions() {
-        comes_to("-f /there && ! -d /there", Truth::True);
-        comes_to("a == b || ( -n x && -z '' )", Truth::True);
-        comes_to("$-f == -f", Truth::True);
-        comes_to("redis-0 == redis-*", Truth::True);
-        comes_to("redis-0 == 'redis-*'", Truth::False);
-        comes_to("abc != a?c", Truth::False);
-        comes_to("FIVE -eq 5", Truth::True);
-        comes_to("$7 -gt FIVE+1", Truth::True);
-        comes_to("-v FIVE", Truth::True);
-        comes_to("-v SIX", Truth::False);
-        comes_to("redis-12 =~ ^redis-[0-9]+$", Truth::True);
-        comes_to("redis-x =~ -([0-9]+)$", Truth::False);
-        comes_to("a.b =~ 'a.b'", Truth::True);
-        comes_to("axb =~ 'a.b'", Truth::False);
+        assert_truth("-f /there && ! -d /there", Truth::True);
+        assert_truth("a == b || ( -n x && -z '' )", Truth::True);
+        assert_truth("$-f == -f", Truth::True);
+        assert_truth("redis-0 == redis-*", Truth::True);
+        assert_truth("redis-0 == 'redis-*'", Truth::False);
+        assert_truth("abc != a?c", Truth::False);
+        assert_truth("FIVE -eq 5", Truth::True);
+        assert_truth("$7 -gt FIVE+1", Truth::True);
+        assert_truth("-v FIVE", Truth::True);
+        assert_truth("-v SIX", Truth::False);
+        assert_truth("redis-12 =~ ^redis-[0-9]+$", Truth::True);
+        assert_truth("redis-x =~ -([0-9]+)$", Truth::False);
+        assert_truth("a.b =~ 'a.b'", Truth::True);
+        assert_truth("axb =~ 'a.b'", Truth::False);
     }
 
     #[test]
-    fn is_certain_of_what_hangs_on_nothing_unknown() {
-        comes_to("$Word == '' || a == a", Truth::True);
-        comes_to("$Line == '' && a == b", Truth::False);
-        comes_to("$Word == ?*", Truth::True);
-        comes_to("$Word =~ ,", Truth::False);
-        comes_to("$Line -eq 5", Truth::Unknown);
-        comes_to("a < b", Truth::Unknown);
-        comes_to("a b c d", Truth::Unknown);
+    fn result_is_known_unless_it_depends_on_unknown_text() {
+        assert_truth("$Word == '' || a == a", Truth::True);
+        assert_truth("$Line == '' && a == b", Truth::False);
+        assert_truth("$Word == ?*", Truth::True);
+        assert_truth("$Word =~ ,", Truth::False);
+        assert_truth("$Line -eq 5", Truth::Unknown);
+        assert_truth("a < b", Truth::Unknown);
+        assert_truth("a b c d", Truth::Unknown);
     }
 }

@@ -1,5 +1,5 @@
-//! `echo`: dash reads backslashes and knows `-n` alone; busybox and bash know `-e` and `-E` too and read backslashes
-//! behind `-e` only.
+//! Simulates `echo`. dash always interprets backslashes and accepts only `-n`; busybox and bash also accept `-e` and
+//! `-E`, and interpret backslashes only with `-e`.
 
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
@@ -8,22 +8,22 @@ use crate::shell::tools::escape::{Escape, Place, read_escape};
 use crate::shell::tools::symbols::{Symbol, symbols_of};
 use crate::shell::tools::unseen::{bounded, needs_of, unseen};
 
-/// What `echo` prints with these words behind its name.
-pub(crate) fn echo(words: &[Text], dialect: Dialect) -> Text {
-    let needs = needs_of(words, &Needs::answer("which `echo` the shell has"));
-    let Some(options) = Options::read(words, dialect) else {
-        // One line is printed, or is an option and prints none.
-        let is_one_line = matches!(words, [word] if word.unknown().is_some() && word.shape() <= Shape::Line);
+/// Returns the output of `echo` with these arguments.
+pub(crate) fn echo(arguments: &[Text], dialect: Dialect) -> Text {
+    let needs = needs_of(arguments, &Needs::answer("which `echo` the shell has"));
+    let Some(options) = Options::read(arguments, dialect) else {
+        // A single unknown argument is either printed as one line, or is an option and prints no line.
+        let is_one_line = matches!(arguments, [word] if word.unknown().is_some() && word.shape() <= Shape::Line);
         return unseen(if is_one_line { Shape::Ended } else { Shape::Any }, &needs);
     };
     let mut output = if options.may_be_words { unseen(Shape::Line, &needs) } else { Text::default() };
     let mut joined = Text::default();
-    for (index, word) in words.iter().skip(options.count).enumerate() {
+    for (index, word) in arguments.iter().skip(options.count).enumerate() {
         joined.push_str(if index == 0 { "" } else { " " });
         joined.push(word);
     }
-    if let Some(place) = options.place(dialect) {
-        if push_read(&mut output, &joined, (place, dialect), &needs) {
+    if let Some(context) = options.place(dialect) {
+        if push_read(&mut output, &joined, (context, dialect), &needs) {
             return bounded(output, &needs);
         }
     } else {
@@ -37,22 +37,22 @@ pub(crate) fn echo(words: &[Text], dialect: Dialect) -> Text {
     bounded(output, &needs)
 }
 
-/// What the words before the first that is certainly no option say.
+/// The options at the start of the arguments of `echo`.
 #[derive(Debug, Default)]
 struct Options {
     count: usize,
-    /// Whether some shell prints them.
+    /// True if some shell prints the options as ordinary arguments.
     may_be_words: bool,
-    /// Whether a line break follows.
+    /// True if `echo` prints a trailing line break; `None` if the shells disagree.
     newline: Option<bool>,
     reads_backslashes: bool,
 }
 
 impl Options {
-    /// None where it is not certain which words are options.
-    fn read(words: &[Text], dialect: Dialect) -> Option<Self> {
+    /// Parses the leading options of `echo`; `None` if it is uncertain which arguments are options.
+    fn read(arguments: &[Text], dialect: Dialect) -> Option<Self> {
         let mut options = Self { newline: Some(true), ..Self::default() };
-        for word in words {
+        for word in arguments {
             let Some(known) = word.known() else {
                 if may_be_option(word) {
                     return None;
@@ -63,18 +63,18 @@ impl Options {
             if letters.contains('E') {
                 return None;
             }
-            let is_alike = dialect == Dialect::Bash || (known == "-n" && options.count == 0);
-            options.may_be_words |= !is_alike;
+            let shells_agree = dialect == Dialect::Bash || (known == "-n" && options.count == 0);
+            options.may_be_words |= !shells_agree;
             options.reads_backslashes |= letters.contains('e');
             if letters.contains('n') {
-                options.newline = if is_alike || options.newline == Some(false) { Some(false) } else { None };
+                options.newline = if shells_agree || options.newline == Some(false) { Some(false) } else { None };
             }
             options.count += 1;
         }
         Some(options)
     }
 
-    /// How backslashes are read; nothing where no shell reads them.
+    /// Returns the rules by which backslashes are interpreted; `None` if no shell of `dialect` interprets them.
     fn place(&self, dialect: Dialect) -> Option<Place> {
         match (self.reads_backslashes, dialect) {
             (true, _) => Some(Place::Echo),
@@ -84,13 +84,13 @@ impl Options {
     }
 }
 
-/// The letters of `-n`, `-e`, `-E` and of several in one word.
+/// Returns the letters of `word` if it is `-n`, `-e`, `-E` or a combination, such as `-ne`.
 fn option_letters(word: &str) -> Option<&str> {
     let letters = word.strip_prefix('-')?;
     (!letters.is_empty() && letters.chars().all(|letter| "neE".contains(letter))).then_some(letters)
 }
 
-/// Whether a word that holds unknown pieces may be an option.
+/// Returns true if `word`, which has unknown pieces, may be an option of `echo`.
 fn may_be_option(word: &Text) -> bool {
     let mut is_first = true;
     for piece in word.pieces() {
@@ -104,17 +104,18 @@ fn may_be_option(word: &Text) -> bool {
         }
         is_first = false;
     }
-    word.may_begin_with('-') && word.shape() != Shape::Token // No password is `-n`.
+    word.may_begin_with('-') && word.shape() != Shape::Token // A `Token` is a password, which is assumed not to be `-n`.
 }
 
-/// Appends a text whose backslashes are read. Says whether the output ends there.
-pub(crate) fn push_read(output: &mut Text, text: &Text, how: (Place, Dialect), needs: &Needs) -> bool {
-    let (place, dialect) = how;
+/// Appends `text` to `output` and interprets its backslash escapes. Returns true if nothing may be appended afterwards,
+/// because of `\c` or because the rest is unknown.
+pub(crate) fn push_read(output: &mut Text, text: &Text, escape_rules: (Place, Dialect), needs: &Needs) -> bool {
+    let (context, dialect) = escape_rules;
     let symbols = symbols_of(text);
     let mut rest = symbols.as_slice();
     let mut known = String::new();
-    while let Some((symbol, behind)) = rest.split_first() {
-        rest = behind;
+    while let Some((symbol, after)) = rest.split_first() {
+        rest = after;
         match symbol {
             Symbol::Run(unknown) if unknown.shape != Shape::Any => {
                 output.push_str(&known);
@@ -122,13 +123,13 @@ pub(crate) fn push_read(output: &mut Text, text: &Text, how: (Place, Dialect), n
                 output.push_piece(&Piece::Unknown(unknown.clone()));
             }
             Symbol::Char('\\') => {
-                let (escape, count) = read_escape(behind, place, dialect);
-                rest = behind.get(count..).unwrap_or_default();
+                let (escape, count) = read_escape(after, context, dialect);
+                rest = after.get(count..).unwrap_or_default();
                 match escape {
                     Escape::Char(letter) => known.push(letter),
                     Escape::Itself => {
                         known.push('\\');
-                        known.extend(behind.iter().take(count).filter_map(Symbol::letter));
+                        known.extend(after.iter().take(count).filter_map(Symbol::letter));
                     }
                     Escape::Unsure(shape) => {
                         output.push_str(&known);
@@ -147,7 +148,7 @@ pub(crate) fn push_read(output: &mut Text, text: &Text, how: (Place, Dialect), n
                 }
             }
             Symbol::Char(letter) => known.push(*letter),
-            // It may hold a backslash.
+            // The unknown piece may contain a backslash.
             Symbol::Run(_) => {
                 output.push_str(&known);
                 output.push(&unseen(Shape::Any, needs));
@@ -164,7 +165,7 @@ mod tests {
     use super::*;
     use crate::shell::text::Unknown;
 
-    fn known(words: &[&str], dialect: Dialect) -> Option<String> {
+    fn known_output(words: &[&str], dialect: Dialect) -> Option<String> {
         let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
         echo(&words, dialect).known().map(str::to_owned)
     }
@@ -172,22 +173,22 @@ mod tests {
     #[test]
     fn prints_words() {
         for dialect in [Dialect::Posix, Dialect::Bash] {
-            assert_eq!(known(&[], dialect).as_deref(), Some("\n"));
-            assert_eq!(known(&["a", "b"], dialect).as_deref(), Some("a b\n"));
-            assert_eq!(known(&["-n", "a"], dialect).as_deref(), Some("a"));
-            assert_eq!(known(&["-x"], dialect).as_deref(), Some("-x\n"));
-            assert_eq!(known(&["a", "-n"], dialect).as_deref(), Some("a -n\n"));
-            assert_eq!(known(&["\\.\\ "], dialect).as_deref(), Some("\\.\\ \n"));
+            assert_eq!(known_output(&[], dialect).as_deref(), Some("\n"));
+            assert_eq!(known_output(&["a", "b"], dialect).as_deref(), Some("a b\n"));
+            assert_eq!(known_output(&["-n", "a"], dialect).as_deref(), Some("a"));
+            assert_eq!(known_output(&["-x"], dialect).as_deref(), Some("-x\n"));
+            assert_eq!(known_output(&["a", "-n"], dialect).as_deref(), Some("a -n\n"));
+            assert_eq!(known_output(&["\\.\\ "], dialect).as_deref(), Some("\\.\\ \n"));
         }
     }
 
     #[test]
-    fn leaves_open_what_shells_do_differently() {
-        assert_eq!(known(&["a\\nb"], Dialect::Bash).as_deref(), Some("a\\nb\n"));
-        assert_eq!(known(&["-e", "a\\nb"], Dialect::Bash).as_deref(), Some("a\nb\n"));
-        assert_eq!(known(&["a\\nb"], Dialect::Posix), None);
-        assert_eq!(known(&["-n", "-n"], Dialect::Posix), None);
-        assert_eq!(known(&["-eE", "a\\nb"], Dialect::Bash), None);
+    fn output_is_unknown_if_shells_disagree() {
+        assert_eq!(known_output(&["a\\nb"], Dialect::Bash).as_deref(), Some("a\\nb\n"));
+        assert_eq!(known_output(&["-e", "a\\nb"], Dialect::Bash).as_deref(), Some("a\nb\n"));
+        assert_eq!(known_output(&["a\\nb"], Dialect::Posix), None);
+        assert_eq!(known_output(&["-n", "-n"], Dialect::Posix), None);
+        assert_eq!(known_output(&["-eE", "a\\nb"], Dialect::Bash), None);
         let output = echo(&["-e".into(), "port 1\\nsave \"\"".into()], Dialect::Posix);
         assert!(matches!(output.pieces(), [Piece::Unknown(unknown), Piece::Known(known)]
             if unknown.shape == Shape::Line && known == "port 1\nsave \"\"\n"));
@@ -195,16 +196,16 @@ mod tests {
 
     #[test]
     fn keeps_unknown_pieces() {
-        let of = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        let mut line = of(Shape::Word);
+        let unknown_text = |shape| Text::from(Unknown::new(shape, Needs::Budget));
+        let mut line = unknown_text(Shape::Word);
         line.push_str("\n");
-        assert_eq!(echo(&[of(Shape::Word)], Dialect::Posix), line);
-        assert_eq!(echo(&[of(Shape::Line)], Dialect::Bash), of(Shape::Ended));
-        let output = echo(&["a".into(), of(Shape::Line)], Dialect::Bash);
+        assert_eq!(echo(&[unknown_text(Shape::Word)], Dialect::Posix), line);
+        assert_eq!(echo(&[unknown_text(Shape::Line)], Dialect::Bash), unknown_text(Shape::Ended));
+        let output = echo(&["a".into(), unknown_text(Shape::Line)], Dialect::Bash);
         assert_eq!((output.known_start(), output.known_end()), ("a ", "\n"));
-        let output = echo(&["a".into(), of(Shape::Line)], Dialect::Posix);
+        let output = echo(&["a".into(), unknown_text(Shape::Line)], Dialect::Posix);
         assert_eq!((output.known_start(), output.known_end()), ("a ", "\n"));
-        let output = echo(&["a".into(), of(Shape::Any)], Dialect::Posix);
+        let output = echo(&["a".into(), unknown_text(Shape::Any)], Dialect::Posix);
         assert_eq!((output.known_start(), output.known_end()), ("a ", ""));
     }
 }

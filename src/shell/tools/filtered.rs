@@ -1,29 +1,29 @@
-//! What a command prints and whether it succeeds.
+//! The result of a simulated command: its output and its exit status.
 
 use crate::needs::Needs;
 use crate::shell::text::{Shape, Text};
 use crate::shell::tools::unseen::unseen;
 
-/// What a command prints and whether it succeeds.
+/// The standard output and the exit status of a simulated command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Filtered {
     pub(crate) output: Text,
-    /// Whether its status is 0; nothing where that is unknown.
+    /// True if the exit status is 0; `None` if it is unknown.
     pub(crate) status: Option<bool>,
 }
 
 impl Filtered {
-    /// An output of a command that succeeds.
+    /// Returns the result of a command that prints `output` and succeeds.
     pub(super) fn success(output: impl Into<Text>) -> Self {
         Self { output: output.into(), status: Some(true) }
     }
 
-    /// A command that fails and prints nothing.
+    /// Returns the result of a command that fails and prints nothing.
     pub(super) fn failure() -> Self {
         Self { output: Text::default(), status: Some(false) }
     }
 
-    /// A command of which nothing is certain.
+    /// Returns the result of a command whose output and exit status are unknown.
     pub(super) fn unknown(needs: &Needs) -> Self {
         Self { output: unseen(Shape::Any, needs), status: None }
     }

@@ -1,29 +1,30 @@
-//! The lines of a text.
+//! Splits a partly unknown text into lines.
 
 use crate::shell::text::{Piece, Shape, Text};
 
-/// A line of a text, or a stretch of it in which a line break may be anywhere.
+/// A line of a text. If one of its unknown pieces may contain line breaks, it stands for any number of lines.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Line {
-    /// Without its line break.
+    /// The text of the line, without its line break.
     pub(crate) text: Text,
-    /// Whether a line break ends it. Only the last line may have none; where it ends in something unknown that may be or
-    /// end in a line break, that is not certain.
+    /// True if a known line break ends the line. Only the last line can lack one, and even that line may end in an
+    /// unknown piece that contains a break.
     pub(crate) has_break: bool,
 }
 
 impl Line {
-    /// Whether it may be none or several lines.
+    /// Returns true if an unknown piece may contain line breaks, so that the line stands for any number of lines.
     pub(crate) fn may_hold_breaks(&self) -> bool {
         self.text.pieces().iter().any(|piece| matches!(piece, Piece::Unknown(unknown) if unknown.shape.may_break()))
     }
 
-    /// Whether it is certainly a line: one that ends in a line break or holds a character.
+    /// Returns true if this is certainly exactly one line: it can't contain a line break, and it ends in one or is not
+    /// empty.
     pub(crate) fn is_certain(&self) -> bool {
         !self.may_hold_breaks() && (self.has_break || self.text.is_filled())
     }
 
-    /// The line with its line break.
+    /// Returns the text of the line with its line break, if it has one.
     pub(crate) fn whole(&self) -> Text {
         let mut whole = self.text.clone();
         whole.push_str(if self.has_break { "\n" } else { "" });
@@ -31,12 +32,12 @@ impl Line {
     }
 }
 
-/// Whether a text is one line at most, with or without the break at its end.
+/// Returns true if `text` has at most one line, with or without a trailing line break.
 pub(crate) fn is_one_line(text: &Text) -> bool {
     text.shape() <= Shape::Ended || text.clone().without_final_newlines().shape() <= Shape::Line
 }
 
-/// The lines of a text, in order. A text that ends in a line break has no line behind it.
+/// Splits `text` at its known line breaks. A trailing line break does not start another line.
 pub(crate) fn lines_of(text: &Text) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut current = Text::default();
@@ -67,7 +68,7 @@ mod tests {
     use crate::needs::Needs;
 
     #[test]
-    fn falls_into_lines() {
+    fn splits_at_known_line_breaks() {
         let mut text = Text::from("a\n\nb");
         text.push(&Text::any(Needs::Budget));
         text.push_str("c\nd");

@@ -1,5 +1,5 @@
-//! What the commands and expansions of a shell come to, as pure functions: what they give as known is what dash, busybox
-//! and bash with coreutils all do; anything else is unknown.
+//! Pure functions that simulate the commands and expansions of a shell. A result is known only if dash, busybox, and
+//! bash with coreutils all agree on it; any other result is unknown.
 
 pub(crate) mod arithmetic;
 pub(crate) mod condition;
