@@ -1,23 +1,24 @@
-//! The syntax tree of a shell script: POSIX `sh`, and what of bash start scripts use.
+//! The syntax tree of a shell script: POSIX `sh`, and the bash extensions that start scripts use.
 
 use std::sync::Arc;
 
-/// Commands one after the other.
+/// A sequence of commands that run one after the other.
 pub(crate) type List = Vec<Item>;
 
-/// One command of a list.
+/// Pipelines joined by `&&` and `||`, which form one entry of a command list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Item {
     /// The first pipeline.
     pub(crate) first: Pipeline,
-    /// Those behind `&&` and `||`, which have the same rank.
+    /// The later pipelines, each with the `&&` or `||` before it. Both operators have the same precedence.
     pub(crate) rest: Vec<(Connector, Pipeline)>,
-    /// Whether it ends in `&`: it runs beside what follows.
+    /// True if the list ends in `&`, and so runs in the background.
     pub(crate) is_background: bool,
 }
 
 impl Item {
-    /// The `if` or `case`, where it is nothing but that: its failure ends no script.
+    /// Returns the `if` or `case` command if the list consists of that command alone, without redirections. The failure
+    /// of such a command does not end a script under `set -e`.
     pub(crate) fn branching_command(&self) -> Option<&Command> {
         let [command] = self.first.commands.as_slice() else { return None };
         let is_branching = matches!(command.kind, CommandKind::If { .. } | CommandKind::Case { .. });
@@ -26,7 +27,7 @@ impl Item {
     }
 }
 
-/// What joins two pipelines.
+/// The operator between two pipelines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Connector {
     /// `&&`
@@ -35,19 +36,19 @@ pub(crate) enum Connector {
     Or,
 }
 
-/// Commands whose output is the next one's input.
+/// Commands joined by `|`: the output of each is the input of the next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Pipeline {
-    /// Whether `!` precedes it.
+    /// True if `!` precedes the pipeline.
     pub(crate) is_negated: bool,
-    /// Whether `time` of bash precedes it, which writes to the standard error and changes nothing else.
+    /// True if bash's `time` precedes the pipeline. `time` writes to the standard error and changes nothing else.
     pub(crate) is_timed: bool,
-    /// At least one.
+    /// The commands of the pipeline; never empty.
     pub(crate) commands: Vec<Command>,
 }
 
 impl Pipeline {
-    /// Whether it is one compound command that runs in the shell itself.
+    /// Returns true if the pipeline is a single compound command that runs in the current shell, not in a subshell.
     pub(crate) fn is_compound(&self) -> bool {
         let [command] = self.commands.as_slice() else { return false };
         matches!(
@@ -66,45 +67,46 @@ impl Pipeline {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Command {
     pub(crate) kind: CommandKind,
-    /// In the order in which they are written.
+    /// The redirections, in source order.
     pub(crate) redirects: Vec<Redirect>,
-    /// The line that it begins on, from 1.
+    /// The line of the script on which the command begins, counted from 1.
     pub(crate) line: u32,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CommandKind {
-    /// `A=b program word …`; without words the assignments last.
+    /// A simple command: `A=b program word …`. If there are no words, the assignments persist in the shell.
     Simple { assignments: Vec<Assignment>, words: Vec<Word> },
-    /// `declare`, `typeset`, `local`, `export` or `readonly`, written without quotes, which is never a `Simple`. Bash
-    /// does not split the value of an argument that is an assignment; dash splits it as any other word.
+    /// An unquoted `declare`, `typeset`, `local`, `export` or `readonly`, which is never parsed as `Simple`. bash does
+    /// not split the value of an argument that is an assignment; dash splits it like any other word.
     Declare { assignments: Vec<Assignment>, program: String, arguments: Vec<Argument> },
-    /// `{ …; }`
+    /// A brace group: `{ …; }`.
     Group(List),
-    /// `( … )`
+    /// A subshell: `( … )`.
     Subshell(List),
-    /// `if`, with its `elif`s, each a condition and a body.
+    /// An `if` command. `branches` has a condition and a body for the `if` and for each `elif`.
     If { branches: Vec<(List, List)>, otherwise: Option<List> },
-    /// `while`, or `until`.
+    /// A `while` or `until` loop.
     Loop { is_until: bool, condition: List, body: List },
-    /// `for NAME in …`; without `in` over the positional parameters.
+    /// A `for NAME in …` loop. Without `in`, `words` is `None` and the loop runs over the positional parameters.
     For { name: String, words: Option<Vec<Word>>, body: List },
-    /// `for ((…; …; …))` of bash.
+    /// bash's `for ((…; …; …))` loop.
     ArithmeticFor { init: Word, condition: Word, step: Word, body: List },
-    /// `case … in`
+    /// A `case … in` command.
     Case { subject: Word, arms: Vec<Arm> },
-    /// `NAME() …` or `function NAME …`.
+    /// A function definition: `NAME() …` or `function NAME …`.
     Function { name: String, body: Arc<Command>, is_keyword: bool },
-    /// `[[ … ]]` of bash, as words: `&&`, `||`, `(`, `)`, `<`, `>`, `!` and the operators are unquoted literals.
+    /// The words of bash's `[[ … ]]`. `&&`, `||`, `(`, `)`, `<`, `>`, `!` and the test operators are unquoted literals.
     Condition(Vec<Word>),
-    /// `(( … ))` of bash.
+    /// bash's arithmetic command: `(( … ))`.
     Arithmetic(Word),
 }
 
 /// An argument of a command that declares variables.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Argument {
-    /// An option, a name, or an assignment in which braces are expanded before it is one: `A={a,b}` of bash.
+    /// An option, a variable name, or a word such as `A={a,b}`, whose braces bash expands before it reads the
+    /// assignment.
     Word(Word),
     Assignment(Assignment),
 }
@@ -117,24 +119,24 @@ pub(crate) struct Arm {
     pub(crate) end: ArmEnd,
 }
 
-/// How a branch of a `case` ends.
+/// The terminator of a branch of a `case`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ArmEnd {
-    /// `;;`
+    /// `;;` ends the `case` command.
     Leave,
-    /// `;&` of bash: the next body runs too.
+    /// bash's `;&` also runs the body of the next branch.
     FallThrough,
-    /// `;;&` of bash: the next patterns are tried.
+    /// bash's `;;&` goes on to test the patterns of the next branches.
     TryNext,
 }
 
-/// `NAME=value` before or instead of a command.
+/// A `NAME=value`, either before a command or on its own.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Assignment {
     pub(crate) name: String,
-    /// The index of `NAME[index]=` of bash.
+    /// The array index in bash's `NAME[index]=value`.
     pub(crate) index: Option<Word>,
-    /// `NAME+=` of bash.
+    /// True for bash's `NAME+=value`.
     pub(crate) is_append: bool,
     pub(crate) value: AssignedValue,
 }
@@ -142,14 +144,14 @@ pub(crate) struct Assignment {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum AssignedValue {
     Word(Word),
-    /// `( … )` of bash; an element may have an index: `[index]=value`.
+    /// bash's array literal `( … )`. Each element may have an index: `[index]=value`.
     Array(Vec<(Option<Word>, Word)>),
 }
 
-/// Where input comes from or output goes.
+/// A redirection of a command's input or output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Redirect {
-    /// The number before it; nothing for the operator's own (0 or 1).
+    /// The number before the operator; `None` for the operator's default descriptor (0 or 1).
     pub(crate) descriptor: Option<u32>,
     pub(crate) kind: RedirectKind,
 }
@@ -164,26 +166,27 @@ pub(crate) enum RedirectKind {
     Append(Word),
     /// `<> file`
     ReadWrite(Word),
-    /// `<& n`, `>& n`; the word is a number, `-`, a number and `-`, or has expansions. The descriptor is always given.
+    /// `<& n` or `>& n`. The word is a number, `-`, a number followed by `-`, or has expansions. `Redirect::descriptor`
+    /// is always set for this kind.
     Duplicate(Word),
-    /// `&> file` of bash, and `>& file`.
+    /// bash's `&> file` or `>& file`, which redirects the standard output and the standard error.
     WriteBoth(Word),
-    /// `&>> file` of bash.
+    /// bash's `&>> file`, which appends the standard output and the standard error.
     AppendBoth(Word),
-    /// `<< word`: the text, with its expansions where the word is not quoted.
+    /// The body of a here-document (`<< DELIMITER`), which has expansions only if the delimiter is unquoted.
     Here(Word),
-    /// `<<< word` of bash; a line break is added.
+    /// bash's here-string `<<< word`. A line break is appended to the word.
     HereString(Word),
 }
 
-/// A word, before its expansions.
+/// A word of a script, before expansion.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Word {
     pub(crate) parts: Vec<Part>,
 }
 
 impl Word {
-    /// The whole word, where it is one plain text without quotes or expansions.
+    /// Returns the word's text if it is a single literal without quotes or expansions.
     pub(crate) fn bare(&self) -> Option<&str> {
         match self.parts.as_slice() {
             [Part::Bare(text)] => Some(text),
@@ -191,7 +194,7 @@ impl Word {
         }
     }
 
-    /// Returns the whole word if it is one text without expansions, quoted or not.
+    /// Returns the word's text if it is a single literal without expansions, quoted or not.
     pub(crate) fn literal(&self) -> Option<&str> {
         let parts = if let [Part::DoubleQuoted(parts)] = self.parts.as_slice() { parts } else { &self.parts };
         match parts.as_slice() {
@@ -201,40 +204,40 @@ impl Word {
     }
 }
 
-/// A part of a word.
+/// A literal, a quoted string or an expansion within a shell word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Part {
-    /// Unquoted characters: patterns, a tilde and braces in them mean something. Holds `(`, `|` and `)` only where they
-    /// belong to a pattern such as `@(a|b)` or a regular expression of bash.
+    /// Unquoted characters, in which globs, a tilde and braces are special. `(`, `|` and `)` occur only as part of a
+    /// pattern such as `@(a|b)` or of a bash regular expression.
     Bare(String),
-    /// Quoted characters: in `'…'`, behind a backslash, or plain ones inside `"…"`.
+    /// Quoted characters: in `'…'`, after a backslash, or literal text inside `"…"`.
     Quoted(String),
-    /// `$'…'` of bash, read; dash takes the dollar for itself.
+    /// bash's `$'…'`, with its escapes decoded. dash reads the `$` as a literal character.
     AnsiQuoted(String),
-    /// `"…"`, which may be empty. Holds no `Bare`.
+    /// The parts inside `"…"`. The list may be empty, and never contains an unquoted literal.
     DoubleQuoted(Vec<Part>),
-    /// `$NAME` and `${…}`
+    /// A parameter expansion: `$NAME` or `${…}`.
     Parameter(Box<Parameter>),
-    /// `$(…)` and `` `…` ``
+    /// A command substitution: `$(…)` or `` `…` ``.
     Substitution(Arc<List>),
-    /// `$((…))`, whose text is expanded like one in double quotes.
+    /// An arithmetic expansion, `$((…))`. The expression is first expanded as if it were in double quotes.
     Arithmetic(Box<Word>),
-    /// `<(…)` and `>(…)` of bash.
+    /// bash's process substitution: `<(…)` or `>(…)`.
     Process(Arc<List>),
 }
 
-/// `$NAME`, `${NAME}` and what can appear in the braces.
+/// A parameter expansion: `$NAME`, or `${NAME}` with an optional array index and operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Parameter {
-    /// A name, a number, or one of `@*#?-$!`.
+    /// A variable name, the number of a positional parameter, or one of `@*#?-$!`.
     pub(crate) name: String,
-    /// `[…]` behind the name.
+    /// The array index `[…]` after the name.
     pub(crate) index: Option<Index>,
     pub(crate) operation: Operation,
 }
 
 impl Parameter {
-    /// Whether other shells than bash may refuse it.
+    /// Returns true if the expansion uses a bash extension, which other shells may reject.
     pub(crate) fn is_of_bash(&self) -> bool {
         let is_posix = matches!(
             self.operation,
@@ -254,27 +257,28 @@ impl Parameter {
 /// The index of an array.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Index {
-    /// `[@]`
+    /// `[@]` expands to each element as a separate word.
     Each,
-    /// `[*]`
+    /// `[*]` expands to all elements, joined into one word if quoted.
     Joined,
     At(Word),
 }
 
-/// What `${…}` does with the value.
+/// The operation that `${…}` applies to the parameter's value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Operation {
     /// `${NAME}`
     Value,
     /// `${#NAME}`
     Length,
-    /// `${!NAME}` of bash.
+    /// bash's indirect expansion: `${!NAME}`.
     Indirect,
-    /// `${!NAME[@]}` of bash.
+    /// bash's `${!NAME[@]}`, which lists the indices of an array.
     Keys,
-    /// `${!PREFIX*}` of bash.
+    /// bash's `${!PREFIX*}`, which lists the variable names with that prefix.
     Names,
-    /// `${NAME-word}`; with a colon an empty value counts as none. So below.
+    /// `${NAME-word}`. With a colon, as in `${NAME:-word}`, an empty value counts as unset; the same goes for `=`, `?`
+    /// and `+`.
     Default { with_colon: bool, word: Word },
     /// `${NAME=word}`
     Assign { with_colon: bool, word: Word },
@@ -282,29 +286,31 @@ pub(crate) enum Operation {
     Require { with_colon: bool, word: Word },
     /// `${NAME+word}`
     Alternative { with_colon: bool, word: Word },
-    /// `${NAME#pattern}`, `##` takes the longest.
+    /// `${NAME#pattern}` removes the shortest matching prefix, and `##` the longest.
     RemovePrefix { is_longest: bool, pattern: Word },
-    /// `${NAME%pattern}`, `%%` takes the longest.
+    /// `${NAME%pattern}` removes the shortest matching suffix, and `%%` the longest.
     RemoveSuffix { is_longest: bool, pattern: Word },
-    /// `${NAME/pattern/with}` of bash. Since bash 5.2 a plain `&` in `with` is what was matched; before it was not.
+    /// bash's `${NAME/pattern/with}`. Since bash 5.2, an unquoted `&` in `with` stands for the matched text; in older
+    /// versions it is literal.
     Replace { place: ReplacePlace, pattern: Word, with: Word },
-    /// `${NAME:offset:length}` of bash.
+    /// bash's `${NAME:offset:length}`.
     Substring { offset: Word, length: Option<Word> },
-    /// `${NAME^^}`, `${NAME,,}` and with one letter the first character only, of bash. With a pattern: `Other`.
+    /// bash's case conversion: `${NAME^^}` and `${NAME,,}`, or `^` and `,` for the first character only. A conversion
+    /// with a pattern is parsed as `Other`.
     Case { is_upper: bool, is_all: bool },
-    /// Anything else between the braces; the name may be empty.
+    /// Any other syntax inside `${…}`. The parameter's name may then be empty.
     Other,
 }
 
-/// Which matches `${NAME/…}` replaces.
+/// The matches that `${NAME/pattern/with}` replaces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReplacePlace {
-    /// `/`
+    /// `/` replaces the first match.
     First,
-    /// `//`
+    /// `//` replaces every match.
     All,
-    /// `/#`
+    /// `/#` replaces a match at the start of the value.
     Start,
-    /// `/%`
+    /// `/%` replaces a match at the end of the value.
     End,
 }

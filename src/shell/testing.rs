@@ -1,14 +1,14 @@
-//! Starts the real shells and tools that tests compare with.
+//! Starts the real shells and tools that tests compare the interpreter with.
 
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
-/// Returns the command for a program on `PATH`, by its whole path. With a bare name and another environment, the standard
-/// library would fork the large test process for each run.
+/// Returns a command that runs the program `name` from `PATH` by its full path. With a bare name and a changed
+/// environment, the standard library would fork the large test process for each run.
 pub(super) fn real_program(name: &str) -> Command {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let found = std::env::split_paths(&path).map(|folder| folder.join(name)).find(|file| file.is_file());
-    let mut command = Command::new(found.unwrap_or_else(|| name.into()));
+    let full_path = std::env::split_paths(&path).map(|folder| folder.join(name)).find(|file| file.is_file());
+    let mut command = Command::new(full_path.unwrap_or_else(|| name.into()));
     command.arg0(name);
     command
 }

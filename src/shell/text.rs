@@ -1,20 +1,21 @@
-//! A text of which some pieces are not known: the value of a variable, a word, the content of a file.
+//! Strings that are only partly known, such as the value of a variable, a word or the content of a file.
 
 use crate::needs::Needs;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// A text of which some pieces may be unknown. Known pieces are never adjacent, and none is empty.
-/// Clones share them until one of them is changed: a script that is run both ways copies what it knows again and again.
+/// A string that consists of known and unknown pieces. Known pieces are never adjacent and never empty.
+/// Clones share the pieces until one clone changes, because the interpreter copies its state at every unknown branch.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Text {
-    /// Nothing where there are none.
+    /// The pieces in order; `None` stands for the empty text.
     pieces: Option<Arc<Vec<Piece>>>,
 }
 
 impl PartialEq for Text {
     fn eq(&self, other: &Self) -> bool {
-        let is_shared = matches!((&self.pieces, &other.pieces), (Some(one), Some(two)) if Arc::ptr_eq(one, two));
+        let is_shared =
+            matches!((&self.pieces, &other.pieces), (Some(first), Some(second)) if Arc::ptr_eq(first, second));
         is_shared || self.pieces() == other.pieces()
     }
 }
@@ -27,51 +28,52 @@ impl Hash for Text {
     }
 }
 
-/// A piece of a text.
+/// A known or an unknown substring of a text.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Piece {
-    /// These characters.
+    /// A substring whose characters are known.
     Known(String),
-    /// Characters that can't be seen.
+    /// A substring whose characters are unknown.
     Unknown(Unknown),
 }
 
-/// Characters that can't be seen.
+/// A substring whose characters are unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Unknown {
-    /// What is certain of them.
+    /// The characters that the substring can contain.
     pub(crate) shape: Shape,
-    /// What it would take to see them.
+    /// The missing input that would make the substring known.
     pub(crate) needs: Needs,
 }
 
-/// What is certain of characters that can't be seen. But for [`Shape::Any`] they are taken to mean nothing to `echo`, `sed` and the
-/// like: a password or an address of which those would make another one is of no use.
+/// The characters that an unknown substring can contain, from the narrowest set to the widest.
+/// Except for [`TextShape::Any`], the characters are assumed not to be special to `echo`, `sed` and similar tools,
+/// because a password or an address that those tools altered would be useless.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Shape {
-    /// At least one of `A-Z a-z 0-9 . _ : / -`, beginning with no dash: a name, a number, an address.
+    /// One or more of `A-Z a-z 0-9 . _ : / -`, not beginning with a dash: a name, a number or an address.
     Word,
-    /// Any characters but blanks, line breaks and NUL, and at least one: a password.
+    /// One or more characters other than blanks, line breaks and NUL, such as a password.
     Token,
-    /// Any characters but blanks, line breaks and NUL, or none.
+    /// Zero or more characters other than blanks, line breaks and NUL.
     Field,
-    /// Any characters but line breaks and NUL, or none.
+    /// Zero or more characters other than line breaks and NUL.
     Line,
-    /// The same, with any number of line breaks behind it: what `head -1` prints.
+    /// One line followed by any number of line breaks, such as the output of `head -1`.
     Ended,
-    /// Any characters but NUL, or none.
+    /// Zero or more characters other than NUL.
     Any,
 }
 
 impl Shape {
-    /// Whether there may be line breaks among the characters.
+    /// Returns true if a text of this shape may contain a line break.
     pub(crate) fn may_break(self) -> bool {
         self > Self::Line
     }
 }
 
 impl Unknown {
-    /// Characters of which this is certain; `needs` is what it would take to see them.
+    /// Creates an unknown substring of `shape`. `needs` is the missing input that would make it known.
     pub(crate) fn new(shape: Shape, needs: Needs) -> Self {
         Self { shape, needs }
     }
@@ -100,22 +102,22 @@ impl Text {
         Self { pieces: Some(Arc::new(vec![piece])) }
     }
 
-    /// The pieces, to be changed.
+    /// Returns the pieces for modification, after copying them if a clone shares them.
     fn pieces_mut(&mut self) -> &mut Vec<Piece> {
         Arc::make_mut(self.pieces.get_or_insert_default())
     }
 
-    /// A text of which nothing is known.
+    /// Returns a text that is completely unknown and may contain any characters.
     pub(crate) fn any(needs: Needs) -> Self {
         Unknown::new(Shape::Any, needs).into()
     }
 
-    /// The pieces, in order.
+    /// Returns the known and unknown pieces, in order.
     pub(crate) fn pieces(&self) -> &[Piece] {
         self.pieces.as_ref().map_or(&[], |pieces| pieces.as_slice())
     }
 
-    /// The whole text, where all of it is known.
+    /// Returns the text as a string; `None` if any piece is unknown.
     pub(crate) fn known(&self) -> Option<&str> {
         match self.pieces() {
             [] => Some(""),
@@ -124,7 +126,7 @@ impl Text {
         }
     }
 
-    /// The first unknown piece.
+    /// Returns the first unknown piece; `None` if the whole text is known.
     pub(crate) fn unknown(&self) -> Option<&Unknown> {
         self.pieces().iter().find_map(|piece| match piece {
             Piece::Unknown(unknown) => Some(unknown),
@@ -132,17 +134,17 @@ impl Text {
         })
     }
 
-    /// What it would take to see all of it.
+    /// Returns the missing input of the first unknown piece.
     pub(crate) fn needs(&self) -> Needs {
         self.unknown().map_or_else(|| Needs::thing("its value"), |unknown| unknown.needs.clone())
     }
 
-    /// Whether it is certainly empty.
+    /// Returns true if the text is certainly empty.
     pub(crate) fn is_empty(&self) -> bool {
         self.pieces().is_empty()
     }
 
-    /// Whether it is certain that it holds at least one character.
+    /// Returns true if the text certainly contains at least one character.
     pub(crate) fn is_filled(&self) -> bool {
         self.pieces().iter().any(|piece| match piece {
             Piece::Known(_) => true,
@@ -150,7 +152,7 @@ impl Text {
         })
     }
 
-    /// The characters that it certainly begins with.
+    /// Returns the known characters before the first unknown piece.
     pub(crate) fn known_start(&self) -> &str {
         match self.pieces().first() {
             Some(Piece::Known(known)) => known,
@@ -158,7 +160,7 @@ impl Text {
         }
     }
 
-    /// Bytes that it takes, known characters and unknown pieces.
+    /// Returns the memory that the known and unknown pieces take, in bytes.
     pub(crate) fn size(&self) -> usize {
         let mut size = 0;
         for piece in self.pieces() {
@@ -170,7 +172,8 @@ impl Text {
         size
     }
 
-    /// What changing it costs beside the change: a copy, where others share it.
+    /// Returns the bytes that must be copied before the text can change: its size if a clone shares it, and otherwise
+    /// 0.
     pub(crate) fn copied_by_change(&self) -> usize {
         let is_shared = self.pieces.as_ref().is_some_and(|pieces| Arc::strong_count(pieces) > 1);
         if is_shared { self.size() } else { 0 }
@@ -188,7 +191,7 @@ impl Text {
         }
     }
 
-    /// Appends a piece.
+    /// Appends a known or unknown piece.
     pub(crate) fn push_piece(&mut self, piece: &Piece) {
         match piece {
             Piece::Known(known) => self.push_str(known),
@@ -196,7 +199,7 @@ impl Text {
         }
     }
 
-    /// Appends a text.
+    /// Appends all pieces of `text`.
     pub(crate) fn push(&mut self, text: &Self) {
         if self.is_empty() {
             self.clone_from(text);
@@ -207,7 +210,8 @@ impl Text {
         }
     }
 
-    /// Its lines, each behind the first with the line break before it. Nothing where an unknown piece may hold line breaks.
+    /// Splits the text into lines, of which each but the first begins with its preceding line break; `None` if an
+    /// unknown piece may contain a line break.
     pub(crate) fn lines(&self) -> Option<Vec<Self>> {
         let mut lines = Vec::new();
         let mut line = Self::default();
@@ -219,8 +223,8 @@ impl Text {
                 line.push_piece(piece);
                 continue;
             };
-            for (at, part) in known.split('\n').enumerate() {
-                if at > 0 {
+            for (index, part) in known.split('\n').enumerate() {
+                if index > 0 {
                     lines.push(std::mem::take(&mut line));
                     line.push_str("\n");
                 }
@@ -231,7 +235,7 @@ impl Text {
         Some(lines)
     }
 
-    /// The text behind a line break that it begins with; nothing where it begins with none.
+    /// Returns the text without its leading line break; `None` if it does not begin with a known line break.
     pub(crate) fn without_first_newline(&self) -> Option<Self> {
         let mut pieces = self.pieces().iter();
         let Some(Piece::Known(first)) = pieces.next() else { return None };
@@ -242,47 +246,49 @@ impl Text {
         Some(rest)
     }
 
-    /// Its first line and what follows the line break, if there is one; nothing where that line is not known.
+    /// Returns the first line and, if a line break ends it, the text after the break; `None` if the first line is not
+    /// fully known.
     pub(crate) fn split_first_line(&self) -> Option<(String, Option<Self>)> {
-        let Some((line, behind)) = self.known_start().split_once('\n') else {
+        let Some((line, after_break)) = self.known_start().split_once('\n') else {
             return self.known().map(|line| (line.to_owned(), None));
         };
-        let mut rest = Self::from(behind);
+        let mut rest = Self::from(after_break);
         for piece in self.pieces().iter().skip(1) {
             rest.push_piece(piece);
         }
         Some((line.to_owned(), Some(rest)))
     }
 
-    /// Takes the last piece off.
+    /// Removes and returns the last piece.
     pub(crate) fn pop_piece(&mut self) -> Option<Piece> {
         self.pieces.is_some().then(|| self.pieces_mut().pop()).flatten()
     }
 
-    /// The same without the line breaks at its end, as a command substitution has it.
+    /// Returns the text without its trailing line breaks, which a command substitution removes.
     pub(crate) fn without_final_newlines(mut self) -> Self {
         if matches!(self.pieces().last(), Some(Piece::Known(known)) if !known.ends_with('\n')) {
             return self;
         }
         self.trim_known_end();
-        let unseen: Vec<Piece> = self.pieces().iter().rev().take_while(|piece| may_be_empty(piece)).cloned().collect();
-        let Some(Piece::Unknown(last)) = unseen.first() else { return self };
-        let seen = self.pieces().len() - unseen.len();
-        self.pieces_mut().truncate(seen);
+        let optional_tail: Vec<Piece> =
+            self.pieces().iter().rev().take_while(|piece| may_be_empty(piece)).cloned().collect();
+        let Some(Piece::Unknown(last)) = optional_tail.first() else { return self };
+        let kept_count = self.pieces().len() - optional_tail.len();
+        self.pieces_mut().truncate(kept_count);
         let shape = if last.shape == Shape::Ended { Shape::Line } else { last.shape };
         if self.trim_known_end() {
-            // What is behind may be nothing: then these line breaks go too.
+            // The unknown tail may be empty, in which case the line breaks before it are trailing and removed too.
             self.push(&Self::any(last.needs.clone()));
             return self;
         }
-        for piece in unseen.iter().skip(1).rev() {
+        for piece in optional_tail.iter().skip(1).rev() {
             self.push_piece(piece);
         }
         self.push(&Unknown::new(shape, last.needs.clone()).into());
         self
     }
 
-    /// Takes the line breaks off that it certainly ends in; whether there were any.
+    /// Removes the known line breaks at the end of the text. Returns true if there were any.
     fn trim_known_end(&mut self) -> bool {
         let Some(Piece::Known(last)) = self.pieces().last() else { return false };
         let kept = last.trim_end_matches('\n').to_owned();
