@@ -85,7 +85,7 @@ fn join_functions(first: &Functions, second: &Functions) -> Functions {
     let mut joined: Functions = second.keys().map(|name| (name.clone(), None)).collect();
     for (name, body) in first {
         let is_same = second.get(name) == Some(body);
-        joined.insert(name.clone(), body.clone().filter(|_| is_same));
+        joined.insert(name.clone(), if is_same { body.clone() } else { None });
     }
     joined
 }

@@ -124,7 +124,9 @@ impl Interpreter<'_> {
                 Fragment::Maybe(_) => Text::any(Needs::thing("the elements of an array")),
                 Fragment::Any(unknown) => Text::any(unknown.needs),
             };
-            self.extend(&mut whole, &text).then_some(())?;
+            if !self.extend(&mut whole, &text) {
+                return None;
+            }
             if whole.size() > MAX_TEXT_BYTES {
                 return Some(Text::any(Needs::thing("a text of this size")));
             }

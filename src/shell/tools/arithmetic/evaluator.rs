@@ -104,8 +104,10 @@ impl<'v> Evaluator<'v> {
 /// start. The result then depends on the evaluation order, in which busybox differs from the other shells.
 fn hangs_on_order(tokens: &[Token]) -> bool {
     let mut names = (1..tokens.len()).filter_map(|index| assigned_at(tokens, index)).peekable();
-    let is_whole_alone = names.peek().is_none();
-    names.chain(assigned_at(tokens, 0).filter(|_| !is_whole_alone)).any(|name| count_uses(tokens, name) > 1)
+    if names.peek().is_none() {
+        return false;
+    }
+    names.chain(assigned_at(tokens, 0)).any(|name| count_uses(tokens, name) > 1)
 }
 
 /// Returns the name of the variable if an assignment begins at `tokens[index]`.
@@ -146,7 +148,8 @@ impl Reader<'_, '_, '_> {
 
     fn assignment(&mut self) -> Option<Number> {
         if let [Token::Name(name), Token::Operator(operator), rest @ ..] = self.rest
-            && let Some(arithmetic) = operator.strip_suffix('=').filter(|_| is_assignment(operator))
+            && is_assignment(operator)
+            && let Some(arithmetic) = operator.strip_suffix('=')
         {
             self.rest = rest;
             let before = if arithmetic.is_empty() { None } else { Some(self.evaluator.variable(name, self.effect)?) };
@@ -176,7 +179,8 @@ impl Reader<'_, '_, '_> {
         Some(match is_true {
             Some(true) => if_true,
             Some(false) => if_false,
-            None => if_true.filter(|_| if_true == if_false),
+            None if if_true == if_false => if_true,
+            None => None,
         })
     }
 

@@ -47,8 +47,10 @@ fn read_number(text: &str, word_end: usize, dialect: Dialect) -> Option<(Token<'
         let end = digits.find(|letter: char| !letter.is_ascii_alphanumeric()).unwrap_or(digits.len());
         let (digits, after) = digits.split_at(end);
         let base = word.parse().ok().filter(|base| (2..=36).contains(base) && !word.starts_with('0'))?;
-        let is_read = dialect == Dialect::Bash && !after.starts_with(['@', '_', '#']);
-        let number = i64::from_str_radix(digits, base).ok().filter(|_| is_read)?;
+        if dialect != Dialect::Bash || after.starts_with(['@', '_', '#']) {
+            return None;
+        }
+        let number = i64::from_str_radix(digits, base).ok()?;
         return Some((Token::Number(number), after));
     }
     Some((Token::Number(plain_number(word)?), after))

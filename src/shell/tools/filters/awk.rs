@@ -77,7 +77,8 @@ impl Program {
         }
         let action = rest.strip_prefix('{')?.strip_suffix('}')?.trim().trim_end_matches(';').trim();
         let (print, exits) = match action.split_once(';') {
-            Some((print, more)) => (print.trim(), (more.trim() == "exit").then_some(true)?),
+            Some((print, more)) if more.trim() == "exit" => (print.trim(), true),
+            Some(_) => return None,
             None => (action, false),
         };
         let items = read_items(print.strip_prefix("print")?)?;
@@ -158,7 +159,7 @@ impl Separator {
     /// Parses the value of `-F`; `None` if it is a regular expression or the awk implementations disagree on it.
     fn read(separator: &str) -> Option<Self> {
         let mut letters = separator.chars();
-        let letter = letters.next().filter(|_| letters.next().is_none())?;
+        let (Some(letter), None) = (letters.next(), letters.next()) else { return None };
         match letter {
             ' ' => Some(Self::Blanks),
             '\\' => None,

@@ -31,8 +31,9 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
             Some(delimiter) => parse_delimiter(delimiter.known()?)?,
             None => '\t',
         };
+        let selection = FieldSelection { delimiter, ranges: &ranges, is_only_delimited: options.has('s') };
         for line in lines_of(input) {
-            push_fields(&mut output, &line, (delimiter, &ranges, options.has('s')), needs);
+            push_fields(&mut output, &line, selection, needs);
         }
     } else {
         if options.has('d') || options.has('s') {
@@ -84,8 +85,17 @@ fn shape_of_uncertain(line: &Line) -> Shape {
     if is_one_line(&line.text) { Shape::Ended } else { Shape::Any }
 }
 
-fn push_fields(output: &mut Text, line: &Line, how: (char, &Ranges, bool), needs: &Needs) {
-    let (delimiter, ranges, is_strict) = how;
+/// The fields that `cut -f` selects from each line.
+#[derive(Clone, Copy)]
+struct FieldSelection<'r> {
+    delimiter: char,
+    ranges: &'r Ranges,
+    /// True with `-s`, which drops the lines that have no delimiter.
+    is_only_delimited: bool,
+}
+
+fn push_fields(output: &mut Text, line: &Line, selection: FieldSelection<'_>, needs: &Needs) {
+    let FieldSelection { delimiter, ranges, is_only_delimited } = selection;
     if !line.is_certain() {
         output.push(&unseen(shape_of_uncertain(line), needs));
         return;
@@ -96,17 +106,17 @@ fn push_fields(output: &mut Text, line: &Line, how: (char, &Ranges, bool), needs
     if !fields.is_whole && (is_undelimited || highest > fields.fields.len()) {
         // With `-s`, the unknown text also decides if the line has a delimiter and is printed at all.
         output.push(&unseen(
-            if is_strict && is_undelimited { Shape::Any } else { line.text.shape().max(Shape::Line) },
+            if is_only_delimited && is_undelimited { Shape::Any } else { line.text.shape().max(Shape::Line) },
             needs,
         ));
-        output.push_str(if is_strict && is_undelimited { "" } else { "\n" });
+        output.push_str(if is_only_delimited && is_undelimited { "" } else { "\n" });
         return;
     }
     if is_undelimited {
-        if is_strict && !line.text.is_filled() {
+        if is_only_delimited && !line.text.is_filled() {
             // With `-s`, GNU `cut` drops an empty line, and busybox does not.
             output.push(&unseen(Shape::Any, needs));
-        } else if !is_strict {
+        } else if !is_only_delimited {
             output.push(&line.text);
             output.push_str("\n");
         }

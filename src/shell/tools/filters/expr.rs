@@ -150,7 +150,7 @@ impl Reader<'_> {
 fn parse_number(word: &str) -> Option<i64> {
     let digits = word.strip_prefix('-').unwrap_or(word);
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-    word.parse().ok().filter(|_| is_number)
+    if is_number { word.parse().ok() } else { None }
 }
 
 /// Returns true if `value` is empty or `0`; `None` for a value such as `00`, on which the implementations disagree.

@@ -34,7 +34,7 @@ pub(super) fn run(arguments: &[Text]) -> Option<Filtered> {
 /// Parses a number that has no leading zeros and no sign, which `seq` could read as an option.
 fn parse_number(word: &str) -> Option<i64> {
     let is_plain = is_number(word) && word.len() < 16 && (word == "0" || !word.starts_with('0'));
-    word.parse().ok().filter(|_| is_plain)
+    if is_plain { word.parse().ok() } else { None }
 }
 
 fn step_of(word: &str) -> Option<i64> {

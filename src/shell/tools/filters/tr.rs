@@ -21,7 +21,10 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
             // The order of the characters in a class is unspecified, so only a conversion between the cases is certain.
             let are_cases = matches!((first_set, second_set?), ("[:lower:]", "[:upper:]") | ("[:upper:]", "[:lower:]"));
             let has_class = second_set?.contains("[:") || (first_set.contains("[:") && second.len() > 1);
-            Some(Some(second).filter(|_| are_cases || !has_class)?)
+            if has_class && !are_cases {
+                return None;
+            }
+            Some(second)
         }
         None => None,
     };
