@@ -33,7 +33,7 @@ pub(crate) struct Streams {
 /// A file that a command keeps open while its nested commands run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Held {
-    /// The file's location, as returned by [`super::world::ContainerEnvironment::locate_in_pod`].
+    /// The file's location, as returned by [`super::world::ContainerAtStartup::locate_in_pod`].
     pub(crate) location: String,
     pub(crate) is_read: bool,
     /// True if another command wrote the file while it was open for reading.

@@ -45,7 +45,7 @@ pub(crate) trait World {
     /// in a shared volume, and otherwise the path itself.
     fn locate(&self, path: &str) -> String;
 
-    /// Looks up a location that [`ContainerEnvironment::locate_in_pod`] returned.
+    /// Looks up a location that [`ContainerAtStartup::locate_in_pod`] returned.
     fn look_at_location(&self, location: &str) -> AtPath;
 
     /// Returns the value that an environment variable has when the container starts.
