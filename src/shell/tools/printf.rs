@@ -1,4 +1,4 @@
-//! `printf`.
+//! Emulates the shell's `printf`.
 
 use crate::needs::Needs;
 use crate::shell::dialect::Dialect;
@@ -9,10 +9,10 @@ use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::symbols::{Symbol, symbols_of};
 use crate::shell::tools::unseen::{MAX_OUTPUT, bounded, needs_of, unseen};
 
-/// The widest field and the highest precision that are laid out.
+/// The largest field width and precision that are supported.
 const MAX_WIDTH: usize = 256;
 
-/// What `printf` prints with these words behind its name. With `-v` of bash: unknown.
+/// Returns the output and exit status of `printf` with the arguments `words`. With bash's `-v`, the result is unknown.
 pub(crate) fn printf(words: &[Text], dialect: Dialect) -> Filtered {
     let needs = needs_of(words, &Needs::answer("what `printf` prints"));
     let words = match words {
@@ -25,9 +25,9 @@ pub(crate) fn printf(words: &[Text], dialect: Dialect) -> Filtered {
     let mut printer =
         Printer { arguments, dialect, needs, output: Text::default(), status: Some(true), is_over: false };
     loop {
-        let before = printer.arguments.len();
+        let argument_count = printer.arguments.len();
         printer.print_once(&symbols);
-        if printer.is_over || printer.arguments.is_empty() || printer.arguments.len() == before {
+        if printer.is_over || printer.arguments.is_empty() || printer.arguments.len() == argument_count {
             break;
         }
         if printer.output.size() > MAX_OUTPUT {
@@ -43,48 +43,48 @@ struct Printer<'w> {
     needs: Needs,
     output: Text,
     status: Option<bool>,
-    /// Whether nothing more is printed, or nothing that is certain.
+    /// True if printing has stopped, or if all further output is unknown.
     is_over: bool,
 }
 
 impl<'w> Printer<'w> {
     fn print_once(&mut self, format: &[Symbol]) {
         let mut rest = format;
-        while let Some((symbol, behind)) = rest.split_first() {
+        while let Some((symbol, after)) = rest.split_first() {
             if self.is_over {
                 return;
             }
             rest = match symbol {
-                Symbol::Char('%') => self.print_conversion(behind),
-                Symbol::Char('\\') => self.print_escape(behind),
+                Symbol::Char('%') => self.print_conversion(after),
+                Symbol::Char('\\') => self.print_escape(after),
                 Symbol::Char(_) => self.print_plain(rest),
                 Symbol::Run(unknown) if unknown.shape <= Shape::Token => {
                     self.output.push_piece(&Piece::Unknown(unknown.clone()));
-                    behind
+                    after
                 }
-                // It may hold a conversion.
+                // Unknown text in the format string may contain a conversion such as `%s`.
                 Symbol::Run(_) => self.lose(),
             };
         }
     }
 
-    /// Prints the characters up to the next that means something.
+    /// Prints the literal characters up to the next `%`, backslash or unknown text. Returns the rest of the format.
     fn print_plain<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
         let end = format.iter().position(|symbol| !is_plain(symbol)).unwrap_or(format.len());
-        let (plain, behind) = format.split_at(end);
+        let (plain, after) = format.split_at(end);
         let plain: String = plain.iter().filter_map(Symbol::letter).collect();
         self.output.push_str(&plain);
-        behind
+        after
     }
 
-    fn print_escape<'s>(&mut self, behind: &'s [Symbol]) -> &'s [Symbol] {
-        let (escape, count) = read_escape(behind, Place::Format, self.dialect);
+    fn print_escape<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
+        let (escape, count) = read_escape(format, Place::Format, self.dialect);
         match escape {
-            Escape::Char(letter) => self.output.push_str(letter.encode_utf8(&mut [0; 4])),
+            Escape::Char(character) => self.output.push_str(character.encode_utf8(&mut [0; 4])),
             Escape::Itself => {
-                let own: String = behind.iter().take(count).filter_map(Symbol::letter).collect();
+                let sequence: String = format.iter().take(count).filter_map(Symbol::letter).collect();
                 self.output.push_str("\\");
-                self.output.push_str(&own);
+                self.output.push_str(&sequence);
             }
             Escape::Unsure(shape) => {
                 self.status = None;
@@ -92,20 +92,20 @@ impl<'w> Printer<'w> {
             }
             Escape::Stop | Escape::Lost => return self.lose(),
         }
-        behind.get(count..).unwrap_or_default()
+        format.get(count..).unwrap_or_default()
     }
 
-    fn print_conversion<'s>(&mut self, behind: &'s [Symbol]) -> &'s [Symbol] {
-        if let [Symbol::Char('%'), rest @ ..] = behind {
+    fn print_conversion<'s>(&mut self, format: &'s [Symbol]) -> &'s [Symbol] {
+        if let [Symbol::Char('%'), rest @ ..] = format {
             self.output.push_str("%");
             return rest;
         }
-        let Some((conversion, rest)) = Conversion::read(behind) else { return self.lose() };
-        let (argument, more) = match self.arguments.split_first() {
-            Some((argument, more)) => (Some(argument), more),
+        let Some((conversion, rest)) = Conversion::read(format) else { return self.lose() };
+        let (argument, remaining_arguments) = match self.arguments.split_first() {
+            Some((argument, remaining_arguments)) => (Some(argument), remaining_arguments),
             None => (None, self.arguments),
         };
-        self.arguments = more;
+        self.arguments = remaining_arguments;
         match conversion.letter {
             's' => self.print_string(&conversion, argument),
             'c' => self.print_first(&conversion, argument),
@@ -134,8 +134,8 @@ impl<'w> Printer<'w> {
 
     fn print_first(&mut self, conversion: &Conversion, argument: Option<&Text>) {
         match argument.and_then(|argument| argument.known_start().chars().next()) {
-            Some(letter) if letter.is_ascii() && conversion.is_plain() => {
-                self.output.push_str(letter.encode_utf8(&mut [0; 4]));
+            Some(character) if character.is_ascii() && conversion.is_plain() => {
+                self.output.push_str(character.encode_utf8(&mut [0; 4]));
             }
             _ => self.output.push(&unseen(Shape::Any, &self.needs)),
         }
@@ -148,17 +148,17 @@ impl<'w> Printer<'w> {
             self.lose();
             return;
         }
-        let mut read = Text::default();
-        self.is_over = push_read(&mut read, text, (Place::Argument, self.dialect), &self.needs);
-        // An escape may be a mistake.
-        self.status = self.status.filter(|_| read.known().is_some());
-        self.output.push(&read);
+        let mut unescaped = Text::default();
+        self.is_over = push_read(&mut unescaped, text, (Place::Argument, self.dialect), &self.needs);
+        // An unknown escape sequence may be invalid, so the exit status becomes unknown.
+        self.status = self.status.filter(|_| unescaped.known().is_some());
+        self.output.push(&unescaped);
     }
 
     fn print_number(&mut self, conversion: &Conversion, argument: Option<&Text>) {
         let number = match argument.map(Text::known) {
             None => {
-                // Busybox says that it is a mistake.
+                // Busybox treats a missing numeric argument as an error.
                 self.status = self.status.filter(|_| self.dialect == Dialect::Bash);
                 Some(0)
             }
@@ -173,7 +173,7 @@ impl<'w> Printer<'w> {
         self.output.push(&unseen(Shape::Line, &self.needs));
     }
 
-    /// Gives up on what follows.
+    /// Makes the remaining output and the exit status unknown, and stops printing. Returns an empty format.
     fn lose<'s>(&mut self) -> &'s [Symbol] {
         self.output.push(&unseen(Shape::Any, &self.needs));
         self.status = None;
@@ -183,10 +183,10 @@ impl<'w> Printer<'w> {
 }
 
 fn is_plain(symbol: &Symbol) -> bool {
-    matches!(symbol, Symbol::Char(letter) if !matches!(letter, '%' | '\\'))
+    matches!(symbol, Symbol::Char(character) if !matches!(character, '%' | '\\'))
 }
 
-/// A number as all shells read it: decimal, octal behind `0`, hexadecimal behind `0x`.
+/// Parses an integer as all shells do: decimal, octal after `0`, or hexadecimal after `0x`.
 fn whole_number(word: &str) -> Option<i64> {
     let (is_negative, digits) = word.strip_prefix('-').map_or((false, word), |digits| (true, digits));
     let (digits, base) = match digits.as_bytes() {
@@ -201,7 +201,7 @@ fn whole_number(word: &str) -> Option<i64> {
     Some(if is_negative { -number } else { number })
 }
 
-/// `%-5.2d`
+/// A conversion specification of `printf`, such as `%-5.2d`.
 struct Conversion {
     is_left: bool,
     is_zero_padded: bool,
@@ -213,7 +213,7 @@ struct Conversion {
 }
 
 impl Conversion {
-    /// Reads what follows `%`; `None` for an unsupported conversion.
+    /// Parses the conversion after a `%`, and returns it with the rest of the format; `None` if it is not supported.
     fn read(symbols: &[Symbol]) -> Option<(Self, &[Symbol])> {
         let mut conversion =
             Self { is_left: false, is_zero_padded: false, sign: "", width: 0, precision: None, letter: ' ' };
@@ -229,10 +229,10 @@ impl Conversion {
             rest = rest.get(1..)?;
         }
         (conversion.width, rest) = read_width(rest)?;
-        if let [Symbol::Char('.'), behind @ ..] = rest {
-            let (precision, behind) = read_width(behind)?;
+        if let [Symbol::Char('.'), after @ ..] = rest {
+            let (precision, after) = read_width(after)?;
             conversion.precision = Some(precision);
-            rest = behind;
+            rest = after;
         }
         conversion.letter = rest.first()?.letter()?;
         Some((conversion, rest.get(1..)?))
@@ -261,30 +261,30 @@ impl Conversion {
         } else {
             self.sign
         };
-        let mut least = self.precision.unwrap_or(1);
+        let mut min_digits = self.precision.unwrap_or(1);
         if self.is_zero_padded && !self.is_left && self.precision.is_none() {
-            least = self.width.saturating_sub(sign.len());
+            min_digits = self.width.saturating_sub(sign.len());
         }
-        let digits = format!("{}{digits}", "0".repeat(least.saturating_sub(digits.len())));
+        let digits = format!("{}{digits}", "0".repeat(min_digits.saturating_sub(digits.len())));
         Some(self.pad(&format!("{sign}{digits}"), ' '))
     }
 
-    fn pad(&self, text: &str, with: char) -> String {
-        let padding = with.to_string().repeat(self.width.saturating_sub(text.len()));
+    fn pad(&self, text: &str, padding_char: char) -> String {
+        let padding = padding_char.to_string().repeat(self.width.saturating_sub(text.len()));
         if self.is_left { format!("{text}{padding}") } else { format!("{padding}{text}") }
     }
 }
 
-/// Reads a number of at most [`MAX_WIDTH`], or nothing, which is 0.
+/// Parses a width or precision, which is 0 if there are no digits; `None` if it exceeds [`MAX_WIDTH`].
 fn read_width(symbols: &[Symbol]) -> Option<(usize, &[Symbol])> {
     let mut width = 0_usize;
     let mut rest = symbols;
-    while let [Symbol::Char(letter @ '0'..='9'), behind @ ..] = rest {
-        width = width * 10 + usize::try_from(letter.to_digit(10)?).ok()?;
+    while let [Symbol::Char(digit @ '0'..='9'), after @ ..] = rest {
+        width = width * 10 + usize::try_from(digit.to_digit(10)?).ok()?;
         if width > MAX_WIDTH {
             return None;
         }
-        rest = behind;
+        rest = after;
     }
     Some((width, rest))
 }
@@ -295,7 +295,7 @@ mod tests {
     use crate::shell::text::Unknown;
 
     #[track_caller]
-    fn prints(words: &[&str], expected: &str) {
+    fn assert_prints(words: &[&str], expected: &str) {
         let words: Vec<Text> = words.iter().map(|word| Text::from(*word)).collect();
         for dialect in [Dialect::Posix, Dialect::Bash] {
             let printed = printf(&words, dialect);
@@ -305,34 +305,34 @@ mod tests {
     }
 
     #[test]
-    fn fills_the_format() {
-        prints(&["a\\tb\\n"], "a\tb\n");
-        prints(&["%s %s\\n", "maxmemory", "1gb"], "maxmemory 1gb\n");
-        prints(&["%s\\n", "a", "b"], "a\nb\n");
-        prints(&["%s-%s.", "a", "b", "c"], "a-b.c-.");
-        prints(&["%d %i|%5d|%-5d|%05d|%+d", "1", "2", "3", "4", "5", "6"], "1 2|    3|4    |00005|+6");
-        prints(&["%+05d|% d|%-+4d|%.3d", "1", "2", "3", "-4"], "+0001| 2|+3  |-004");
-        prints(&["%x %o %X %u", "255", "8", "255", "7"], "ff 10 FF 7");
-        prints(&["%d %d", "010", "0x1f"], "8 31");
-        prints(&["%5.2s|%-3s|", "abc", "d"], "   ab|d  |");
-        prints(&["%b", "a\\nb"], "a\nb");
-        prints(&["%b%s", "a\\cb", "c"], "a");
-        prints(&["100%%"], "100%");
-        prints(&["%c", "abc"], "a");
-        prints(&["\\101"], "A");
-        prints(&["plain", "a"], "plain");
-        prints(&["--", "%s", "a"], "a");
+    fn formats_conversions_and_escapes() {
+        assert_prints(&["a\\tb\\n"], "a\tb\n");
+        assert_prints(&["%s %s\\n", "maxmemory", "1gb"], "maxmemory 1gb\n");
+        assert_prints(&["%s\\n", "a", "b"], "a\nb\n");
+        assert_prints(&["%s-%s.", "a", "b", "c"], "a-b.c-.");
+        assert_prints(&["%d %i|%5d|%-5d|%05d|%+d", "1", "2", "3", "4", "5", "6"], "1 2|    3|4    |00005|+6");
+        assert_prints(&["%+05d|% d|%-+4d|%.3d", "1", "2", "3", "-4"], "+0001| 2|+3  |-004");
+        assert_prints(&["%x %o %X %u", "255", "8", "255", "7"], "ff 10 FF 7");
+        assert_prints(&["%d %d", "010", "0x1f"], "8 31");
+        assert_prints(&["%5.2s|%-3s|", "abc", "d"], "   ab|d  |");
+        assert_prints(&["%b", "a\\nb"], "a\nb");
+        assert_prints(&["%b%s", "a\\cb", "c"], "a");
+        assert_prints(&["100%%"], "100%");
+        assert_prints(&["%c", "abc"], "a");
+        assert_prints(&["\\101"], "A");
+        assert_prints(&["plain", "a"], "plain");
+        assert_prints(&["--", "%s", "a"], "a");
     }
 
     #[test]
     fn keeps_unknown_pieces() {
-        let of = |shape| Text::from(Unknown::new(shape, Needs::Budget));
-        let printed = printf(&["requirepass %s\\n".into(), of(Shape::Line)], Dialect::Posix).output;
+        let unknown = |shape| Text::from(Unknown::new(shape, Needs::Budget));
+        let printed = printf(&["requirepass %s\\n".into(), unknown(Shape::Line)], Dialect::Posix).output;
         assert_eq!((printed.known_start(), printed.known_end()), ("requirepass ", "\n"));
         assert_eq!(printed.unknown().unwrap().shape, Shape::Line);
-        let printed = printf(&["%d\\n".into(), of(Shape::Word)], Dialect::Posix);
+        let printed = printf(&["%d\\n".into(), unknown(Shape::Word)], Dialect::Posix);
         assert_eq!((printed.output.known_end(), printed.status), ("\n", None));
-        assert_eq!(printf(&[of(Shape::Line)], Dialect::Bash).output, Text::any(Needs::Budget));
+        assert_eq!(printf(&[unknown(Shape::Line)], Dialect::Bash).output, Text::any(Needs::Budget));
         assert_eq!(printf(&["-v".into(), "x".into()], Dialect::Bash).output.known(), None);
         assert_eq!(printf(&["%q".into(), "x".into()], Dialect::Bash).output.known(), None);
     }

@@ -1,44 +1,45 @@
-//! What `read` gives its variables of a line.
+//! Splits a line into the values that the shell's `read` assigns to its variables.
 
-/// The values of this many variables: a field each, and all that is left for the last one.
-pub(crate) fn read_fields(line: &str, ifs: &str, count: usize) -> Vec<String> {
-    let is_blank = |letter: char| letter.is_ascii_whitespace() && ifs.contains(letter);
+/// Splits `line` into one value for each variable of `read`. The last variable gets the whole remainder of the line.
+pub(crate) fn read_fields(line: &str, ifs: &str, variable_count: usize) -> Vec<String> {
+    let is_blank = |character: char| character.is_ascii_whitespace() && ifs.contains(character);
     let mut rest = line.trim_start_matches(is_blank);
     let mut values = Vec::new();
-    for _ in 1..count {
-        let (field, behind) = take_field(rest, ifs);
+    for _ in 1..variable_count {
+        let (field, after) = take_field(rest, ifs);
         values.push(field.to_owned());
-        rest = behind;
+        rest = after;
     }
     let rest = rest.trim_end_matches(is_blank);
-    // A delimiter behind the only field that is left belongs to it no more.
-    let (field, behind) = take_field(rest, ifs);
-    values.push(if behind.is_empty() { field } else { rest }.to_owned());
+    // If only one field remains, `read` drops the delimiter that follows the field.
+    let (field, after) = take_field(rest, ifs);
+    values.push(if after.is_empty() { field } else { rest }.to_owned());
     values
 }
 
-/// All fields of a line, for `read -a`.
+/// Splits `line` into all of its fields, as `read -a` does.
 pub(crate) fn all_fields(line: &str, ifs: &str) -> Vec<String> {
-    let mut rest = line.trim_matches(|letter: char| letter.is_ascii_whitespace() && ifs.contains(letter));
+    let mut rest = line.trim_matches(|character: char| character.is_ascii_whitespace() && ifs.contains(character));
     let mut fields = Vec::new();
     while !rest.is_empty() {
-        let (field, behind) = take_field(rest, ifs);
+        let (field, after) = take_field(rest, ifs);
         fields.push(field.to_owned());
-        rest = behind;
+        rest = after;
     }
     fields
 }
 
-/// The first field, and what follows its delimiter: blanks, and one other character of them.
+/// Returns the first field and the text after its delimiter. A delimiter is IFS whitespace around at most one other IFS
+/// character.
 fn take_field<'l>(line: &'l str, ifs: &str) -> (&'l str, &'l str) {
-    let is_blank = |letter: char| letter.is_ascii_whitespace() && ifs.contains(letter);
-    let end = line.find(|letter| ifs.contains(letter)).unwrap_or(line.len());
-    let (field, behind) = line.split_at(end);
-    let behind = behind.trim_start_matches(is_blank);
-    let mut letters = behind.chars();
-    match letters.next() {
-        Some(letter) if ifs.contains(letter) => (field, letters.as_str().trim_start_matches(is_blank)),
-        _ => (field, behind),
+    let is_blank = |character: char| character.is_ascii_whitespace() && ifs.contains(character);
+    let end = line.find(|character| ifs.contains(character)).unwrap_or(line.len());
+    let (field, after) = line.split_at(end);
+    let after = after.trim_start_matches(is_blank);
+    let mut characters = after.chars();
+    match characters.next() {
+        Some(character) if ifs.contains(character) => (field, characters.as_str().trim_start_matches(is_blank)),
+        _ => (field, after),
     }
 }
 
@@ -47,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_variable_gets_what_is_left() {
+    fn assigns_the_rest_of_the_line_to_the_last_variable() {
         for (line, ifs, values) in [
             ("1,2,3", ",", ["1", "2,3"]),
             ("1,2,", ",", ["1", "2"]),

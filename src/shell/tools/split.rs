@@ -1,22 +1,22 @@
-//! Field splitting: what an expansion without quotes falls into.
+//! The shell's field splitting, which splits the result of an unquoted expansion at the characters of `IFS`.
 
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 use crate::shell::tools::pattern::Fragment;
 
-/// One field of a word.
+/// One field that results from splitting a shell word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Field {
     pub(crate) text: Text,
-    /// Whether it may be a pattern for names of files: a part without quotes may hold `*`, `?`, `[` or, out of an
-    /// expansion, a backslash.
+    /// True if the field may be a glob pattern: an unquoted part may contain `*`, `?`, `[`, or a backslash that comes
+    /// from an expansion.
     pub(crate) may_be_pattern: bool,
 }
 
-/// The fields of a word with this IFS; none where their number hangs on what is unknown, or on the shell.
+/// Splits a shell word into fields; `None` if the number of fields depends on unknown text or on the shell.
 pub(crate) fn split(fragments: &[Fragment], ifs: &str) -> Option<Vec<Field>> {
-    let has_delimiter = ifs.contains(|letter: char| !letter.is_ascii_whitespace());
+    let has_delimiter = ifs.contains(|character: char| !character.is_ascii_whitespace());
     let expanded = fragments.iter().filter(|fragment| fragment.is_expanded && !fragment.is_quoted).count();
-    // Shells differ on a delimiter where one expansion follows another.
+    // Shells disagree about a non-whitespace delimiter if the word has several unquoted expansions.
     if !ifs.is_ascii() || (has_delimiter && expanded > 1) {
         return None;
     }
@@ -36,16 +36,16 @@ struct Splitter<'i> {
     ifs: &'i str,
     fields: Vec<Field>,
     current: Option<Begun>,
-    /// Whether a field was just ended by blanks, which take a delimiter behind them along.
+    /// True if whitespace has just ended a field. A delimiter that follows then does not create an empty field.
     is_behind_blank: bool,
 }
 
-/// A field that is being read.
+/// The field that the splitter is still building.
 #[derive(Default)]
 struct Begun {
     text: Text,
     may_be_pattern: bool,
-    /// Whether it is a field even if it is empty.
+    /// True if a part of the field was quoted, so that the field exists even if it is empty.
     is_quoted: bool,
 }
 
@@ -57,7 +57,8 @@ impl Splitter<'_> {
         self.is_behind_blank = false;
         let current = self.current.get_or_insert_default();
         current.is_quoted |= fragment.is_quoted;
-        current.may_be_pattern |= !fragment.is_quoted && "*?[".chars().any(|letter| fragment.text.may_hold(letter));
+        current.may_be_pattern |=
+            !fragment.is_quoted && "*?[".chars().any(|character| fragment.text.may_hold(character));
         current.text.push(&fragment.text);
     }
 
@@ -74,25 +75,25 @@ impl Splitter<'_> {
 
     fn push_known(&mut self, known: &str) -> Option<()> {
         let mut rest = known;
-        while let Some(letter) = rest.chars().next() {
-            let end = rest.find(|letter| self.ifs.contains(letter)).unwrap_or(rest.len());
-            let (part, behind) = rest.split_at(end);
+        while let Some(character) = rest.chars().next() {
+            let end = rest.find(|character| self.ifs.contains(character)).unwrap_or(rest.len());
+            let (part, after) = rest.split_at(end);
             if part.is_empty() {
-                self.push_delimiter(letter)?;
-                rest = behind.strip_prefix(letter)?;
+                self.push_delimiter(character)?;
+                rest = after.strip_prefix(character)?;
                 continue;
             }
             self.is_behind_blank = false;
             let current = self.current.get_or_insert_default();
             current.text.push_str(part);
             current.may_be_pattern |= part.contains(['*', '?', '[', '\\']);
-            rest = behind;
+            rest = after;
         }
         Some(())
     }
 
-    fn push_delimiter(&mut self, letter: char) -> Option<()> {
-        let is_blank = letter.is_ascii_whitespace();
+    fn push_delimiter(&mut self, character: char) -> Option<()> {
+        let is_blank = character.is_ascii_whitespace();
         if self.current.is_some() {
             self.end_field()?;
             self.is_behind_blank = is_blank;
@@ -106,7 +107,7 @@ impl Splitter<'_> {
     }
 
     fn push_unknown(&mut self, unknown: &Unknown) -> Option<()> {
-        if self.ifs.chars().any(|letter| unknown.shape.may_hold(letter)) {
+        if self.ifs.chars().any(|character| unknown.shape.may_hold(character)) {
             return None;
         }
         self.is_behind_blank = false;
@@ -116,7 +117,8 @@ impl Splitter<'_> {
         Some(())
     }
 
-    /// Ends the field that is being read; none where it is not certain that it is one.
+    /// Finishes the current field; `None` if the field is unquoted and may be empty, in which case the shell would drop
+    /// it.
     fn end_field(&mut self) -> Option<()> {
         let Some(Begun { text, may_be_pattern, is_quoted }) = self.current.take() else { return Some(()) };
         if !is_quoted && !text.is_filled() {
@@ -135,27 +137,27 @@ mod tests {
     const BLANKS: &str = " \t\n";
 
     #[track_caller]
-    fn splits(fragments: &[Fragment], ifs: &str, expected: &[&str]) {
+    fn assert_splits(fragments: &[Fragment], ifs: &str, expected: &[&str]) {
         let fields: Vec<Text> = split(fragments, ifs).unwrap().into_iter().map(|field| field.text).collect();
         assert_eq!(fields, expected.iter().map(|field| Text::from(*field)).collect::<Vec<_>>());
     }
 
     #[test]
     fn splits_at_blanks() {
-        splits(&[Fragment::expanded(" a  b\n")], BLANKS, &["a", "b"]);
-        splits(&[Fragment::expanded("")], BLANKS, &[]);
-        splits(&[Fragment::expanded(""), Fragment::quoted("")], BLANKS, &[""]);
-        splits(&[Fragment::bare("x"), Fragment::expanded(" a "), Fragment::bare("y")], BLANKS, &["x", "a", "y"]);
-        splits(&[Fragment::quoted("a b"), Fragment::expanded("c d")], BLANKS, &["a bc", "d"]);
-        splits(&[Fragment::expanded("a b")], "", &["a b"]);
+        assert_splits(&[Fragment::expanded(" a  b\n")], BLANKS, &["a", "b"]);
+        assert_splits(&[Fragment::expanded("")], BLANKS, &[]);
+        assert_splits(&[Fragment::expanded(""), Fragment::quoted("")], BLANKS, &[""]);
+        assert_splits(&[Fragment::bare("x"), Fragment::expanded(" a "), Fragment::bare("y")], BLANKS, &["x", "a", "y"]);
+        assert_splits(&[Fragment::quoted("a b"), Fragment::expanded("c d")], BLANKS, &["a bc", "d"]);
+        assert_splits(&[Fragment::expanded("a b")], "", &["a b"]);
     }
 
     #[test]
     fn splits_at_delimiters() {
-        splits(&[Fragment::expanded("a,,b,")], ",", &["a", "", "b"]);
-        splits(&[Fragment::expanded(",a")], ",", &["", "a"]);
-        splits(&[Fragment::expanded(" a , b ")], ", ", &["a", "b"]);
-        splits(&[Fragment::expanded("a, ,b")], ", ", &["a", "", "b"]);
+        assert_splits(&[Fragment::expanded("a,,b,")], ",", &["a", "", "b"]);
+        assert_splits(&[Fragment::expanded(",a")], ",", &["", "a"]);
+        assert_splits(&[Fragment::expanded(" a , b ")], ", ", &["a", "b"]);
+        assert_splits(&[Fragment::expanded("a, ,b")], ", ", &["a", "", "b"]);
     }
 
     #[test]

@@ -1,27 +1,27 @@
-//! A text as a row of symbols, for what reads it one character after the other.
+//! Represents a partly unknown text as a sequence of symbols, for code that reads it character by character.
 
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 
-/// One step of a text.
+/// One element of a text: a known character or an unknown piece.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Symbol {
-    /// This character.
+    /// A known character.
     Char(char),
-    /// Characters that can't be seen.
+    /// A piece of text whose characters and length are unknown.
     Run(Unknown),
 }
 
 impl Symbol {
-    /// The character, where it can be seen.
+    /// Returns the character; `None` for an unknown piece of text.
     pub(crate) fn letter(&self) -> Option<char> {
         match self {
-            Self::Char(letter) => Some(*letter),
+            Self::Char(character) => Some(*character),
             Self::Run(_) => None,
         }
     }
 }
 
-/// What a text consists of, in order.
+/// Splits a text into one symbol for each known character and one for each unknown piece.
 pub(crate) fn symbols_of(text: &Text) -> Vec<Symbol> {
     let mut symbols = Vec::with_capacity(text.known().map_or(text.pieces().len(), str::len));
     for piece in text.pieces() {
@@ -33,13 +33,13 @@ pub(crate) fn symbols_of(text: &Text) -> Vec<Symbol> {
     symbols
 }
 
-/// The text that consists of these symbols.
+/// Joins symbols into a text.
 pub(crate) fn text_of<'s>(symbols: impl IntoIterator<Item = &'s Symbol>) -> Text {
     let mut text = Text::default();
     let mut known = String::new();
     for symbol in symbols {
         match symbol {
-            Symbol::Char(letter) => known.push(*letter),
+            Symbol::Char(character) => known.push(*character),
             Symbol::Run(unknown) => {
                 text.push_str(&known);
                 known.clear();
@@ -53,24 +53,24 @@ pub(crate) fn text_of<'s>(symbols: impl IntoIterator<Item = &'s Symbol>) -> Text
 }
 
 impl Shape {
-    /// Whether characters of this shape may hold this one.
-    pub(crate) fn may_hold(self, letter: char) -> bool {
+    /// Returns true if unknown text of this shape may contain `character`.
+    pub(crate) fn may_hold(self, character: char) -> bool {
         match self {
-            Self::Word => letter.is_ascii_alphanumeric() || "._:/-".contains(letter),
-            Self::Token | Self::Field => !matches!(letter, ' ' | '\t' | '\n'),
-            Self::Line => letter != '\n',
+            Self::Word => character.is_ascii_alphanumeric() || "._:/-".contains(character),
+            Self::Token | Self::Field => !matches!(character, ' ' | '\t' | '\n'),
+            Self::Line => character != '\n',
             Self::Ended | Self::Any => true,
         }
     }
 
-    /// Whether characters of this shape may begin with this one.
-    pub(crate) fn may_begin_with(self, letter: char) -> bool {
-        self.may_hold(letter) && !(self == Self::Word && letter == '-')
+    /// Returns true if unknown text of this shape may begin with `character`.
+    pub(crate) fn may_begin_with(self, character: char) -> bool {
+        self.may_hold(character) && !(self == Self::Word && character == '-')
     }
 }
 
 impl Text {
-    /// The characters that it certainly ends in.
+    /// Returns the known characters at the end of the text; empty if the text ends in an unknown piece.
     pub(crate) fn known_end(&self) -> &str {
         match self.pieces().last() {
             Some(Piece::Known(known)) => known,
@@ -78,13 +78,13 @@ impl Text {
         }
     }
 
-    /// Whether it may begin with this character.
-    pub(crate) fn may_begin_with(&self, letter: char) -> bool {
+    /// Returns true if the text may begin with `character`.
+    pub(crate) fn may_begin_with(&self, character: char) -> bool {
         for piece in self.pieces() {
             match piece {
-                Piece::Known(known) => return known.starts_with(letter),
+                Piece::Known(known) => return known.starts_with(character),
                 Piece::Unknown(unknown) => {
-                    if unknown.shape.may_begin_with(letter) {
+                    if unknown.shape.may_begin_with(character) {
                         return true;
                     }
                     if unknown.shape == Shape::Word {
@@ -96,38 +96,38 @@ impl Text {
         false
     }
 
-    /// Whether it may hold this character.
-    pub(crate) fn may_hold(&self, letter: char) -> bool {
+    /// Returns true if the text may contain `character`.
+    pub(crate) fn may_hold(&self, character: char) -> bool {
         self.pieces().iter().any(|piece| match piece {
-            Piece::Known(known) => known.contains(letter),
-            Piece::Unknown(unknown) => unknown.shape.may_hold(letter),
+            Piece::Known(known) => known.contains(character),
+            Piece::Unknown(unknown) => unknown.shape.may_hold(character),
         })
     }
 
-    /// Whether it may be these characters.
-    pub(crate) fn may_be(&self, known: &str) -> bool {
-        if let Some(own) = self.known() {
-            return own == known;
+    /// Returns true if the text may equal `candidate` for some value of its unknown pieces.
+    pub(crate) fn may_be(&self, candidate: &str) -> bool {
+        if let Some(known) = self.known() {
+            return known == candidate;
         }
-        let count = known.chars().count();
+        let count = candidate.chars().count();
         if self.size().saturating_mul(count) > 1 << 24 {
             return true;
         }
-        let letters: Vec<char> = known.chars().collect();
+        let characters: Vec<char> = candidate.chars().collect();
         let mut ends = vec![false; count + 1];
         if let Some(first) = ends.first_mut() {
             *first = true;
         }
         for symbol in symbols_of(self) {
             ends = match symbol {
-                Symbol::Char(own) => after_char(&ends, &letters, own),
-                Symbol::Run(unknown) => after_run(&ends, &letters, unknown.shape),
+                Symbol::Char(character) => after_char(&ends, &characters, character),
+                Symbol::Run(unknown) => after_run(&ends, &characters, unknown.shape),
             };
         }
         ends.last().copied().unwrap_or_default()
     }
 
-    /// Whether it is certain that two texts are not the same.
+    /// Returns true if the two texts differ for every value of their unknown pieces.
     pub(crate) fn certainly_differs_from(&self, other: &Self) -> bool {
         match (self.known(), other.known()) {
             (_, Some(known)) => !self.may_be(known),
@@ -135,26 +135,28 @@ impl Text {
             _ => {
                 let starts = self.known_start().chars().zip(other.known_start().chars());
                 let ends = self.known_end().chars().rev().zip(other.known_end().chars().rev());
-                starts.chain(ends).any(|(one, two)| one != two)
+                starts.chain(ends).any(|(left, right)| left != right)
             }
         }
     }
 }
 
-/// Where this character may end, of a text whose start may end at `ends`.
-fn after_char(ends: &[bool], letters: &[char], own: char) -> Vec<bool> {
+/// Advances a match against `candidate` by one known character. Both `ends` and the result flag the positions in
+/// `candidate` at which the match so far may end.
+fn after_char(ends: &[bool], candidate: &[char], expected: char) -> Vec<bool> {
     let mut after = vec![false];
-    after.extend(ends.iter().zip(letters).map(|(end, letter)| *end && *letter == own));
+    after.extend(ends.iter().zip(candidate).map(|(end, character)| *end && *character == expected));
     after
 }
 
-/// Where unknown characters may end, of a text whose start may end at `ends`.
-fn after_run(ends: &[bool], letters: &[char], shape: Shape) -> Vec<bool> {
+/// Advances a match against `candidate` by one unknown piece. Both `ends` and the result flag the positions in
+/// `candidate` at which the match so far may end.
+fn after_run(ends: &[bool], candidate: &[char], shape: Shape) -> Vec<bool> {
     let may_be_empty = shape > Shape::Token;
     let mut after = vec![may_be_empty && ends.first().copied().unwrap_or_default()];
     let mut inside = false;
-    for ((before, letter), here) in ends.iter().zip(letters).zip(ends.iter().skip(1)) {
-        inside = (inside && shape.may_hold(*letter)) || (*before && shape.may_begin_with(*letter));
+    for ((before, character), here) in ends.iter().zip(candidate).zip(ends.iter().skip(1)) {
+        inside = (inside && shape.may_hold(*character)) || (*before && shape.may_begin_with(*character));
         after.push(inside || (may_be_empty && *here));
     }
     after
@@ -173,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_an_unknown_text_may_be() {
+    fn finds_the_strings_that_a_partly_unknown_text_may_equal() {
         assert!(text("a", Shape::Word, "c").may_be("abc"));
         assert!(!text("a", Shape::Word, "c").may_be("ac"));
         assert!(text("a", Shape::Line, "c").may_be("ac"));
@@ -196,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn is_the_same_text_again() {
+    fn round_trips_text_through_symbols() {
         for text in [text("a", Shape::Word, ""), text("", Shape::Any, "b"), "é".into(), Text::default()] {
             assert_eq!(text_of(&symbols_of(&text)), text);
         }

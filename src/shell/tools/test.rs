@@ -1,34 +1,36 @@
-//! `test` and `[`.
+//! Emulates the shell's `test` and `[`.
 //!
-//! With up to four words their number says what they mean, as POSIX has it; with more only what can be read in one way.
+//! With up to four arguments, the number of arguments decides their meaning, as POSIX specifies. With more, the result
+//! is known only if the expression is unambiguous.
 
 use crate::shell::dialect::Dialect;
 use crate::shell::text::Text;
 pub(crate) use crate::shell::tools::truth::Truth;
 
-/// What is known of files. A path is as the script writes it: it may be relative.
+/// The file checks that `test` needs. Each returns `None` if the answer is unknown. A path is passed as the script
+/// writes it, so it may be relative.
 pub(crate) trait FileTests {
-    /// `-e`
+    /// Evaluates `test -e`: the path exists.
     fn exists(&self, path: &str) -> Option<bool>;
-    /// `-f`
+    /// Evaluates `test -f`: the path is a regular file.
     fn is_file(&self, path: &str) -> Option<bool>;
-    /// `-d`
+    /// Evaluates `test -d`: the path is a folder.
     fn is_folder(&self, path: &str) -> Option<bool>;
-    /// `-s`: it is there and not empty.
+    /// Evaluates `test -s`: the file exists and is not empty.
     fn is_filled(&self, path: &str) -> Option<bool>;
-    /// `-r`
+    /// Evaluates `test -r`: the file is readable.
     fn is_readable(&self, path: &str) -> Option<bool>;
-    /// `-w`
+    /// Evaluates `test -w`: the file is writable.
     fn is_writable(&self, path: &str) -> Option<bool>;
-    /// `-x`
+    /// Evaluates `test -x`: the file is executable.
     fn is_executable(&self, path: &str) -> Option<bool>;
-    /// `-L` and `-h`
+    /// Evaluates `test -L` and `test -h`: the path is a symbolic link.
     fn is_link(&self, path: &str) -> Option<bool>;
 }
 
-/// What `test` or `[` comes to with these arguments; those of `[` end in `]`.
-pub(crate) fn evaluate_test(name: &str, arguments: &[Text], dialect: Dialect, files: &dyn FileTests) -> Truth {
-    let words = match (name, arguments) {
+/// Evaluates the command `test` or `[`. The arguments of `[` must end with `]`.
+pub(crate) fn evaluate_test(command_name: &str, arguments: &[Text], dialect: Dialect, files: &dyn FileTests) -> Truth {
+    let words = match (command_name, arguments) {
         ("[", [words @ .., last]) if last.known() == Some("]") => words,
         ("[", [.., last]) if last.may_be("]") => return Truth::Unknown,
         ("[", _) => return Truth::Error,
@@ -37,20 +39,20 @@ pub(crate) fn evaluate_test(name: &str, arguments: &[Text], dialect: Dialect, fi
     Test { dialect, files }.evaluate(words)
 }
 
-/// What an operator of two operands compares.
+/// A binary operator of `test`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Binary {
     Equal,
     Differs,
     Number(NumberOrder),
-    /// `-a` and `-o` between single words.
+    /// The operator `-a` between two single words. `Or` is the corresponding `-o`.
     And,
     Or,
-    /// Known as an operator, but not what it comes to.
+    /// A valid operator whose result is not modelled, such as `-nt`.
     Other,
 }
 
-/// `-eq`, `-ne`, `-lt`, `-le`, `-gt`, `-ge`
+/// An integer comparison of `test`: `-eq`, `-ne`, `-lt`, `-le`, `-gt` or `-ge`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NumberOrder {
     Equal,
@@ -74,24 +76,24 @@ impl NumberOrder {
         })
     }
 
-    pub(super) fn holds(self, one: i64, two: i64) -> bool {
+    pub(super) fn holds(self, left: i64, right: i64) -> bool {
         match self {
-            Self::Equal => one == two,
-            Self::Differs => one != two,
-            Self::Less => one < two,
-            Self::LessOrEqual => one <= two,
-            Self::Greater => one > two,
-            Self::GreaterOrEqual => one >= two,
+            Self::Equal => left == right,
+            Self::Differs => left != right,
+            Self::Less => left < right,
+            Self::LessOrEqual => left <= right,
+            Self::Greater => left > right,
+            Self::GreaterOrEqual => left >= right,
         }
     }
 }
 
-/// Whether a word may be an operator of one operand: `-f`.
+/// Returns true if `word` has the form of a unary operator, such as `-f`.
 fn may_be_unary(word: &str) -> bool {
     word.len() == 2 && word.starts_with('-')
 }
 
-/// Whether a text is certainly one of two things: empty or not.
+/// Evaluates `test -n`: true if `text` is certainly not empty, false if it is certainly empty, and otherwise unknown.
 pub(super) fn filled(text: &Text) -> Truth {
     if text.is_filled() {
         Truth::True
@@ -102,16 +104,16 @@ pub(super) fn filled(text: &Text) -> Truth {
     }
 }
 
-/// `one = two`
-pub(super) fn equal(one: &Text, two: &Text) -> Truth {
-    match (one.known(), two.known()) {
-        (Some(one), Some(two)) => (one == two).into(),
-        _ if one.certainly_differs_from(two) => Truth::False,
+/// Evaluates the string comparison `left = right`.
+pub(super) fn equal(left: &Text, right: &Text) -> Truth {
+    match (left.known(), right.known()) {
+        (Some(left), Some(right)) => (left == right).into(),
+        _ if left.certainly_differs_from(right) => Truth::False,
         _ => Truth::Unknown,
     }
 }
 
-/// What an operator of one operand comes to; nothing where it is none that all shells have.
+/// Evaluates a unary operator such as `-f`; `None` if the operator is not one of the supported, portable ones.
 pub(super) fn unary(operator: &str, operand: &Text, files: &dyn FileTests) -> Option<Truth> {
     let test = match operator {
         "-n" => return Some(filled(operand)),
@@ -144,7 +146,7 @@ impl Test<'_> {
             [] => Truth::False,
             [word] => filled(word),
             [operator, word] => self.two(operator, word),
-            [one, operator, two] => self.three(one, operator, two),
+            [left, operator, right] => self.three(left, operator, right),
             [first, rest @ ..] if words.len() == 4 && first.known() == Some("!") => match rest {
                 [_, operator, _] if matches!(self.binary_of(operator), Some(Binary::And | Binary::Or)) => {
                     Truth::Unknown
@@ -167,18 +169,18 @@ impl Test<'_> {
         }
     }
 
-    fn three(&self, one: &Text, operator: &Text, two: &Text) -> Truth {
+    fn three(&self, left: &Text, operator: &Text, right: &Text) -> Truth {
         if let Some(binary) = self.binary_of(operator) {
-            let is_joint = matches!(binary, Binary::And | Binary::Or);
-            if is_joint && !(is_operand(one) && is_operand(two)) {
+            let is_logical = matches!(binary, Binary::And | Binary::Or);
+            if is_logical && !(is_operand(left) && is_operand(right)) {
                 return Truth::Unknown;
             }
-            return compare(one, binary, two);
+            return compare(left, binary, right);
         }
-        match (one.known(), operator.known()) {
-            (Some("!"), Some(_)) => self.two(operator, two).not(),
-            (Some("("), Some(_)) if two.known() == Some(")") => filled(operator),
-            (Some(first), Some(second)) if !matches!(first, "(" | ")") && is_plain(second) && is_operand(two) => {
+        match (left.known(), operator.known()) {
+            (Some("!"), Some(_)) => self.two(operator, right).not(),
+            (Some("("), Some(_)) if right.known() == Some(")") => filled(operator),
+            (Some(first), Some(second)) if !matches!(first, "(" | ")") && is_plain(second) && is_operand(right) => {
                 Truth::Error
             }
             _ => Truth::Unknown,
@@ -198,15 +200,15 @@ impl Test<'_> {
         })
     }
 
-    /// Five words and more, joined by `-a` and `-o`.
+    /// Evaluates a longer expression, which consists of comparisons joined by `-a` and `-o`.
     fn many(&self, words: &[Text]) -> Truth {
         let mut rest = words;
         let mut any: Option<Truth> = None;
         let mut all: Option<Truth> = None;
         loop {
-            let Some((truth, behind)) = self.primary(rest) else { return Truth::Unknown };
+            let Some((truth, after)) = self.primary(rest) else { return Truth::Unknown };
             let joined = all.map_or(truth, |all| all.and(truth));
-            let Some((connector, behind)) = behind.split_first() else {
+            let Some((connector, after)) = after.split_first() else {
                 return any.map_or(joined, |any| any.or(joined));
             };
             match connector.known() {
@@ -217,44 +219,45 @@ impl Test<'_> {
                 }
                 _ => return Truth::Unknown,
             }
-            rest = behind;
+            rest = after;
         }
     }
 
-    /// A comparison, and the words behind it; none where it can be read in more than one way.
+    /// Evaluates the first comparison, and returns its result with the remaining words; `None` if it is ambiguous.
     fn primary<'w>(&self, words: &'w [Text]) -> Option<(Truth, &'w [Text])> {
         match words {
             [first, rest @ ..] if first.known() == Some("!") => {
-                let (truth, behind) = self.primary(rest)?;
-                Some((truth.not(), behind))
+                let (truth, after) = self.primary(rest)?;
+                Some((truth.not(), after))
             }
-            [one, operator, two, behind @ ..] if is_operand(one) => {
+            [left, operator, right, after @ ..] if is_operand(left) => {
                 let binary = self.binary_of(operator)?;
-                let is_joint = matches!(binary, Binary::And | Binary::Or);
-                let truth = compare(one, binary, two);
-                // Of the whole nothing is certain where a number is or may be none.
+                let is_logical = matches!(binary, Binary::And | Binary::Or);
+                let truth = compare(left, binary, right);
+                // If an operand of an integer comparison may not be a number, the result of the whole expression is
+                // unknown.
                 let is_sound = !matches!((binary, truth), (Binary::Number(_), Truth::Error | Truth::Unknown));
-                (!is_joint && is_operand(two) && is_sound).then_some((truth, behind))
+                (!is_logical && is_operand(right) && is_sound).then_some((truth, after))
             }
-            [operator, operand, behind @ ..] if is_operand(operand) => {
-                Some((unary(operator.known()?, operand, self.files)?, behind))
+            [operator, operand, after @ ..] if is_operand(operand) => {
+                Some((unary(operator.known()?, operand, self.files)?, after))
             }
             _ => None,
         }
     }
 }
 
-/// What an operator of two operands comes to.
-fn compare(one: &Text, binary: Binary, two: &Text) -> Truth {
+/// Evaluates a binary operator of `test`.
+fn compare(left: &Text, binary: Binary, right: &Text) -> Truth {
     match binary {
-        Binary::Equal => equal(one, two),
-        Binary::Differs => equal(one, two).not(),
-        Binary::And => filled(one).and(filled(two)),
-        Binary::Or => filled(one).or(filled(two)),
+        Binary::Equal => equal(left, right),
+        Binary::Differs => equal(left, right).not(),
+        Binary::And => filled(left).and(filled(right)),
+        Binary::Or => filled(left).or(filled(right)),
         Binary::Other => Truth::Unknown,
-        Binary::Number(order) => match (parse_integer(one), parse_integer(two)) {
+        Binary::Number(order) => match (parse_integer(left), parse_integer(right)) {
             (Integer::Bad, _) | (_, Integer::Bad) => Truth::Error,
-            (Integer::Is(one), Integer::Is(two)) => order.holds(one, two).into(),
+            (Integer::Is(left), Integer::Is(right)) => order.holds(left, right).into(),
             _ => Truth::Unknown,
         },
     }
@@ -266,14 +269,15 @@ fn is_operand(word: &Text) -> bool {
         Some(known) => is_plain(known),
         None => {
             !word.may_begin_with('-')
-                && !["!", "(", ")", "=", "==", "!=", "=~", "<", ">"].iter().any(|own| word.may_be(own))
+                && !["!", "(", ")", "=", "==", "!=", "=~", "<", ">"].iter().any(|operator| word.may_be(operator))
         }
     }
 }
 
 fn is_plain(word: &str) -> bool {
     let is_operator = matches!(word, "!" | "(" | ")" | "=" | "==" | "!=" | "<" | ">" | "=~");
-    let is_option = word.strip_prefix('-').is_some_and(|rest| rest.starts_with(|it: char| it.is_ascii_alphabetic()));
+    let is_option =
+        word.strip_prefix('-').is_some_and(|rest| rest.starts_with(|character: char| character.is_ascii_alphabetic()));
     !is_operator && !is_option
 }
 
@@ -285,14 +289,15 @@ enum Integer {
 
 fn parse_integer(text: &Text) -> Integer {
     let Some(known) = text.known() else {
-        let is_bad = text.pieces().len() > 1 && text.known_start().starts_with(|it: char| it.is_ascii_alphabetic());
+        let is_bad = text.pieces().len() > 1
+            && text.known_start().starts_with(|character: char| character.is_ascii_alphabetic());
         return if is_bad { Integer::Bad } else { Integer::Unknown };
     };
     let digits = known.strip_prefix(['-', '+']).unwrap_or(known);
     if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return known.parse().map_or(Integer::Unknown, Integer::Is);
     }
-    if known.contains(|letter: char| letter.is_whitespace() || !letter.is_ascii()) {
+    if known.contains(|character: char| character.is_whitespace() || !character.is_ascii()) {
         Integer::Unknown
     } else {
         Integer::Bad
@@ -305,7 +310,7 @@ pub(super) mod tests {
     use crate::needs::Needs;
     use crate::shell::text::{Shape, Unknown};
 
-    /// `/there` is a file with content, nothing else is.
+    /// A fake file system in which `/there` is the only file and is not empty. Every check of `/unknown` is unknown.
     pub(in crate::shell::tools) struct Files;
 
     impl FileTests for Files {
@@ -336,7 +341,7 @@ pub(super) mod tests {
     }
 
     #[track_caller]
-    fn tests(words: &[&str], expected: Truth) {
+    fn assert_evaluates(words: &[&str], expected: Truth) {
         let words: Vec<Text> = words
             .iter()
             .map(|word| match *word {
@@ -349,24 +354,24 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn goes_by_the_number_of_words() {
-        tests(&[], Truth::False);
-        tests(&["-f"], Truth::True);
-        tests(&["!", ""], Truth::True);
-        tests(&["-f", "/there"], Truth::True);
-        tests(&["!", "-f", "/there"], Truth::False);
-        tests(&["!", "=", "!"], Truth::True);
-        tests(&["(", "", ")"], Truth::False);
-        tests(&["!", "a", "=", "b"], Truth::True);
-        tests(&["a", "b"], Truth::Error);
-        tests(&["a", "b", "c"], Truth::Error);
-        tests(&["a", "=", "a", "-a", "b", "=", "c"], Truth::False);
-        tests(&["a", "=", "a", "-o", "b", "=", "c", "-a", "-z", "x"], Truth::True);
-        tests(&["-z", "", "-a", "!", "-e", "/there"], Truth::False);
+    fn interprets_arguments_by_their_number() {
+        assert_evaluates(&[], Truth::False);
+        assert_evaluates(&["-f"], Truth::True);
+        assert_evaluates(&["!", ""], Truth::True);
+        assert_evaluates(&["-f", "/there"], Truth::True);
+        assert_evaluates(&["!", "-f", "/there"], Truth::False);
+        assert_evaluates(&["!", "=", "!"], Truth::True);
+        assert_evaluates(&["(", "", ")"], Truth::False);
+        assert_evaluates(&["!", "a", "=", "b"], Truth::True);
+        assert_evaluates(&["a", "b"], Truth::Error);
+        assert_evaluates(&["a", "b", "c"], Truth::Error);
+        assert_evaluates(&["a", "=", "a", "-a", "b", "=", "c"], Truth::False);
+        assert_evaluates(&["a", "=", "a", "-o", "b", "=", "c", "-a", "-z", "x"], Truth::True);
+        assert_evaluates(&["-z", "", "-a", "!", "-e", "/there"], Truth::False);
     }
 
     #[test]
-    fn needs_the_bracket() {
+    fn requires_the_closing_bracket() {
         let test = |words: &[Text]| evaluate_test("[", words, Dialect::Posix, &Files);
         assert_eq!(test(&["a".into(), "]".into()]), Truth::True);
         assert_eq!(test(&["a".into()]), Truth::Error);
@@ -375,23 +380,23 @@ pub(super) mod tests {
 
     #[test]
     fn compares_numbers() {
-        tests(&["5", "-gt", "3"], Truth::True);
-        tests(&["-5", "-lt", "+3"], Truth::True);
-        tests(&["", "-eq", "0"], Truth::Error);
-        tests(&["<Word>", "-eq", "0"], Truth::Unknown);
+        assert_evaluates(&["5", "-gt", "3"], Truth::True);
+        assert_evaluates(&["-5", "-lt", "+3"], Truth::True);
+        assert_evaluates(&["", "-eq", "0"], Truth::Error);
+        assert_evaluates(&["<Word>", "-eq", "0"], Truth::Unknown);
     }
 
     #[test]
-    fn is_certain_of_what_hangs_on_nothing_unknown() {
-        tests(&["-n", "<Word>"], Truth::True);
-        tests(&["-z", "<Word>"], Truth::False);
-        tests(&["-z", "<Line>"], Truth::Unknown);
-        tests(&["<Word>", "=", "a b"], Truth::False);
-        tests(&["<Word>", "!=", ""], Truth::True);
-        tests(&["<Word>", "=", "a"], Truth::Unknown);
-        tests(&["<Word>", "=", "", "-o", "a", "=", "a"], Truth::True);
-        tests(&["<Line>", "=", "", "-o", "a", "=", "a"], Truth::Unknown);
-        tests(&["-f", "/unknown"], Truth::Unknown);
-        tests(&["-f", "<Line>"], Truth::Unknown);
+    fn gives_a_known_result_if_unknown_text_cannot_change_it() {
+        assert_evaluates(&["-n", "<Word>"], Truth::True);
+        assert_evaluates(&["-z", "<Word>"], Truth::False);
+        assert_evaluates(&["-z", "<Line>"], Truth::Unknown);
+        assert_evaluates(&["<Word>", "=", "a b"], Truth::False);
+        assert_evaluates(&["<Word>", "!=", ""], Truth::True);
+        assert_evaluates(&["<Word>", "=", "a"], Truth::Unknown);
+        assert_evaluates(&["<Word>", "=", "", "-o", "a", "=", "a"], Truth::True);
+        assert_evaluates(&["<Line>", "=", "", "-o", "a", "=", "a"], Truth::Unknown);
+        assert_evaluates(&["-f", "/unknown"], Truth::Unknown);
+        assert_evaluates(&["-f", "<Line>"], Truth::Unknown);
     }
 }

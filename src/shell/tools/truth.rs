@@ -1,31 +1,31 @@
-//! What a condition comes to.
+//! The result of a shell condition, and the logical operators on such results.
 
-/// What a condition comes to.
+/// The result of a shell condition such as `test` or `[[`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Truth {
-    /// Status 0.
+    /// The condition is true, and the exit status is 0.
     True,
-    /// Status 1; that of `[[` may be another but 0.
+    /// The condition is false, and the exit status is 1. For `[[`, the status may be any value except 0.
     False,
-    /// A mistake in it: status 2, which `if` takes for false.
+    /// The condition is malformed, and the exit status is 2, which `if` treats as false.
     Error,
     Unknown,
 }
 
 impl From<bool> for Truth {
-    fn from(holds: bool) -> Self {
-        if holds { Self::True } else { Self::False }
+    fn from(is_true: bool) -> Self {
+        if is_true { Self::True } else { Self::False }
     }
 }
 
 impl From<Option<bool>> for Truth {
-    fn from(holds: Option<bool>) -> Self {
-        holds.map_or(Self::Unknown, Self::from)
+    fn from(is_true: Option<bool>) -> Self {
+        is_true.map_or(Self::Unknown, Self::from)
     }
 }
 
 impl Truth {
-    /// Whether the status is 0; nothing where that is unknown.
+    /// Returns `Some(true)` if the exit status is 0; `None` if the status is unknown.
     pub(crate) fn status(self) -> Option<bool> {
         match self {
             Self::True => Some(true),
@@ -34,7 +34,7 @@ impl Truth {
         }
     }
 
-    /// `! self`
+    /// Negates the result, like `!` in `test`. An error or an unknown result stays unchanged.
     pub(crate) fn not(self) -> Self {
         match self {
             Self::True => Self::False,
@@ -43,10 +43,10 @@ impl Truth {
         }
     }
 
-    /// `self -a other`, where both are evaluated.
+    /// Combines two results like `-a` in `test`, which evaluates both sides.
     pub(crate) fn and(self, other: Self) -> Self {
         match (self, other) {
-            // Shells differ on how far they read once the result is certain.
+            // Shells differ in how much of the expression they evaluate once the result is certain.
             (Self::Error, _) | (_, Self::Error) => Self::Unknown,
             (Self::False, _) | (_, Self::False) => Self::False,
             (Self::True, Self::True) => Self::True,
@@ -54,7 +54,7 @@ impl Truth {
         }
     }
 
-    /// `self -o other`, where both are evaluated.
+    /// Combines two results like `-o` in `test`, which evaluates both sides.
     pub(crate) fn or(self, other: Self) -> Self {
         self.not().and(other.not()).not()
     }

@@ -1,7 +1,7 @@
-//! Patterns of the shell: `*`, `?` and `[…]`.
+//! Glob patterns of the shell: `*`, `?` and `[…]`.
 //!
-//! A pattern whose meaning is not the same in every shell matches nothing for certain: a backslash out of an expansion,
-//! `[^…]` of dash, `?(…)` of bash, a bracket that is not closed.
+//! If shells disagree about the meaning of a pattern, the result of every match is unknown. This applies to a backslash
+//! that comes from an expansion, `[^…]` in dash, `?(…)` in bash, and an unclosed bracket.
 
 mod class;
 mod items;
@@ -17,34 +17,34 @@ use class::Letter;
 use items::Item;
 pub(crate) use items::Pattern;
 
-/// A part of a word after its expansions, before its fields are split and its quotes removed.
+/// A part of a shell word after expansion, but before field splitting and quote removal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Fragment {
     pub(crate) text: Text,
-    /// Whether it was in quotes or behind a backslash.
+    /// True if the fragment was quoted or escaped with a backslash.
     pub(crate) is_quoted: bool,
-    /// Whether it came out of a parameter, a command substitution or arithmetic.
+    /// True if the fragment is the result of a parameter expansion, a command substitution or an arithmetic expansion.
     pub(crate) is_expanded: bool,
 }
 
 impl Fragment {
-    /// Characters of the script without quotes.
+    /// Creates a fragment for unquoted literal text of the script.
     pub(crate) fn bare(text: impl Into<Text>) -> Self {
         Self { text: text.into(), is_quoted: false, is_expanded: false }
     }
 
-    /// What was in quotes, an expansion or not.
+    /// Creates a fragment for quoted text, which may be a literal or the result of an expansion.
     pub(crate) fn quoted(text: impl Into<Text>) -> Self {
         Self { text: text.into(), is_quoted: true, is_expanded: false }
     }
 
-    /// An expansion without quotes.
+    /// Creates a fragment for the result of an unquoted expansion.
     pub(crate) fn expanded(text: impl Into<Text>) -> Self {
         Self { text: text.into(), is_quoted: false, is_expanded: true }
     }
 }
 
-/// The text of a word: its fragments one behind the other.
+/// Concatenates the fragments of a shell word into one text.
 pub(crate) fn join_fragments(fragments: &[Fragment]) -> Text {
     let mut text = Text::default();
     for fragment in fragments {
@@ -54,29 +54,30 @@ pub(crate) fn join_fragments(fragments: &[Fragment]) -> Text {
 }
 
 impl Pattern {
-    /// The pattern that a word is.
+    /// Parses the fragments of a shell word as a glob pattern. A pattern that can't be parsed becomes an unknown
+    /// pattern.
     pub(crate) fn new(fragments: &[Fragment], dialect: Dialect) -> Self {
         let items = letters_of(fragments).and_then(|letters| read_items(&letters, dialect));
         Self { items: items.unwrap_or_else(|| vec![Item::Unseen(Shape::Any)]) }
     }
 
-    /// The characters that it matches, where it holds nothing but characters that stand for themselves.
+    /// Returns the pattern as a plain string; `None` if the pattern has a wildcard or an unknown part.
     pub(crate) fn literal(&self) -> Option<String> {
         let mut literal = String::new();
         for item in &self.items {
-            let Item::Char(letter) = item else { return None };
-            literal.push(*letter);
+            let Item::Char(character) = item else { return None };
+            literal.push(*character);
         }
         Some(literal)
     }
 
-    /// Whether all of it can be seen and read.
+    /// Returns true if the pattern was parsed and has no unknown part.
     pub(crate) fn is_known(&self) -> bool {
         !self.items.iter().any(|item| matches!(item, Item::Unseen(_)))
     }
 }
 
-/// The characters of a pattern; none where an unknown piece may change its neighbours.
+/// Lists the characters of a pattern; `None` if unknown, unquoted text could change the meaning of adjacent characters.
 fn letters_of(fragments: &[Fragment]) -> Option<Vec<Letter>> {
     let mut letters = Vec::new();
     for fragment in fragments {
@@ -107,8 +108,8 @@ fn read_items(mut letters: &[Letter], dialect: Dialect) -> Option<Vec<Item>> {
             Letter::Bare('?') => Item::One,
             Letter::Bare('*') => Item::Many,
             Letter::Bare('[') => {
-                let (class, behind) = class::read(rest, dialect)?;
-                letters = behind;
+                let (class, after_class) = class::read(rest, dialect)?;
+                letters = after_class;
                 Item::Class(class)
             }
             Letter::Bare(letter) | Letter::Quoted(letter) => Item::Char(*letter),

@@ -1,4 +1,4 @@
-//! `${x#p}`, `${x##p}`, `${x%p}`, `${x%%p}` and `${x/p/with}`.
+//! The parameter expansions that remove or replace a match: `${x#p}`, `${x##p}`, `${x%p}`, `${x%%p}` and `${x/p/with}`.
 
 use super::items::{Item, Pattern};
 use super::matching::{Certainty, States};
@@ -8,28 +8,29 @@ use crate::shell::text::{Piece, Shape, Text};
 use crate::shell::tools::symbols::{Symbol, symbols_of, text_of};
 use crate::shell::tools::unseen::{MAX_OUTPUT, bounded, needs_of, shape_of_part, unseen};
 
-/// Items times characters that replacing all matches may cost.
+/// The limit on the work of replacing all matches, counted as pattern items times characters read.
 const MAX_STEPS: usize = 1 << 17;
 
-/// At which end of a text a match is taken off.
+/// The end of a text from which a match is removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
-    /// `#`
+    /// The prefix is removed, as in `${x#p}`.
     Start,
-    /// `%`
+    /// The suffix is removed, as in `${x%p}`.
     Finish,
 }
 
-/// Which match is taken off.
+/// The choice between removing the shortest match and removing the longest match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Length {
-    /// `#` and `%`
+    /// The shortest match is removed, as in `${x#p}` and `${x%p}`.
     Shortest,
-    /// `##` and `%%`
+    /// The longest match is removed, as in `${x##p}` and `${x%%p}`.
     Longest,
 }
 
-/// How many symbols a match takes off.
+/// The result of matching a pattern against the start of a text: the length of the match in symbols, no match, or
+/// unknown.
 enum Cut {
     At(usize),
     Nowhere,
@@ -37,7 +38,7 @@ enum Cut {
 }
 
 impl Pattern {
-    /// What stays of a text when what this pattern matches at one end of it is taken off.
+    /// Returns `text` without the prefix or suffix that this pattern matches.
     pub(crate) fn remove(&self, text: &Text, end: End, length: Length) -> Text {
         let mut symbols = symbols_of(text);
         let mut items = self.items.clone();
@@ -56,29 +57,33 @@ impl Pattern {
         }
     }
 
-    /// The text with what this pattern matches replaced, as `${x/p/with}` of bash does; `with` is what the word comes to.
-    pub(crate) fn replace(&self, text: &Text, place: ReplacePlace, with: &Text) -> Text {
-        let needs = needs_of([text, with], &Needs::answer("what a pattern matches"));
+    /// Returns `text` with the matches of this pattern replaced, like `${x/p/with}` in bash. `replacement` is already
+    /// expanded.
+    pub(crate) fn replace(&self, text: &Text, place: ReplacePlace, replacement: &Text) -> Text {
+        let needs = needs_of([text, replacement], &Needs::answer("what a pattern matches"));
         let replaced = match (text.known(), self.literal()) {
-            // Since bash 5.2 an `&` there is what was matched.
-            _ if with.may_hold('&') || with.may_hold('\\') => None,
+            // Since bash 5.2, an `&` in the replacement stands for the matched text.
+            _ if replacement.may_hold('&') || replacement.may_hold('\\') => None,
             (_, Some(literal)) if literal.is_empty() => None,
-            // Each known piece is bounded by itself, and there may be hundreds.
-            (None, _) if place == ReplacePlace::All && text.size().saturating_mul(with.size()) > MAX_OUTPUT => None,
-            (Some(_), Some(literal)) => Some(replace_in_pieces(&literal, text, place, with)),
-            (Some(known), _) => self.replace_in(known, place, with),
+            // Bound the total size of the result: the text may have hundreds of known pieces.
+            (None, _) if place == ReplacePlace::All && text.size().saturating_mul(replacement.size()) > MAX_OUTPUT => {
+                None
+            }
+            (Some(_), Some(literal)) => Some(replace_in_pieces(&literal, text, place, replacement)),
+            (Some(known), _) => self.replace_in(known, place, replacement),
             (_, Some(literal)) if self.is_apart_from(text, place) => {
-                Some(replace_in_pieces(&literal, text, place, with))
+                Some(replace_in_pieces(&literal, text, place, replacement))
             }
             _ => None,
         };
-        let inserted = if with.shape().may_break() { Shape::Any } else { shape_of_part(with) };
+        let inserted = if replacement.shape().may_break() { Shape::Any } else { shape_of_part(replacement) };
         let shape = shape_of_part(text).max(inserted);
         replaced.map_or_else(|| unseen(shape, &needs), |replaced| bounded(replaced, &needs))
     }
 
-    /// Whether it is literal and matches within known pieces only: no unknown piece can hold a character of it, and none
-    /// that may be empty is where it would join or begin a match.
+    /// Returns true if the pattern is a literal that can only match inside the known pieces of `text`. No unknown piece
+    /// may contain a character of the pattern, and no possibly empty unknown piece may lie inside or at the start of a
+    /// match.
     fn is_apart_from(&self, text: &Text, place: ReplacePlace) -> bool {
         text.pieces().iter().all(|piece| match piece {
             Piece::Unknown(unknown) => self.is_apart_from_shape(unknown.shape, place),
@@ -87,43 +92,45 @@ impl Pattern {
     }
 
     fn is_apart_from_shape(&self, shape: Shape, place: ReplacePlace) -> bool {
-        let is_outside = self.items.iter().all(|item| matches!(item, Item::Char(own) if !shape.may_hold(*own)));
+        let is_outside =
+            self.items.iter().all(|item| matches!(item, Item::Char(character) if !shape.may_hold(*character)));
         let is_allowed_there = matches!(place, ReplacePlace::First | ReplacePlace::All) && self.items.len() == 1;
         is_outside && (shape == Shape::Word || is_allowed_there)
     }
 
-    fn replace_in(&self, known: &str, place: ReplacePlace, with: &Text) -> Option<Text> {
-        let symbols = symbols_of(&known.into());
+    fn replace_in(&self, text: &str, place: ReplacePlace, replacement: &Text) -> Option<Text> {
+        let symbols = symbols_of(&text.into());
         if !self.is_known() || !self.can_read(&symbols) {
             return None;
         }
         match place {
             ReplacePlace::Start | ReplacePlace::End => {
                 let end = if place == ReplacePlace::Start { End::Start } else { End::Finish };
-                let rest = self.remove(&known.into(), end, Length::Longest);
-                if rest.known()?.len() == known.len() {
-                    // An empty match is one too; shells differ on it.
-                    return (self.matches(&Text::default()) == Some(false)).then(|| known.into());
+                let unmatched = self.remove(&text.into(), end, Length::Longest);
+                if unmatched.known()?.len() == text.len() {
+                    // The pattern may have matched the empty string, and shells disagree about the result in that case.
+                    return (self.matches(&Text::default()) == Some(false)).then(|| text.into());
                 }
-                let (first, second) = if place == ReplacePlace::Start { (with, &rest) } else { (&rest, with) };
+                let (first, second) =
+                    if place == ReplacePlace::Start { (replacement, &unmatched) } else { (&unmatched, replacement) };
                 let mut replaced = first.clone();
                 replaced.push(second);
                 Some(replaced)
             }
-            ReplacePlace::First | ReplacePlace::All => self.replace_inside(&symbols, place, with),
+            ReplacePlace::First | ReplacePlace::All => self.replace_inside(&symbols, place, replacement),
         }
     }
 
-    fn replace_inside(&self, symbols: &[Symbol], place: ReplacePlace, with: &Text) -> Option<Text> {
+    fn replace_inside(&self, symbols: &[Symbol], place: ReplacePlace, replacement: &Text) -> Option<Text> {
         if self.matches(&Text::default()) != Some(false) {
             return None;
         }
         let (mut steps, mut size) = (0, 0);
         let mut replaced = Text::default();
         let mut rest = symbols;
-        while let Some((first, behind)) = rest.split_first() {
-            let (cut, read) = cut_counted(&self.items, rest, Length::Longest);
-            steps += (read + 1) * self.items.len();
+        while let Some((first, after)) = rest.split_first() {
+            let (cut, symbols_read) = cut_counted(&self.items, rest, Length::Longest);
+            steps += (symbols_read + 1) * self.items.len();
             if steps > MAX_STEPS {
                 return None;
             }
@@ -131,14 +138,14 @@ impl Pattern {
                 Cut::Unknown => return None,
                 Cut::Nowhere => {
                     replaced.push(&text_of([first]));
-                    rest = behind;
+                    rest = after;
                 }
                 Cut::At(count) => {
-                    size += with.size();
+                    size += replacement.size();
                     if size > MAX_OUTPUT {
                         return None;
                     }
-                    replaced.push(with);
+                    replaced.push(replacement);
                     rest = rest.get(count..)?;
                     if place == ReplacePlace::First {
                         break;
@@ -151,8 +158,9 @@ impl Pattern {
     }
 }
 
-/// Replaces characters that no unknown piece can hold.
-fn replace_in_pieces(literal: &str, text: &Text, place: ReplacePlace, with: &Text) -> Text {
+/// Replaces `literal` in the known pieces of `text`. The caller ensures that no unknown piece can contain its
+/// characters.
+fn replace_in_pieces(literal: &str, text: &Text, place: ReplacePlace, replacement: &Text) -> Text {
     let mut replaced = Text::default();
     let mut is_done = false;
     for (index, piece) in text.pieces().iter().enumerate() {
@@ -161,7 +169,7 @@ fn replace_in_pieces(literal: &str, text: &Text, place: ReplacePlace, with: &Tex
             continue;
         };
         let mut rest = known.as_str();
-        while let Some((before, behind)) = split_at_match(rest, literal, place) {
+        while let Some((before, after)) = split_at_match(rest, literal, place) {
             let is_outermost = match place {
                 ReplacePlace::Start => index == 0,
                 ReplacePlace::End => index + 1 == text.pieces().len(),
@@ -172,8 +180,8 @@ fn replace_in_pieces(literal: &str, text: &Text, place: ReplacePlace, with: &Tex
             }
             is_done = place != ReplacePlace::All;
             replaced.push_str(before);
-            replaced.push(with);
-            rest = behind;
+            replaced.push(replacement);
+            rest = after;
         }
         replaced.push_str(rest);
     }
@@ -188,35 +196,35 @@ fn split_at_match<'t>(text: &'t str, literal: &str, place: ReplacePlace) -> Opti
     }
 }
 
-/// How much of the start of these symbols a pattern matches.
+/// Matches a pattern against the start of `symbols`, and returns the length of the match.
 fn find_cut(items: &[Item], symbols: &[Symbol], length: Length) -> Cut {
     cut_counted(items, symbols, length).0
 }
 
-/// As [`find_cut`], with the number of symbols that were read.
+/// Matches a pattern against the start of `symbols`. Returns the length of the match and the number of symbols read.
 fn cut_counted(items: &[Item], symbols: &[Symbol], length: Length) -> (Cut, usize) {
     let mut must = States::new(items, Certainty::Must);
     let mut may = States::new(items, Certainty::May);
-    let mut found = if may.is_accepted() { decide_cut(&must, 0) } else { Cut::Nowhere };
+    let mut prefix_match = if may.is_accepted() { decide_cut(&must, 0) } else { Cut::Nowhere };
     for (index, symbol) in symbols.iter().enumerate() {
-        if may.is_over() || (length == Length::Shortest && !matches!(found, Cut::Nowhere)) {
-            return (found, index);
+        if may.is_over() || (length == Length::Shortest && !matches!(prefix_match, Cut::Nowhere)) {
+            return (prefix_match, index);
         }
         must.step(symbol);
         may.step(symbol);
         if !may.is_accepted() {
             continue;
         }
-        // A match may end inside of what can't be seen, before its end.
+        // The shortest match may end in the middle of the unknown text, so its length is unknown.
         let is_inside = length == Length::Shortest && matches!(symbol, Symbol::Run(_));
-        found = if is_inside { Cut::Unknown } else { decide_cut(&must, index + 1) };
+        prefix_match = if is_inside { Cut::Unknown } else { decide_cut(&must, index + 1) };
     }
-    (found, symbols.len())
+    (prefix_match, symbols.len())
 }
 
-/// Where a match that may end here is taken to end.
-fn decide_cut(must: &States, count: usize) -> Cut {
-    if must.is_accepted() { Cut::At(count) } else { Cut::Unknown }
+/// Returns a match of length `symbol_count` if the pattern certainly matches here, and otherwise an unknown result.
+fn decide_cut(certain_states: &States, symbol_count: usize) -> Cut {
+    if certain_states.is_accepted() { Cut::At(symbol_count) } else { Cut::Unknown }
 }
 
 #[cfg(test)]
@@ -231,25 +239,25 @@ mod tests {
     }
 
     #[track_caller]
-    fn removes(text: &str, operation: &str, expected: &str) {
-        let sign = operation.chars().next().unwrap();
-        let own = operation.trim_start_matches(sign);
-        let length = if operation.len() - own.len() == 2 { Length::Longest } else { Length::Shortest };
-        let end = if sign == '#' { End::Start } else { End::Finish };
-        assert_eq!(pattern(own).remove(&text.into(), end, length), expected.into(), "{text} {operation}");
+    fn assert_removes(text: &str, operation: &str, expected: &str) {
+        let operator = operation.chars().next().unwrap();
+        let glob = operation.trim_start_matches(operator);
+        let length = if operation.len() - glob.len() == 2 { Length::Longest } else { Length::Shortest };
+        let end = if operator == '#' { End::Start } else { End::Finish };
+        assert_eq!(pattern(glob).remove(&text.into(), end, length), expected.into(), "{text} {operation}");
     }
 
     #[test]
-    fn removes_at_both_ends() {
-        removes("/etc/redis/redis.conf", "##*/", "redis.conf");
-        removes("/etc/redis/redis.conf", "#*/", "etc/redis/redis.conf");
-        removes("/etc/redis/redis.conf", "%/*", "/etc/redis");
-        removes("/etc/redis/redis.conf", "%%/*", "");
-        removes("redis-node-0", "##*-", "0");
-        removes("redis-node-0", "%-*", "redis-node");
-        removes("100mb", "%[a-z]", "100m");
-        removes("100mb", "%%[!0-9]*", "100");
-        removes("100mb", "%x", "100mb");
+    fn removes_prefixes_and_suffixes() {
+        assert_removes("/etc/redis/redis.conf", "##*/", "redis.conf");
+        assert_removes("/etc/redis/redis.conf", "#*/", "etc/redis/redis.conf");
+        assert_removes("/etc/redis/redis.conf", "%/*", "/etc/redis");
+        assert_removes("/etc/redis/redis.conf", "%%/*", "");
+        assert_removes("redis-node-0", "##*-", "0");
+        assert_removes("redis-node-0", "%-*", "redis-node");
+        assert_removes("100mb", "%[a-z]", "100m");
+        assert_removes("100mb", "%%[!0-9]*", "100");
+        assert_removes("100mb", "%x", "100mb");
     }
 
     #[test]
@@ -267,7 +275,7 @@ mod tests {
 
     #[test]
     fn replaces_matches() {
-        let replace = |text: &str, own: &str, place| pattern(own).replace(&text.into(), place, &"+".into());
+        let replace = |text: &str, glob: &str, place| pattern(glob).replace(&text.into(), place, &"+".into());
         assert_eq!(replace("a b c", " ", ReplacePlace::All), "a+b+c".into());
         assert_eq!(replace("a b c", " ", ReplacePlace::First), "a+b c".into());
         assert_eq!(replace("a b c", "[bc]", ReplacePlace::All), "a + +".into());

@@ -1,9 +1,11 @@
 //! Regular expressions of `sed`, `grep`, `expr`, `awk` and `[[ =~ ]]`.
 //!
-//! Matches are searched with the `regex` crate. POSIX takes the longest of the leftmost matches and the crate the one
-//! that it tries first: those are the same where single characters only are repeated ([`Node::is_simple`]); else the end
-//! of a match is computed ([`reach`]), and a group counts only where it can't be anywhere else.
-//! Outside ASCII a match counts only if it is the same by bytes (the C locale) and by characters.
+//! The `regex` crate does the searching. POSIX chooses the longest of the leftmost matches, but the crate chooses the
+//! first that it tries. The two agree if only single characters are repeated ([`RegexNode::is_greedy_match_longest`]).
+//! For other expressions, [`reach`] computes the end of the match, and a capture group is known only if it has one
+//! possible position.
+//! For non-ASCII text, a match is known only if matching by bytes (the C locale) and by characters give the same
+//! result.
 
 mod node;
 mod parse;
@@ -17,18 +19,18 @@ use node::Node;
 pub(crate) use node::Span;
 use reach::{Direction, Reach, Runs};
 
-/// The biggest automaton that is built, in bytes.
+/// The size limit of a compiled regular expression, in bytes.
 const SIZE_LIMIT: usize = 1 << 16;
 
-/// How a regular expression is written.
+/// The POSIX syntax of a regular expression: basic or extended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Syntax {
-    /// `\(`, `\{`, with `\+`, `\?` and `\|` as in GNU and musl.
+    /// Basic syntax, with `\(` and `\{`, and with the extensions `\+`, `\?` and `\|` of GNU and musl.
     Basic,
     Extended,
 }
 
-/// A regular expression that all tools read alike.
+/// A compiled regular expression that means the same in every implementation of `sed`, `grep` and similar tools.
 #[derive(Debug, Clone)]
 pub(crate) struct Regex {
     node: Node,
@@ -36,21 +38,22 @@ pub(crate) struct Regex {
     is_simple: bool,
     hangs_on_locale: bool,
     by_bytes: regex::bytes::Regex,
-    /// Whether it may match something else by characters than by bytes.
+    /// True if the expression has a `.` or a negated set, which may match differently by characters than by bytes.
     has_wildcard: bool,
-    /// The same by characters, made when a text is not ASCII.
+    /// The expression compiled to match whole characters. It is built lazily, for the first non-ASCII text.
     by_characters: OnceLock<Option<regex::bytes::Regex>>,
 }
 
-/// A match.
+/// The byte ranges of a match and of its capture groups.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Match {
     pub(crate) span: Span,
-    /// By their number less one; nothing where it is not certain what a group matched. One that took no part is empty.
+    /// The range of each capture group, starting with group 1; `None` if the range is uncertain. A group that did not
+    /// participate in the match has an empty range.
     pub(crate) groups: Vec<Option<Span>>,
 }
 
-/// What a search finds.
+/// The result of searching a text for a regular expression.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Found {
     At(Match),
@@ -59,27 +62,28 @@ pub(crate) enum Found {
 }
 
 impl Regex {
-    /// Reads an expression; none where the tools may read it differently.
+    /// Compiles an expression; `None` if it is unsupported, or if implementations may interpret it differently.
     pub(crate) fn new(expression: &str, syntax: Syntax) -> Option<Self> {
         Self::build(expression, syntax, false)
     }
 
-    /// As [`Self::new`], for any case of ASCII letters.
+    /// Compiles an expression like [`Self::new`], but ignores the case of ASCII letters.
     pub(crate) fn ignoring_case(expression: &str, syntax: Syntax) -> Option<Self> {
         Self::build(expression, syntax, true)
     }
 
-    /// Bytes that searching from here to the end of a match costs: where its end has to be computed, the whole text.
-    pub(crate) fn cost(&self, text: &str, from: usize, found: &Match) -> usize {
-        if self.is_simple { found.span.1.saturating_sub(from) + 1 } else { text.len() + 1 }
+    /// Returns the cost of the search that found `matched`, in bytes scanned. If the longest match had to be computed
+    /// separately, the cost is the length of the whole text.
+    pub(crate) fn cost(&self, text: &str, start_offset: usize, matched: &Match) -> usize {
+        if self.is_simple { matched.span.1.saturating_sub(start_offset) + 1 } else { text.len() + 1 }
     }
 
-    /// Whether some part of it matches at the start of a text only.
+    /// Returns true if the expression contains the anchor `^`.
     pub(crate) fn holds_start(&self) -> bool {
         self.node.holds_start()
     }
 
-    /// How many groups it has.
+    /// Returns the number of capture groups.
     pub(crate) fn groups(&self) -> usize {
         self.groups
     }
@@ -96,7 +100,8 @@ impl Regex {
         Some(Self { node, groups, is_simple, hangs_on_locale, by_bytes, has_wildcard, by_characters })
     }
 
-    /// Whether it matches anywhere in a text; nothing where that hangs on what is unknown.
+    /// Returns `Some(true)` if the expression matches anywhere in `text`; `None` if that depends on unknown text or on
+    /// the locale.
     pub(crate) fn is_match(&self, text: &Text) -> Option<bool> {
         if let Some(known) = text.known() {
             if self.hangs_on_locale && !known.is_ascii() {
@@ -119,7 +124,8 @@ impl Regex {
         if self.reaches(&symbols, Runs::Anything)? { None } else { Some(false) }
     }
 
-    /// Whether it may match anywhere in a text of which a part may hold line breaks.
+    /// Returns true if the expression may match any line of `text`. Anchors are ignored, because unknown pieces of the
+    /// text may contain line breaks.
     pub(crate) fn may_match_within(&self, text: &Text) -> bool {
         let node = self.node.without_anchors();
         let symbols = symbols_of(text);
@@ -131,7 +137,7 @@ impl Regex {
             .is_none_or(|ends| ends.iter().any(|end| *end))
     }
 
-    /// How many characters of a text certainly precede all matches; `None` if that is unknown.
+    /// Returns the number of characters of `text` that certainly precede every match; 0 if that is unknown.
     pub(crate) fn untouched_start(&self, text: &Text) -> usize {
         let symbols = symbols_of(text);
         if self.may_differ_by_locale(&symbols) {
@@ -141,75 +147,79 @@ impl Regex {
         starts.and_then(|starts| starts.iter().position(|is_start| *is_start)).unwrap_or(0)
     }
 
-    /// The first match that begins at this byte or behind it.
-    pub(crate) fn find_at(&self, text: &str, from: usize) -> Found {
+    /// Finds the first match that begins at or after the byte `start_offset`.
+    pub(crate) fn find_at(&self, text: &str, start_offset: usize) -> Found {
         if self.hangs_on_locale && !text.is_ascii() {
             return Found::Unknown;
         }
-        let found = self.spans(&self.by_bytes, text, from);
+        let ranges = self.spans(&self.by_bytes, text, start_offset);
         if self.differs_by_characters(text) {
             let Some(regex) = self.by_characters() else { return Found::Unknown };
-            if self.spans(regex, text, from) != found {
+            if self.spans(regex, text, start_offset) != ranges {
                 return Found::Unknown;
             }
         }
-        let Some(found) = found else { return Found::Nowhere };
-        let Some(Some(span)) = found.first().copied() else { return Found::Unknown };
+        let Some(ranges) = ranges else { return Found::Nowhere };
+        let Some(Some(span)) = ranges.first().copied() else { return Found::Unknown };
         if self.is_simple {
-            let groups = found.iter().skip(1).map(|group| Some(group.unwrap_or((span.0, span.0)))).collect();
+            let groups = ranges.iter().skip(1).map(|group| Some(group.unwrap_or((span.0, span.0)))).collect();
             return Found::At(Match { span, groups });
         }
         self.longest(text, span.0).map_or(Found::Unknown, Found::At)
     }
 
-    /// The longest match that begins here.
-    fn longest(&self, text: &str, start: usize) -> Option<Match> {
+    /// Finds the longest match that begins at `start_offset`; `None` if the text is not ASCII or the search takes too
+    /// long.
+    fn longest(&self, text: &str, start_offset: usize) -> Option<Match> {
         if !text.is_ascii() {
             return None;
         }
         let symbols: Vec<Symbol> = text.chars().map(Symbol::Char).collect();
-        let ends = Reach::new(&symbols, Direction::Forward, Runs::Impassable).ends_of(&self.node, start)?;
+        let ends = Reach::new(&symbols, Direction::Forward, Runs::Impassable).ends_of(&self.node, start_offset)?;
         let end = ends.iter().rposition(|end| *end)?;
         let mut groups = vec![None; self.groups];
-        for (number, group) in reach::certain_groups(&self.node, &symbols, (start, end))? {
-            if let Some(place) = number.checked_sub(1).and_then(|index| groups.get_mut(index)) {
-                *place = Some(group);
+        for (number, group) in reach::certain_groups(&self.node, &symbols, (start_offset, end))? {
+            if let Some(slot) = number.checked_sub(1).and_then(|index| groups.get_mut(index)) {
+                *slot = Some(group);
             }
         }
-        Some(Match { span: (start, end), groups })
+        Some(Match { span: (start_offset, end), groups })
     }
 
-    /// Where the first match and its groups are; searching for a match alone is quicker.
-    fn spans(&self, regex: &regex::bytes::Regex, text: &str, from: usize) -> Option<Vec<Option<Span>>> {
+    /// Returns the byte ranges of the first match and its capture groups. An expression without groups uses a faster
+    /// search.
+    fn spans(&self, regex: &regex::bytes::Regex, text: &str, start_offset: usize) -> Option<Vec<Option<Span>>> {
         if self.groups == 0 {
-            return regex.find_at(text.as_bytes(), from).map(|found| vec![Some((found.start(), found.end()))]);
+            return regex
+                .find_at(text.as_bytes(), start_offset)
+                .map(|matched| vec![Some((matched.start(), matched.end()))]);
         }
-        regex.captures_at(text.as_bytes(), from).map(|found| spans_of(&found))
+        regex.captures_at(text.as_bytes(), start_offset).map(|captures| spans_of(&captures))
     }
 
-    /// Whether it may match something else in a text by characters than by bytes.
+    /// Returns true if matching `text` by characters may give a different result than matching it by bytes.
     fn differs_by_characters(&self, text: &str) -> bool {
         self.has_wildcard && !text.is_ascii()
     }
 
-    /// The same by characters; nothing where that is too big.
+    /// Returns the expression compiled to match whole characters; `None` if it exceeds the size limit.
     fn by_characters(&self) -> Option<&regex::bytes::Regex> {
         self.by_characters.get_or_init(|| compile(&self.node.to_pattern())).as_ref()
     }
 
-    /// Whether what it matches of these may be another thing by bytes than by characters.
+    /// Returns true if the result of matching `symbols` may depend on the locale.
     fn may_differ_by_locale(&self, symbols: &[Symbol]) -> bool {
         (self.hangs_on_locale || self.has_wildcard) && !symbols.iter().all(is_ascii)
     }
 
-    fn reaches(&self, symbols: &[Symbol], runs: Runs) -> Option<bool> {
-        let ends = Reach::new(symbols, Direction::Forward, runs).ends_anywhere(&self.node)?;
+    fn reaches(&self, symbols: &[Symbol], unknown_mode: Runs) -> Option<bool> {
+        let ends = Reach::new(symbols, Direction::Forward, unknown_mode).ends_anywhere(&self.node)?;
         Some(ends.iter().any(|end| *end))
     }
 }
 
 fn is_ascii(symbol: &Symbol) -> bool {
-    symbol.letter().is_none_or(|letter| letter.is_ascii())
+    symbol.letter().is_none_or(|character| character.is_ascii())
 }
 
 fn compile(pattern: &str) -> Option<regex::bytes::Regex> {
@@ -227,34 +237,34 @@ mod tests {
     use crate::shell::text::{Shape, Unknown};
 
     #[track_caller]
-    fn finds(expression: &str, syntax: Syntax, text: &str, expected: Option<Span>) {
+    fn assert_finds(expression: &str, syntax: Syntax, text: &str, expected: Option<Span>) {
         let regex = Regex::new(expression, syntax).unwrap();
-        let found = match regex.find_at(text, 0) {
-            Found::At(found) => Some(found.span),
+        let matched = match regex.find_at(text, 0) {
+            Found::At(matched) => Some(matched.span),
             Found::Nowhere => None,
             Found::Unknown => panic!("{expression} {text}"),
         };
-        assert_eq!(found, expected, "{expression} {text}");
+        assert_eq!(matched, expected, "{expression} {text}");
     }
 
     #[test]
     fn finds_the_longest_of_the_leftmost_matches() {
-        finds("a*", Syntax::Basic, "baa", Some((0, 0)));
-        finds("\\(a\\)b", Syntax::Basic, "xab", Some((1, 3)));
-        finds("^# *save", Syntax::Basic, "#  save 5", Some((0, 7)));
-        finds("a|ab", Syntax::Extended, "ab", Some((0, 2)));
-        finds("(ab?)?(bc)?", Syntax::Extended, "abc", Some((0, 3)));
-        finds("a*(ab)?", Syntax::Extended, "aab", Some((0, 3)));
-        finds("[[:digit:]]{2,3}$", Syntax::Extended, "12345", Some((2, 5)));
-        finds("a\\{2\\}", Syntax::Basic, "aaa", Some((0, 2)));
-        finds("*a", Syntax::Basic, "*a", Some((0, 2)));
-        finds("a^b$c", Syntax::Basic, "a^b$c", Some((0, 5)));
-        finds("[^]]", Syntax::Basic, "]x", Some((1, 2)));
-        finds("x", Syntax::Basic, "abc", None);
+        assert_finds("a*", Syntax::Basic, "baa", Some((0, 0)));
+        assert_finds("\\(a\\)b", Syntax::Basic, "xab", Some((1, 3)));
+        assert_finds("^# *save", Syntax::Basic, "#  save 5", Some((0, 7)));
+        assert_finds("a|ab", Syntax::Extended, "ab", Some((0, 2)));
+        assert_finds("(ab?)?(bc)?", Syntax::Extended, "abc", Some((0, 3)));
+        assert_finds("a*(ab)?", Syntax::Extended, "aab", Some((0, 3)));
+        assert_finds("[[:digit:]]{2,3}$", Syntax::Extended, "12345", Some((2, 5)));
+        assert_finds("a\\{2\\}", Syntax::Basic, "aaa", Some((0, 2)));
+        assert_finds("*a", Syntax::Basic, "*a", Some((0, 2)));
+        assert_finds("a^b$c", Syntax::Basic, "a^b$c", Some((0, 5)));
+        assert_finds("[^]]", Syntax::Basic, "]x", Some((1, 2)));
+        assert_finds("x", Syntax::Basic, "abc", None);
     }
 
     #[test]
-    fn reads_nothing_that_tools_read_differently() {
+    fn rejects_expressions_that_are_not_portable() {
         for expression in ["\\(a\\)\\1", "\\bword", "a\\d", "[a", "\\(a", "[[.a.]]", "a\\{3,1\\}", "é*"] {
             assert!(Regex::new(expression, Syntax::Basic).is_none(), "{expression}");
         }
@@ -264,20 +274,20 @@ mod tests {
     }
 
     #[test]
-    fn knows_groups_that_can_be_nowhere_else() {
+    fn reports_only_groups_with_one_possible_position() {
         let regex = Regex::new("^(# *)?(maxmemory) (.*)$", Syntax::Extended).unwrap();
-        let Found::At(found) = regex.find_at("# maxmemory 1gb", 0) else { panic!() };
-        assert_eq!(found.groups[1..], [Some((2, 11)), Some((12, 15))]);
+        let Found::At(matched) = regex.find_at("# maxmemory 1gb", 0) else { panic!() };
+        assert_eq!(matched.groups[1..], [Some((2, 11)), Some((12, 15))]);
         let regex = Regex::new("(a|ab)(c|bcd)", Syntax::Extended).unwrap();
-        let Found::At(found) = regex.find_at("abcd", 0) else { panic!() };
-        assert_eq!((found.span, found.groups), ((0, 4), vec![Some((0, 1)), Some((1, 4))]));
+        let Found::At(matched) = regex.find_at("abcd", 0) else { panic!() };
+        assert_eq!((matched.span, matched.groups), ((0, 4), vec![Some((0, 1)), Some((1, 4))]));
         let regex = Regex::new("(a|ab)(b?)", Syntax::Extended).unwrap();
-        let Found::At(found) = regex.find_at("ab", 0) else { panic!() };
-        assert_eq!(found.groups, [None, None]);
+        let Found::At(matched) = regex.find_at("ab", 0) else { panic!() };
+        assert_eq!(matched.groups, [None, None]);
     }
 
     #[test]
-    fn is_certain_of_texts_that_hold_unknown_pieces() {
+    fn matches_text_with_unknown_pieces_when_the_result_is_certain() {
         let mut text = Text::from("requirepass ");
         text.push(&Unknown::new(Shape::Word, Needs::Budget).into());
         let is_match = |expression| Regex::new(expression, Syntax::Extended).unwrap().is_match(&text);
@@ -291,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_outside_ascii_only_what_no_locale_changes() {
+    fn matches_non_ascii_text_only_if_the_locale_is_irrelevant() {
         let regex = Regex::new("^#.*$", Syntax::Basic).unwrap();
         assert_eq!(regex.is_match(&"# für".into()), Some(true));
         let regex = Regex::new("^.$", Syntax::Basic).unwrap();

@@ -1,19 +1,19 @@
-//! The tree of a regular expression.
+//! The syntax tree of a regular expression.
 
 use std::fmt::Write;
 
-/// A range of bytes.
+/// The start and the exclusive end of a range of bytes.
 pub(crate) type Span = (usize, usize);
 
-/// The most copies of a part that `{n,m}` may ask for.
+/// The largest repetition count that is supported in `{n,m}`.
 pub(super) const MAX_REPEATS: usize = 64;
 
-/// A part of a regular expression.
+/// A node in the syntax tree of a regular expression.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Node {
-    /// One character of a set.
+    /// Matches one character of a set.
     Set(Set),
-    /// A group, by its number.
+    /// A capture group, with its number and its contents.
     Group(usize, Box<Node>),
     Concat(Vec<Node>),
     Alternate(Vec<Node>),
@@ -22,9 +22,9 @@ pub(super) enum Node {
         least: usize,
         most: Option<usize>,
     },
-    /// `^`
+    /// The anchor `^`.
     Start,
-    /// `$`
+    /// The anchor `$`.
     End,
 }
 
@@ -32,61 +32,65 @@ pub(super) enum Node {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Set {
     pub(super) is_negated: bool,
-    /// First and last character of each range.
+    /// The first and the last character of each range in the set.
     pub(super) ranges: Vec<(char, char)>,
-    /// Whether what it holds outside ASCII is a matter of the locale: a class by name, or any case of a letter.
+    /// True if the locale decides which non-ASCII characters are in the set, as with a named class or when case is
+    /// ignored.
     pub(super) hangs_on_locale: bool,
 }
 
 impl Set {
-    /// Just this character.
-    pub(super) fn one(letter: char) -> Self {
-        Self { is_negated: false, ranges: vec![(letter, letter)], hangs_on_locale: false }
+    /// Creates a set that contains only `character`.
+    pub(super) fn one(character: char) -> Self {
+        Self { is_negated: false, ranges: vec![(character, character)], hangs_on_locale: false }
     }
 
-    /// All characters.
+    /// Creates the set of all characters.
     pub(super) fn all() -> Self {
         Self { is_negated: true, ranges: Vec::new(), hangs_on_locale: false }
     }
 
-    pub(super) fn holds(&self, letter: char) -> bool {
-        self.ranges.iter().any(|(first, last)| (*first..=*last).contains(&letter)) != self.is_negated
+    pub(super) fn holds(&self, character: char) -> bool {
+        self.ranges.iter().any(|(first, last)| (*first..=*last).contains(&character)) != self.is_negated
     }
 
     fn ignore_case(&mut self) {
-        let mut more = Vec::new();
+        let mut other_cases = Vec::new();
         for (first, last) in &self.ranges {
-            for letter in ('a'..='z').chain('A'..='Z').filter(|letter| (*first..=*last).contains(letter)) {
-                let other =
-                    if letter.is_ascii_lowercase() { letter.to_ascii_uppercase() } else { letter.to_ascii_lowercase() };
-                more.push((other, other));
+            for character in ('a'..='z').chain('A'..='Z').filter(|character| (*first..=*last).contains(character)) {
+                let other = if character.is_ascii_lowercase() {
+                    character.to_ascii_uppercase()
+                } else {
+                    character.to_ascii_lowercase()
+                };
+                other_cases.push((other, other));
             }
         }
-        self.ranges.extend(more);
+        self.ranges.extend(other_cases);
         self.hangs_on_locale = true;
     }
 
-    fn to_pattern(&self, pattern: &mut String) {
+    fn to_pattern(&self, output: &mut String) {
         match self.ranges.as_slice() {
-            [] => pattern.push_str("(?s:.)"),
-            [(first, last)] if first == last && !first.is_ascii() => pattern.push(*first),
-            // The crate compiles a literal several times sooner than a class.
-            [(first, last)] if first == last && first.is_alphanumeric() && !self.is_negated => pattern.push(*first),
+            [] => output.push_str("(?s:.)"),
+            [(first, last)] if first == last && !first.is_ascii() => output.push(*first),
+            // The `regex` crate compiles a literal several times faster than a character class.
+            [(first, last)] if first == last && first.is_alphanumeric() && !self.is_negated => output.push(*first),
             ranges => {
-                pattern.push_str(if self.is_negated { "[^" } else { "[" });
+                output.push_str(if self.is_negated { "[^" } else { "[" });
                 for (first, last) in ranges {
                     let (first, last) = (u32::from(*first), u32::from(*last));
                     // Writing to a string never fails.
-                    let _ = write!(pattern, "\\x{{{first:x}}}-\\x{{{last:x}}}");
+                    let _ = write!(output, "\\x{{{first:x}}}-\\x{{{last:x}}}");
                 }
-                pattern.push(']');
+                output.push(']');
             }
         }
     }
 }
 
 impl Node {
-    /// Each part, from the outside in.
+    /// Calls `visit` on this node and then on each of its descendants.
     fn walk(&self, visit: &mut impl FnMut(&Self)) {
         visit(self);
         match self {
@@ -96,7 +100,7 @@ impl Node {
         }
     }
 
-    /// Whether it holds a set that may match half a character by bytes.
+    /// Returns true if the expression has a `.` or a negated set, which may match one byte of a multi-byte character.
     pub(super) fn has_wildcard(&self) -> bool {
         let mut has_wildcard = false;
         self.walk(&mut |node| has_wildcard |= matches!(node, Self::Set(set) if set.is_negated));
@@ -109,11 +113,11 @@ impl Node {
         holds_start
     }
 
-    /// Whether what it matches outside ASCII is a matter of the locale.
+    /// Returns true if the locale decides which non-ASCII characters the expression matches.
     pub(super) fn hangs_on_locale(&self) -> bool {
-        let mut hangs = false;
-        self.walk(&mut |node| hangs |= matches!(node, Self::Set(set) if set.hangs_on_locale));
-        hangs
+        let mut depends_on_locale = false;
+        self.walk(&mut |node| depends_on_locale |= matches!(node, Self::Set(set) if set.hangs_on_locale));
+        depends_on_locale
     }
 
     pub(super) fn ignore_case(&mut self) {
@@ -125,7 +129,7 @@ impl Node {
         }
     }
 
-    /// The same that may match anywhere.
+    /// Returns a copy of the expression without the anchors `^` and `$`.
     pub(super) fn without_anchors(&self) -> Self {
         match self {
             Self::Group(number, node) => Self::Group(*number, Box::new(node.without_anchors())),
@@ -139,9 +143,11 @@ impl Node {
         }
     }
 
-    /// Whether the match that takes as much as it can, part by part from the left, is the longest one: so it is for a
-    /// row of single characters, each repeated or not. (Where a longer match assigns a character to a later part, the two
-    /// ways of reading meet at a part that both read from there on alike, or the shorter one goes on for longer.)
+    /// Returns true if greedy matching from left to right is certain to find the longest match, which POSIX requires.
+    ///
+    /// This is the case for a sequence of single characters, each of which may be repeated. Suppose that a longer match
+    /// assigned a character to a later node. Then either both matches reach a common node and continue identically, or
+    /// the greedy match can be extended.
     pub(super) fn is_simple(&self) -> bool {
         match self {
             Self::Set(_) | Self::Start | Self::End => true,
@@ -152,38 +158,38 @@ impl Node {
         }
     }
 
-    /// The same as the `regex` crate writes it.
+    /// Formats the expression in the syntax of the `regex` crate.
     pub(super) fn to_pattern(&self) -> String {
         let mut pattern = String::new();
         self.push_pattern(&mut pattern);
         pattern
     }
 
-    fn push_pattern(&self, pattern: &mut String) {
+    fn push_pattern(&self, output: &mut String) {
         match self {
-            Self::Set(set) => set.to_pattern(pattern),
+            Self::Set(set) => set.to_pattern(output),
             Self::Group(_, node) => {
-                pattern.push('(');
-                node.push_pattern(pattern);
-                pattern.push(')');
+                output.push('(');
+                node.push_pattern(output);
+                output.push(')');
             }
-            Self::Concat(nodes) => nodes.iter().for_each(|node| node.push_pattern(pattern)),
+            Self::Concat(nodes) => nodes.iter().for_each(|node| node.push_pattern(output)),
             Self::Alternate(nodes) => {
-                pattern.push_str("(?:");
+                output.push_str("(?:");
                 for (index, node) in nodes.iter().enumerate() {
-                    pattern.push_str(if index == 0 { "" } else { "|" });
-                    node.push_pattern(pattern);
+                    output.push_str(if index == 0 { "" } else { "|" });
+                    node.push_pattern(output);
                 }
-                pattern.push(')');
+                output.push(')');
             }
             Self::Repeat { node, least, most } => {
-                pattern.push_str("(?:");
-                node.push_pattern(pattern);
+                output.push_str("(?:");
+                node.push_pattern(output);
                 let most = most.map(|most| most.to_string()).unwrap_or_default();
-                let _ = write!(pattern, "){{{least},{most}}}");
+                let _ = write!(output, "){{{least},{most}}}");
             }
-            Self::Start => pattern.push_str("\\A"),
-            Self::End => pattern.push_str("\\z"),
+            Self::Start => output.push_str("\\A"),
+            Self::End => output.push_str("\\z"),
         }
     }
 }

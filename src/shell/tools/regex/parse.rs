@@ -1,14 +1,15 @@
-//! Reads regular expressions as POSIX writes them.
+//! Parses POSIX regular expressions.
 
 use super::Syntax;
 use super::node::{MAX_REPEATS, Node, Set};
 use crate::shell::tools::pattern::named_ranges;
 
-/// The longest expression that is read, in bytes, and the deepest nesting of groups.
+/// The maximum length of an expression, in bytes.
 const MAX_LENGTH: usize = 1 << 12;
+/// The maximum nesting depth of groups.
 const MAX_DEPTH: usize = 20;
 
-/// The tree of an expression and the number of its groups.
+/// Parses an expression, and returns its syntax tree and the number of its capture groups; `None` if it is unsupported.
 pub(super) fn parse(expression: &str, syntax: Syntax) -> Option<(Node, usize)> {
     if expression.is_empty() || expression.len() > MAX_LENGTH || expression.contains('\0') {
         return None;
@@ -25,7 +26,7 @@ struct Parser<'e> {
     depth: usize,
 }
 
-/// How many times a part is repeated.
+/// The minimum and maximum number of repetitions of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Times {
     least: usize,
@@ -45,17 +46,18 @@ impl Parser<'_> {
         if nodes.len() == 1 {
             return nodes.pop();
         }
-        // An empty alternative is undefined.
+        // POSIX leaves the meaning of an empty alternative undefined.
         let has_empty = nodes.iter().any(|node| matches!(node, Node::Concat(nodes) if nodes.is_empty()));
         (!has_empty).then_some(Node::Alternate(nodes))
     }
 
-    /// One of several alternatives, of which so many come before it.
-    fn row(&mut self, alternatives: usize) -> Option<Node> {
+    /// Parses one alternative, up to the next `|` or `)`. `alternative_index` is the number of alternatives before it.
+    fn row(&mut self, alternative_index: usize) -> Option<Node> {
         let mut nodes = Vec::new();
         while !self.is_at_end_of_row() {
-            let is_start = self.depth == 0 && alternatives == 0 && nodes.iter().all(|node| *node == Node::Start);
-            let node = self.part(nodes.is_empty(), is_start)?;
+            let is_expression_start =
+                self.depth == 0 && alternative_index == 0 && nodes.iter().all(|node| *node == Node::Start);
+            let node = self.part(nodes.is_empty(), is_expression_start)?;
             nodes.push(self.repeated(node)?);
         }
         Some(Node::Concat(nodes))
@@ -67,22 +69,23 @@ impl Parser<'_> {
             || (self.is_at(")") && (self.depth > 0 || self.syntax == Syntax::Extended))
     }
 
-    /// What one of `( ) | { } + ?` is written as where it means something.
-    fn operator(&self, sign: &str) -> String {
-        if self.syntax == Syntax::Basic { format!("\\{sign}") } else { sign.to_owned() }
+    /// Returns the spelling of one of the operators `( ) | { } + ?` in the current syntax. Basic syntax adds a
+    /// backslash.
+    fn operator(&self, operator: &str) -> String {
+        if self.syntax == Syntax::Basic { format!("\\{operator}") } else { operator.to_owned() }
     }
 
-    fn is_at(&self, sign: &str) -> bool {
-        self.rest.starts_with(&self.operator(sign))
+    fn is_at(&self, operator: &str) -> bool {
+        self.rest.starts_with(&self.operator(operator))
     }
 
-    fn take_operator(&mut self, sign: &str) -> bool {
-        let operator = self.operator(sign);
-        self.take(&operator)
+    fn take_operator(&mut self, operator: &str) -> bool {
+        let spelling = self.operator(operator);
+        self.take(&spelling)
     }
 
-    fn take(&mut self, sign: &str) -> bool {
-        match self.rest.strip_prefix(sign) {
+    fn take(&mut self, prefix: &str) -> bool {
+        match self.rest.strip_prefix(prefix) {
             Some(rest) => {
                 self.rest = rest;
                 true
@@ -92,28 +95,29 @@ impl Parser<'_> {
     }
 
     fn next(&mut self) -> Option<char> {
-        let letter = self.rest.chars().next()?;
-        self.rest = self.rest.get(letter.len_utf8()..)?;
-        Some(letter)
+        let character = self.rest.chars().next()?;
+        self.rest = self.rest.get(character.len_utf8()..)?;
+        Some(character)
     }
 
-    /// `is_start` where nothing but `^` is before it in the whole expression.
-    fn part(&mut self, is_first: bool, is_start: bool) -> Option<Node> {
+    /// Parses one character, set, anchor or group. `is_expression_start` is true if at most `^` precedes it in the
+    /// expression.
+    fn part(&mut self, is_alternative_start: bool, is_expression_start: bool) -> Option<Node> {
         if self.take_operator("(") {
             return self.group();
         }
-        let letter = self.next()?;
+        let character = self.next()?;
         let is_basic = self.syntax == Syntax::Basic;
-        Some(match letter {
+        Some(match character {
             '[' => Node::Set(self.bracket()?),
             '.' => Node::Set(Set::all()),
             '\\' => Node::Set(self.escaped()?),
-            '^' if is_first || !is_basic => Node::Start,
+            '^' if is_alternative_start || !is_basic => Node::Start,
             '$' if !is_basic || self.is_at_end_of_row() => Node::End,
-            '*' if is_basic && is_start => Node::Set(Set::one('*')),
+            '*' if is_basic && is_expression_start => Node::Set(Set::one('*')),
             '*' => return None,
             '+' | '?' | '{' if !is_basic => return None,
-            letter => Node::Set(Set::one(letter)),
+            character => Node::Set(Set::one(character)),
         })
     }
 
@@ -130,7 +134,7 @@ impl Parser<'_> {
         (self.take_operator(")") && is_filled).then(|| Node::Group(number, Box::new(node)))
     }
 
-    /// What a backslash and a character stand for.
+    /// Parses the character after a backslash, and returns the set of characters that the escape matches.
     fn escaped(&mut self) -> Option<Set> {
         let word = || vec![('a', 'z'), ('A', 'Z'), ('0', '9'), ('_', '_')];
         let space = || vec![('\t', '\r'), (' ', ' ')];
@@ -139,38 +143,38 @@ impl Parser<'_> {
             'W' => (true, word()),
             's' => (false, space()),
             'S' => (true, space()),
-            letter @ ('\\' | '.' | '*' | '[' | ']' | '^' | '$' | '/' | '-' | '#' | '@' | '%' | ',' | ':' | '"'
-            | '&' | '=' | '!' | '~' | ';') => (false, vec![(letter, letter)]),
-            letter @ ('(' | ')' | '{' | '}' | '|' | '+' | '?') if self.syntax == Syntax::Extended => {
-                (false, vec![(letter, letter)])
+            character @ ('\\' | '.' | '*' | '[' | ']' | '^' | '$' | '/' | '-' | '#' | '@' | '%' | ',' | ':' | '"'
+            | '&' | '=' | '!' | '~' | ';') => (false, vec![(character, character)]),
+            character @ ('(' | ')' | '{' | '}' | '|' | '+' | '?') if self.syntax == Syntax::Extended => {
+                (false, vec![(character, character)])
             }
             _ => return None,
         };
-        // The ranges of a class hang on the locale.
+        // The members of the classes `\w` and `\s` depend on the locale.
         let hangs_on_locale = ranges.len() > 1;
         Some(Set { is_negated, ranges, hangs_on_locale })
     }
 
     fn repeated(&mut self, node: Node) -> Option<Node> {
-        let times = self.times()?;
-        if times == Times::ONCE {
+        let repetition = self.times()?;
+        if repetition == Times::ONCE {
             return Some(node);
         }
         let may_repeat = match &node {
             Node::Start | Node::End => false,
-            // By bytes the last byte of it alone would be repeated.
+            // When matching by bytes, only the last byte of a non-ASCII character would be repeated.
             Node::Set(set) => set.ranges.iter().all(|(first, last)| first.is_ascii() && last.is_ascii()),
             Node::Group(_, inner) => !holds_anchor(inner),
             _ => true,
         };
-        // One behind another is undefined.
+        // POSIX leaves the meaning of two consecutive repetition operators undefined.
         if !may_repeat || self.times()? != Times::ONCE {
             return None;
         }
-        Some(Node::Repeat { node: Box::new(node), least: times.least, most: times.most })
+        Some(Node::Repeat { node: Box::new(node), least: repetition.least, most: repetition.most })
     }
 
-    /// `*`, `+`, `?`, `{…}` or nothing.
+    /// Parses `*`, `+`, `?` or `{…}`. Returns exactly one repetition if there is no such operator.
     fn times(&mut self) -> Option<Times> {
         if self.take("*") {
             return Some(Times { least: 0, most: None });
@@ -185,8 +189,8 @@ impl Parser<'_> {
             return Some(Times::ONCE);
         }
         let end = self.operator("}");
-        let (inside, behind) = self.rest.split_once(&end)?;
-        self.rest = behind;
+        let (inside, after) = self.rest.split_once(&end)?;
+        self.rest = after;
         let (least, most) = match inside.split_once(',') {
             None => (parse_repeats(inside)?, Some(parse_repeats(inside)?)),
             Some((least, "")) => (parse_repeats(least)?, None),
@@ -195,7 +199,7 @@ impl Parser<'_> {
         most.is_none_or(|most| most >= least && most > 0).then_some(Times { least, most })
     }
 
-    /// Reads what follows `[`.
+    /// Parses a bracket expression whose opening `[` has already been consumed.
     fn bracket(&mut self) -> Option<Set> {
         let mut set = Set { is_negated: self.take("^"), ranges: Vec::new(), hangs_on_locale: false };
         loop {
@@ -203,10 +207,10 @@ impl Parser<'_> {
                 return Some(set);
             }
             if self.take("[:") {
-                let (name, behind) = self.rest.split_once(":]")?;
+                let (name, after) = self.rest.split_once(":]")?;
                 set.ranges.extend_from_slice(named_ranges(name)?);
                 set.hangs_on_locale |= !matches!(name, "digit" | "xdigit");
-                self.rest = behind;
+                self.rest = after;
                 continue;
             }
             let first = self.member()?;

@@ -1,37 +1,38 @@
-//! Where a regular expression may end, as sets of positions: all ways of matching at once, in bounded time.
+//! Computes the set of positions at which a match of a regular expression may end. All possible matches are followed at
+//! once, so the time is bounded.
 
 use super::node::{Node, Set, Span};
 use crate::shell::text::Shape;
 use crate::shell::tools::symbols::Symbol;
 
-/// How often one search may look at a position, on an average.
+/// The number of times that one search may visit each position of the text, on average.
 const MAX_ROUNDS: usize = 32;
 
-/// For each position, the end of the row included, whether it is one of a set.
+/// A set of positions in a text, as one flag for each position, including the end of the text.
 pub(super) type Positions = Vec<bool>;
 
-/// Which way a row is read.
+/// The direction in which a text is scanned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Direction {
     Forward,
     Backward,
 }
 
-/// What characters that can't be seen are taken for.
+/// The assumption that a search makes about the unknown pieces of a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Runs {
-    /// For whatever matches: what is not reached is certainly no match.
+    /// Unknown text matches whatever it could match, so a failed search proves that there is no match.
     Anything,
-    /// For what nothing but `.*` matches: what is reached is certainly a match.
+    /// Unknown text matches only a repetition such as `.*`, so a successful search proves that there is a match.
     Impassable,
 }
 
-/// Matches over a row of symbols.
+/// Matches a regular expression against partly unknown text by tracking the set of reachable positions.
 pub(super) struct Reach<'s> {
     symbols: &'s [Symbol],
     direction: Direction,
     runs: Runs,
-    /// Positions that may yet be looked at.
+    /// The number of position visits that remain before the search gives up.
     budget: usize,
 }
 
@@ -40,13 +41,13 @@ impl<'s> Reach<'s> {
         Self { symbols, direction, runs, budget: (symbols.len() + 16).saturating_mul(MAX_ROUNDS) }
     }
 
-    /// Where matches that begin here may end; none where that takes too long.
-    pub(super) fn ends_of(&mut self, node: &Node, start: usize) -> Option<Positions> {
-        let starts = (0..=self.symbols.len()).map(|position| position == start).collect();
+    /// Returns the positions at which a match that begins at `start_position` may end; `None` if the budget runs out.
+    pub(super) fn ends_of(&mut self, node: &Node, start_position: usize) -> Option<Positions> {
+        let starts = (0..=self.symbols.len()).map(|position| position == start_position).collect();
         self.follow(node, starts)
     }
 
-    /// Where matches that begin anywhere may end.
+    /// Returns the positions at which any match may end; `None` if the budget runs out.
     pub(super) fn ends_anywhere(&mut self, node: &Node) -> Option<Positions> {
         self.follow(node, vec![true; self.symbols.len() + 1])
     }
@@ -79,18 +80,23 @@ impl<'s> Reach<'s> {
         Some(positions)
     }
 
-    fn after_repeat(&mut self, node: &Node, times: (usize, Option<usize>), starts: Positions) -> Option<Positions> {
-        let (least, most) = times;
-        if let (Node::Set(set), None) = (node, most) {
-            return self.after_repeated_set(set, least, starts);
+    fn after_repeat(
+        &mut self,
+        node: &Node,
+        min_and_max: (usize, Option<usize>),
+        starts: Positions,
+    ) -> Option<Positions> {
+        let (min_count, max_count) = min_and_max;
+        if let (Node::Set(set), None) = (node, max_count) {
+            return self.after_repeated_set(set, min_count, starts);
         }
         let mut positions = starts;
-        for _ in 0..least {
+        for _ in 0..min_count {
             positions = self.follow(node, positions)?;
         }
         let mut ends = positions.clone();
-        let more = most.map_or(usize::MAX, |most| most - least);
-        for _ in 0..more {
+        let optional_count = max_count.map_or(usize::MAX, |max_count| max_count - min_count);
+        for _ in 0..optional_count {
             positions = self.follow(node, positions)?;
             if !add(&mut ends, &positions) {
                 break;
@@ -99,11 +105,11 @@ impl<'s> Reach<'s> {
         Some(ends)
     }
 
-    /// A set that is repeated without end, in one sweep.
-    fn after_repeated_set(&mut self, set: &Set, least: usize, mut positions: Positions) -> Option<Positions> {
-        let passes_filled = self.runs == Runs::Impassable && least == 1;
+    /// Advances `positions` over a character set with an unbounded repetition, such as `[a-z]*`, in a single pass.
+    fn after_repeated_set(&mut self, set: &Set, min_count: usize, mut positions: Positions) -> Option<Positions> {
+        let passes_filled = self.runs == Runs::Impassable && min_count == 1;
         let starts = positions.clone();
-        for _ in 0..least {
+        for _ in 0..min_count {
             positions = self.follow(&Node::Set(set.clone()), positions)?;
         }
         for (from, symbol, to) in self.sweep() {
@@ -111,7 +117,7 @@ impl<'s> Reach<'s> {
             let is_begun = positions.get(from).copied().unwrap_or_default()
                 || (passes_filled && is_word && starts.get(from).copied().unwrap_or_default());
             let passes = match symbol {
-                Symbol::Char(letter) => set.holds(*letter),
+                Symbol::Char(character) => set.holds(*character),
                 Symbol::Run(unknown) => self.runs == Runs::Anything || holds_all(set, unknown.shape),
             };
             if let Some(to) = positions.get_mut(to) {
@@ -128,7 +134,7 @@ impl<'s> Reach<'s> {
                 continue;
             }
             let end = match symbol {
-                Symbol::Char(letter) if set.holds(*letter) => to,
+                Symbol::Char(character) if set.holds(*character) => to,
                 Symbol::Run(unknown) if self.runs == Runs::Anything && may_hold(set, unknown.shape) => from,
                 _ => continue,
             };
@@ -140,7 +146,8 @@ impl<'s> Reach<'s> {
         ends
     }
 
-    /// Counts positions behind what can't be seen as reached: it may be at its end, or empty.
+    /// Marks the position after an unknown piece as reached if the position before it is reached, because the piece may
+    /// be empty or already consumed.
     fn skip_runs(&self, positions: &mut Positions) {
         if self.runs == Runs::Impassable {
             return;
@@ -153,7 +160,7 @@ impl<'s> Reach<'s> {
         }
     }
 
-    /// Each symbol with the positions before and behind it, in the order of reading.
+    /// Iterates in scan order over each symbol, with the positions before and after the symbol.
     fn sweep(&self) -> impl Iterator<Item = (usize, &'s Symbol, usize)> + use<'s> {
         let count = self.symbols.len();
         let (symbols, is_forward) = (self.symbols, self.direction == Direction::Forward);
@@ -164,59 +171,59 @@ impl<'s> Reach<'s> {
         })
     }
 
-    /// The positions that count at an anchor.
-    fn only(&self, mut positions: Positions, anchor: usize) -> Positions {
+    /// Removes all positions except `anchor_position`, which is the position at which `^` or `$` matches.
+    fn only(&self, mut positions: Positions, anchor_position: usize) -> Positions {
         for (position, is_reached) in positions.iter_mut().enumerate() {
-            *is_reached &= position == anchor;
+            *is_reached &= position == anchor_position;
         }
         self.skip_runs(&mut positions);
         positions
     }
 }
 
-/// Adds positions; says whether any is new.
-fn add(positions: &mut Positions, more: &Positions) -> bool {
+/// Adds `additions` to `positions`. Returns true if any position was new.
+fn add(positions: &mut Positions, additions: &Positions) -> bool {
     let mut is_new = false;
-    for (position, more) in positions.iter_mut().zip(more) {
-        is_new |= *more && !*position;
-        *position |= more;
+    for (position, is_added) in positions.iter_mut().zip(additions) {
+        is_new |= *is_added && !*position;
+        *position |= is_added;
     }
     is_new
 }
 
-/// Whether a set may hold a character of this shape.
+/// Returns true if `set` may contain a character of unknown text that has the given shape.
 fn may_hold(set: &Set, shape: Shape) -> bool {
     set.is_negated
         || shape == Shape::Any
-        || ('\0'..='\u{7f}').any(|letter| set.holds(letter) && shape.may_hold(letter))
+        || ('\0'..='\u{7f}').any(|character| set.holds(character) && shape.may_hold(character))
         || set.ranges.iter().any(|(_, last)| !last.is_ascii())
 }
 
-/// Whether a set holds all characters of this shape.
+/// Returns true if `set` contains every character that unknown text of the given shape can have.
 fn holds_all(set: &Set, shape: Shape) -> bool {
     if shape == Shape::Word {
-        return (' '..='~').all(|letter| set.holds(letter) || !shape.may_hold(letter));
+        return (' '..='~').all(|character| set.holds(character) || !shape.may_hold(character));
     }
     set.is_negated
         && !set.hangs_on_locale
-        && set.ranges.iter().all(|(first, last)| (*first..=*last).all(|letter| !shape.may_hold(letter)))
+        && set.ranges.iter().all(|(first, last)| (*first..=*last).all(|character| !shape.may_hold(character)))
 }
 
-/// The groups of the outermost row that can be nowhere else in a match with this span.
-pub(super) fn certain_groups(node: &Node, symbols: &[Symbol], span: Span) -> Option<Vec<(usize, Span)>> {
+/// Returns the number and range of each top-level capture group that has only one possible position within the match.
+pub(super) fn certain_groups(node: &Node, symbols: &[Symbol], match_range: Span) -> Option<Vec<(usize, Span)>> {
     let Node::Concat(nodes) = node else { return Some(Vec::new()) };
     let mut boundaries: Vec<Positions> = Vec::new();
     let mut forward = Reach::new(symbols, Direction::Forward, Runs::Impassable);
-    let mut positions: Positions = (0..=symbols.len()).map(|position| position == span.0).collect();
+    let mut positions: Positions = (0..=symbols.len()).map(|position| position == match_range.0).collect();
     for node in nodes {
         boundaries.push(positions.clone());
         positions = forward.follow(node, positions)?;
     }
     boundaries.push(positions);
     let mut backward = Reach::new(symbols, Direction::Backward, Runs::Impassable);
-    let mut positions: Positions = (0..=symbols.len()).map(|position| position == span.1).collect();
+    let mut positions: Positions = (0..=symbols.len()).map(|position| position == match_range.1).collect();
     let mut groups = Vec::new();
-    let mut end = Some(span.1);
+    let mut end = Some(match_range.1);
     for (node, before) in nodes.iter().zip(&boundaries).rev() {
         positions = backward.follow(node, positions)?;
         let mut starts = (0..positions.len()).filter(|at| positions[*at] && before.get(*at) == Some(&true));

@@ -1,83 +1,83 @@
-//! The commands of `sed`, and which lines they are for.
+//! The commands of `sed`, and the addresses that select their lines.
 
 use super::substitute::Substitution;
 use crate::shell::text::Text;
 use crate::shell::tools::regex::Regex;
 
-/// A command.
+/// One command of a `sed` script, with its addresses.
 #[derive(Debug, Clone)]
 pub(super) struct Command {
     pub(super) lines: Lines,
-    /// `!`
+    /// True if the addresses are negated with `!`.
     is_negated: bool,
     pub(super) function: Function,
-    /// Its number among the commands, which says where the state of its range is kept.
+    /// The index of this command in the script, which is also the index of its [`RangeState`].
     number: usize,
 }
 
-/// Which lines a command is for.
+/// The lines to which a `sed` command applies.
 #[derive(Debug, Clone)]
 pub(super) enum Lines {
     All,
     At(Address),
-    /// From one line to another.
+    /// The lines from the first address to the second address.
     Range(Address, Address),
 }
 
 #[derive(Debug, Clone)]
 pub(super) enum Address {
     Number(usize),
-    /// `$`
+    /// The address `$`, which selects the last line.
     Last,
     Match(Regex),
 }
 
 #[derive(Debug, Clone)]
 pub(super) enum Function {
-    /// `s`
+    /// The command `s`.
     Substitute(Substitution),
-    /// `d`
+    /// The command `d`.
     Delete,
-    /// `p`
+    /// The command `p`.
     Print,
-    /// `q`
+    /// The command `q`.
     Quit,
-    /// `a`
+    /// The command `a`, with the text to append.
     Append(Text),
-    /// `i`
+    /// The command `i`, with the text to insert.
     Insert(Text),
-    /// `c`
+    /// The command `c`, with the text that replaces the line.
     Change(Text),
-    /// `{ … }`
+    /// A block of commands in `{ … }`.
     Group(Vec<Command>),
 }
 
-/// The state of a command's range.
+/// The progress of `sed` through the address range of a command, such as `2,5`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum RangeState {
     #[default]
     Before,
     Inside,
-    /// One that begins at a number begins once.
+    /// The range has ended for good, because a range that starts at a line number starts only once.
     Over,
 }
 
-/// The line that commands are run on.
+/// The input line that `sed` is currently processing.
 pub(super) struct Current<'l> {
     pub(super) number: usize,
-    /// Nothing where what follows may be no line.
+    /// True for the last line of the input; `None` if the text that follows may or may not be another line.
     pub(super) is_last: Option<bool>,
-    /// The text as the commands before have left it.
+    /// The text of the line after the earlier commands have edited it.
     pub(super) text: &'l Text,
 }
 
-/// Whether a command is for a line.
+/// The result of checking a command's addresses against a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Selected {
     Yes,
     No,
     Unknown,
-    /// Nor is it known of the lines that follow.
+    /// The result is unknown for this line and for all following lines.
     Lost,
 }
 
@@ -86,13 +86,14 @@ impl Command {
         Self { lines, is_negated, function, number }
     }
 
-    /// Whether what it does hangs on other lines than its own.
+    /// Returns true if the command's effect on a line depends on other lines, as with line numbers, `$`, ranges and
+    /// `q`.
     pub(super) fn counts_lines(&self) -> bool {
-        let counts = match &self.lines {
+        let depends_on_position = match &self.lines {
             Lines::All | Lines::At(Address::Match(_)) => false,
             Lines::At(_) | Lines::Range(..) => true,
         };
-        counts
+        depends_on_position
             || match &self.function {
                 Function::Quit => true,
                 Function::Group(commands) => commands.iter().any(Self::counts_lines),
@@ -100,14 +101,14 @@ impl Command {
             }
     }
 
-    /// Whether it may do anything with a stretch of text in which line breaks may be anywhere. Not for one that counts
-    /// lines.
+    /// Returns true if the command may affect `text`, which may contain line breaks at unknown positions. The result is
+    /// not valid for a command that depends on other lines.
     pub(super) fn may_touch(&self, text: &Text) -> bool {
-        let may_be_for = match (&self.lines, self.is_negated) {
+        let may_select = match (&self.lines, self.is_negated) {
             (Lines::At(Address::Match(regex)), false) => regex.may_match_within(text),
             _ => true,
         };
-        may_be_for
+        may_select
             && match &self.function {
                 Function::Substitute(substitution) => substitution.may_touch(text),
                 Function::Group(commands) => commands.iter().any(|command| command.may_touch(text)),
@@ -115,13 +116,13 @@ impl Command {
             }
     }
 
-    /// Whether it is for this line. Moves its range on.
-    pub(super) fn selects(&self, current: &Current, ranges: &mut [RangeState]) -> Selected {
+    /// Checks if the command applies to the current line, and updates the state of the command's address range.
+    pub(super) fn selects(&self, line: &Current, range_states: &mut [RangeState]) -> Selected {
         let selected = match &self.lines {
             Lines::All => Selected::Yes,
-            Lines::At(address) => address.selects(current),
-            Lines::Range(first, last) => match ranges.get_mut(self.number) {
-                Some(state) => selects_range(first, last, state, current),
+            Lines::At(address) => address.selects(line),
+            Lines::Range(first, last) => match range_states.get_mut(self.number) {
+                Some(state) => selects_range(first, last, state, line),
                 None => Selected::Lost,
             },
         };
@@ -134,13 +135,13 @@ impl Command {
 }
 
 impl Address {
-    fn selects(&self, current: &Current) -> Selected {
-        let holds = match self {
-            Self::Number(number) => Some(*number == current.number),
-            Self::Last => current.is_last,
-            Self::Match(regex) => regex.is_match(current.text),
+    fn selects(&self, line: &Current) -> Selected {
+        let is_match = match self {
+            Self::Number(number) => Some(*number == line.number),
+            Self::Last => line.is_last,
+            Self::Match(regex) => regex.is_match(line.text),
         };
-        match holds {
+        match is_match {
             Some(true) => Selected::Yes,
             Some(false) => Selected::No,
             None => Selected::Unknown,
@@ -148,22 +149,22 @@ impl Address {
     }
 }
 
-fn selects_range(first: &Address, last: &Address, state: &mut RangeState, current: &Current) -> Selected {
+fn selects_range(first: &Address, last: &Address, state: &mut RangeState, line: &Current) -> Selected {
     let begins_at_number = matches!(first, Address::Number(_));
     match *state {
         RangeState::Over => Selected::No,
         RangeState::Before => {
             if let Address::Number(number) = first
-                && current.number > *number
+                && line.number > *number
             {
-                // GNU begins it late where its first line was deleted before it was reached.
+                // GNU `sed` starts the range late if the range's first line was deleted before this command saw it.
                 return Selected::Lost;
             }
-            match first.selects(current) {
+            match first.selects(line) {
                 Selected::Yes => {
                     let is_single = match last {
-                        Address::Number(number) => *number <= current.number,
-                        Address::Last => match current.is_last {
+                        Address::Number(number) => *number <= line.number,
+                        Address::Last => match line.is_last {
                             Some(is_last) => is_last,
                             None => return Selected::Lost,
                         },
@@ -182,8 +183,8 @@ fn selects_range(first: &Address, last: &Address, state: &mut RangeState, curren
         }
         RangeState::Inside => {
             let ends = match last {
-                Address::Number(number) if *number < current.number => return Selected::Lost,
-                last => last.selects(current),
+                Address::Number(number) if *number < line.number => return Selected::Lost,
+                last => last.selects(line),
             };
             match ends {
                 Selected::Yes => *state = if begins_at_number { RangeState::Over } else { RangeState::Before },

@@ -8,23 +8,23 @@ use crate::shell::text::{Shape, Text};
 use crate::shell::tools::lines::{Line, lines_of};
 use crate::shell::tools::unseen::{MAX_OUTPUT, needs_of, unseen};
 
-/// How running commands on a line ends.
+/// The result of running the commands of `sed` on one line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Flow {
-    /// Its text is printed unless `-n` is given.
+    /// The line is printed unless `-n` is given, and `sed` continues.
     Next,
-    /// Its text is not printed.
+    /// The line was deleted, so it is not printed.
     Deleted,
     Quit,
-    /// It may be printed or not.
+    /// The output for this line is unknown.
     LostLine,
-    /// Neither is it known what becomes of the lines that follow.
+    /// The output for this line and for all following lines is unknown.
     LostRest,
 }
 
 impl Program {
-    /// What it prints of a text; with `-i`, what a file holds then. Lines that hold unknown pieces stay where certainly no
-    /// command is for them.
+    /// Returns the output of `sed` for `input`, which with `-i` is the new content of the file. A partly unknown line
+    /// stays unchanged if it is certain that no command applies to it.
     pub(crate) fn apply_text(&self, input: &Text) -> Text {
         let needs = needs_of([input], &Needs::answer("what `sed` prints"));
         let ranges = vec![RangeState::default(); count_commands(&self.commands)];
@@ -49,7 +49,7 @@ impl Program {
     }
 }
 
-/// A program on its way through a text.
+/// The state of a `sed` program while it processes one input text.
 struct Editor<'p> {
     program: &'p Program,
     ranges: Vec<RangeState>,
@@ -58,26 +58,26 @@ struct Editor<'p> {
 }
 
 impl Editor<'_> {
-    /// Runs the commands on a line. `place` is its number, from 1, and whether it is the last one.
+    /// Runs the commands on one line, and appends the result to the output.
     fn edit_line(&mut self, line: &Line, place: (usize, Option<bool>)) -> Flow {
         if !line.is_certain() {
             return self.pass_by(line);
         }
-        let mut run = Run {
+        let mut line_editor = Run {
             text: line.text.clone(),
             has_break: line.has_break,
             appended: Vec::new(),
             printed: Output::default(),
-            // Busybox adds a line break then.
+            // With `-n`, Busybox adds a line break when it prints a last line that has none.
             is_printable: line.has_break || !self.program.is_quiet,
             ranges: &mut self.ranges,
             place,
             needs: &self.needs,
         };
-        let flow = run.commands(&self.program.commands);
+        let flow = line_editor.commands(&self.program.commands);
         match flow {
-            Flow::Next | Flow::Quit if !self.program.is_quiet => run.print(),
-            // Its range may have moved on or not.
+            Flow::Next | Flow::Quit if !self.program.is_quiet => line_editor.print(),
+            // The skipped commands may or may not have advanced an address range, so later lines are unknown too.
             Flow::LostLine if !self.program.looks_at_single_lines() => return Flow::LostRest,
             Flow::LostLine => {
                 self.output.push_unseen(&self.needs);
@@ -86,8 +86,8 @@ impl Editor<'_> {
             Flow::LostRest => return Flow::LostRest,
             _ => {}
         }
-        run.print_appended();
-        let mut printed = run.printed.text;
+        line_editor.print_appended();
+        let mut printed = line_editor.printed.text;
         if self.program.may_fail && printed != line.whole() {
             printed = one_of(&printed, line, &self.needs);
         }
@@ -95,7 +95,8 @@ impl Editor<'_> {
         flow
     }
 
-    /// A stretch in which line breaks may be anywhere: it stays where no command is for any line of it.
+    /// Handles unknown text that may span any number of lines. The text is copied to the output if no command can
+    /// affect it, and otherwise the output is unknown.
     fn pass_by(&mut self, line: &Line) -> Flow {
         if !self.program.looks_at_single_lines() {
             return Flow::LostRest;
@@ -109,13 +110,13 @@ impl Editor<'_> {
     }
 }
 
-/// What was printed.
+/// The text that `sed` has printed so far.
 #[derive(Debug, Clone, Default)]
 struct Output {
     text: Text,
-    /// What it costs to keep.
+    /// The approximate memory size of the text, which is checked against the output limit.
     size: usize,
-    /// Whether the last line has no line break: one is added before more is printed.
+    /// True if the last line has no line break. A line break is then added before more text is printed.
     lacks_break: bool,
 }
 
@@ -132,7 +133,8 @@ impl Output {
     }
 }
 
-/// What a line became, or the line itself: a line that became another line is a line still.
+/// Returns a text that covers both the edited and the original line, for a script that may fail. If the edit gives a
+/// single line, the result is still known to be a single line.
 fn one_of(printed: &Text, line: &Line, needs: &Needs) -> Text {
     let is_line = line.has_break && printed.known_end().ends_with('\n') && lines_of(printed).len() == 1;
     if !is_line {
@@ -141,17 +143,16 @@ fn one_of(printed: &Text, line: &Line, needs: &Needs) -> Text {
     printed.join(&line.whole(), needs)
 }
 
-/// One line while commands are run on it.
+/// The state of one line while the commands of `sed` run on it.
 struct Run<'r> {
     text: Text,
     has_break: bool,
-    /// What `a` has put behind the line.
+    /// The texts that the command `a` has queued for printing after the line.
     appended: Vec<Text>,
     printed: Output,
-    /// Whether it is certain how `p` prints it.
+    /// True if all implementations of `sed` print this line identically with the command `p`.
     is_printable: bool,
     ranges: &'r mut [RangeState],
-    /// Its number, from 1, and whether it is the last one.
     place: (usize, Option<bool>),
     needs: &'r Needs,
 }
@@ -198,7 +199,7 @@ impl Run<'_> {
             Function::Delete => return Flow::Deleted,
             Function::Print if !self.is_printable => return Flow::LostLine,
             Function::Print => self.print(),
-            // Busybox adds a line break then.
+            // Busybox adds the missing line break when it quits, so the output depends on the implementation.
             Function::Quit if !self.has_break => return Flow::LostRest,
             Function::Quit => return Flow::Quit,
             Function::Append(text) => self.appended.push(text.clone()),
@@ -212,7 +213,7 @@ impl Run<'_> {
         Flow::Next
     }
 
-    /// The text becomes an unknown one, of which it must be certain that it is one line.
+    /// Replaces the line with a partly unknown text. Gives up on the line if that text may contain a line break.
     fn become_text(&mut self, text: Text) -> Flow {
         if text.may_hold('\n') {
             return Flow::LostLine;
@@ -221,13 +222,13 @@ impl Run<'_> {
         Flow::Next
     }
 
-    /// The text becomes another one or stays.
-    fn become_one_of(&mut self, other: &Text) -> Flow {
-        if other.may_hold('\n') {
+    /// Makes the line unknown, because it may or may not have been replaced with `replacement`.
+    fn become_one_of(&mut self, replacement: &Text) -> Flow {
+        if replacement.may_hold('\n') {
             return Flow::LostLine;
         }
-        if *other != self.text {
-            self.text = unseen(self.text.shape().max(other.shape()).max(Shape::Line), self.needs);
+        if *replacement != self.text {
+            self.text = unseen(self.text.shape().max(replacement.shape()).max(Shape::Line), self.needs);
         }
         Flow::Next
     }
@@ -252,16 +253,16 @@ impl Run<'_> {
     }
 }
 
-/// How many commands there are, those of groups included.
+/// Counts the commands, including those nested in `{ … }` blocks.
 fn count_commands(commands: &[Command]) -> usize {
-    let mut number = 0;
+    let mut count = 0;
     for command in commands {
-        number += 1;
+        count += 1;
         if let Function::Group(inner) = &command.function {
-            number += count_commands(inner);
+            count += count_commands(inner);
         }
     }
-    number
+    count
 }
 
 #[cfg(test)]
@@ -272,37 +273,37 @@ mod tests {
     const CONFIG: &str = "# redis\nport 6379\nmaxmemory 1gb\n\nsave 60 1\n";
 
     #[track_caller]
-    fn edits(script: &str, input: &str, expected: &str) {
+    fn assert_edits(script: &str, input: &str, expected: &str) {
         let program = Program::read(&script.into(), false, false).unwrap();
         assert_eq!(program.apply(input).as_deref(), Some(expected), "{script}");
     }
 
     #[test]
     fn runs_commands() {
-        edits("s/^port .*/port 0/", CONFIG, "# redis\nport 0\nmaxmemory 1gb\n\nsave 60 1\n");
-        edits("/^#/d;/^$/d", CONFIG, "port 6379\nmaxmemory 1gb\nsave 60 1\n");
-        edits("2,3d", "1\n2\n3\n4\n", "1\n4\n");
-        edits("/2/,/3/d", "1\n2\n3\n4\n", "1\n4\n");
-        edits("$d", "1\n2\n", "1\n");
-        edits("2!d", "1\n2\n3\n", "2\n");
-        edits("2q", "1\n2\n3\n", "1\n2\n");
-        edits("$a end", "1\n2\n", "1\n2\nend\n");
-        edits("$a end", "1", "1\nend\n");
-        edits("1i start", "1\n", "start\n1\n");
-        edits("/1/c other", "1\n2\n", "other\n2\n");
-        edits("/a/{s/a/b/;s/b/c/g}", "ab\nb\n", "cc\nb\n");
-        edits("s/x*/-/g", "abc\n", "-a-b-c-\n");
-        edits("s/a/b/2", "aaa\n", "aba\n");
-        edits("s/A/[&]/I", "xax\n", "x[a]x\n");
-        edits("s,a\\,b,c,", "a,b\n", "c\n");
-        edits("s/a/b\\nc/", "a\n", "b\nc\n");
-        edits("s/\\(.*\\)=\\(.*\\)/\\2=\\1/", "a=b=c\n", "c=a=b\n");
-        edits("p", "a\nb", "a\na\nb\nb");
-        edits("s/[/]/x/", "a/\n", "ax\n");
+        assert_edits("s/^port .*/port 0/", CONFIG, "# redis\nport 0\nmaxmemory 1gb\n\nsave 60 1\n");
+        assert_edits("/^#/d;/^$/d", CONFIG, "port 6379\nmaxmemory 1gb\nsave 60 1\n");
+        assert_edits("2,3d", "1\n2\n3\n4\n", "1\n4\n");
+        assert_edits("/2/,/3/d", "1\n2\n3\n4\n", "1\n4\n");
+        assert_edits("$d", "1\n2\n", "1\n");
+        assert_edits("2!d", "1\n2\n3\n", "2\n");
+        assert_edits("2q", "1\n2\n3\n", "1\n2\n");
+        assert_edits("$a end", "1\n2\n", "1\n2\nend\n");
+        assert_edits("$a end", "1", "1\nend\n");
+        assert_edits("1i start", "1\n", "start\n1\n");
+        assert_edits("/1/c other", "1\n2\n", "other\n2\n");
+        assert_edits("/a/{s/a/b/;s/b/c/g}", "ab\nb\n", "cc\nb\n");
+        assert_edits("s/x*/-/g", "abc\n", "-a-b-c-\n");
+        assert_edits("s/a/b/2", "aaa\n", "aba\n");
+        assert_edits("s/A/[&]/I", "xax\n", "x[a]x\n");
+        assert_edits("s,a\\,b,c,", "a,b\n", "c\n");
+        assert_edits("s/a/b\\nc/", "a\n", "b\nc\n");
+        assert_edits("s/\\(.*\\)=\\(.*\\)/\\2=\\1/", "a=b=c\n", "c=a=b\n");
+        assert_edits("p", "a\nb", "a\na\nb\nb");
+        assert_edits("s/[/]/x/", "a/\n", "ax\n");
     }
 
     #[test]
-    fn reads_nothing_that_tools_read_differently() {
+    fn rejects_scripts_that_are_unsupported_or_not_portable() {
         for script in [
             "0,/a/d",
             "1~2d",
@@ -325,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn leaves_open_what_tools_do_differently() {
+    fn gives_unknown_output_if_implementations_differ() {
         let apply = |script: &str, input: &str| Program::read(&script.into(), false, true).unwrap().apply(input);
         // Its first line is gone before the range is reached.
         assert_eq!(apply("1d;1,2p", "1\n2\n"), None);
@@ -334,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_lines_that_no_command_is_for() {
+    fn keeps_partly_unknown_lines_that_no_command_selects() {
         let mut input = Text::from("port 1\nrequirepass ");
         input.push(&Unknown::new(Shape::Line, Needs::Budget).into());
         input.push_str("\nsave 1\n");
@@ -350,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_stretches_that_no_command_is_for() {
+    fn keeps_known_lines_around_unknown_multiline_text() {
         let mut input = Text::from("port 1\n");
         input.push(&Text::any(Needs::Budget));
         input.push_str("\nsave 1\n");

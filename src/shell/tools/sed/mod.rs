@@ -1,4 +1,4 @@
-//! `sed`, as GNU's and busybox's read it alike.
+//! Emulates the subset of `sed` on which GNU and busybox agree.
 
 mod command;
 mod edit;
@@ -8,156 +8,165 @@ mod substitute;
 use crate::shell::text::Text;
 use command::Command;
 
-/// What a call of `sed` is to do.
+/// The parsed command line of a call of `sed`.
 #[derive(Debug, Clone)]
 pub(crate) struct SedCall {
-    /// Whether files are changed, not printed.
+    /// True if `sed` edits the files in place (`-i`) instead of printing the result.
     pub(crate) in_place: bool,
-    /// What the name of a copy of a changed file ends in.
+    /// The suffix of the backup copy of each edited file, as in `-i.bak`.
     pub(crate) backup_suffix: Option<String>,
-    /// Nothing where it is not understood.
+    /// The parsed script; `None` if the script or an option is not supported.
     pub(crate) program: Option<Program>,
-    /// Whether a program that is not understood may write files that are none of its operands, or run commands.
+    /// True if the script is not supported and may run commands or write files other than its operands.
     pub(crate) may_write_others: bool,
-    /// Without any, the standard input.
+    /// The input files. If there are none, `sed` reads standard input.
     pub(crate) files: Vec<Text>,
 }
 
-/// What `sed` does with a text.
+/// A parsed `sed` script that can be applied to a text.
 #[derive(Debug, Clone)]
 pub(crate) struct Program {
     commands: Vec<Command>,
-    /// `-n`
+    /// True if automatic printing is turned off with `-n`.
     is_quiet: bool,
-    /// Whether what an unknown piece of it holds may be a mistake, at which nothing is changed.
+    /// True if an unknown piece of the script may cause a syntax error, in which case `sed` changes nothing.
     may_fail: bool,
 }
 
 impl SedCall {
-    /// Reads the words behind the name; none where it is not certain which of them are files, or whether it changes them.
+    /// Parses the arguments of `sed`; `None` if it is uncertain which arguments are files, or if the files are edited
+    /// in place.
     pub(crate) fn read(arguments: &[Text]) -> Option<Self> {
-        let mut reader = Reader::default();
+        let mut parser = Reader::default();
         let mut rest = arguments;
-        while let Some((word, behind)) = rest.split_first() {
-            rest = reader.word(word, behind)?;
+        while let Some((word, remaining_arguments)) = rest.split_first() {
+            rest = parser.word(word, remaining_arguments)?;
         }
-        reader.finish()
+        parser.finish()
     }
 }
 
 impl Program {
-    /// Reads a script; none where it is not understood.
-    pub(crate) fn read(script: &Text, is_extended: bool, is_quiet: bool) -> Option<Self> {
-        let (commands, may_fail) = script::read(script, is_extended)?;
+    /// Parses a `sed` script; `None` if the script is not supported.
+    pub(crate) fn read(script: &Text, uses_extended_regex: bool, is_quiet: bool) -> Option<Self> {
+        let (commands, may_fail) = script::read(script, uses_extended_regex)?;
         Some(Self { commands, is_quiet, may_fail })
     }
 
-    /// `s` with the flag `g`, whatever delimiter its parts allow.
-    pub(crate) fn replacing(pattern: &str, with: &Text, is_extended: bool) -> Option<Self> {
+    /// Creates the script `s/pattern/replacement/g`, with a control character as the delimiter so that both parts may
+    /// contain `/`.
+    pub(crate) fn replacing(pattern: &str, replacement: &Text, uses_extended_regex: bool) -> Option<Self> {
         let delimiter = "\u{1}";
         if pattern.contains(delimiter) {
             return None;
         }
         let mut script = Text::from(format!("s{delimiter}{pattern}{delimiter}"));
-        script.push(with);
+        script.push(replacement);
         script.push_str(delimiter);
         script.push_str("g");
-        Self::read(&script, is_extended, false)
+        Self::read(&script, uses_extended_regex, false)
     }
 
-    /// Whether what it makes of a line hangs on no other line.
+    /// Returns true if the script's effect on each line is independent of all other lines.
     pub(crate) fn looks_at_single_lines(&self) -> bool {
         !self.commands.iter().any(Command::counts_lines)
     }
 
-    /// What it prints of a known text; none where that is not certain.
+    /// Returns the output for a fully known input; `None` if the output is uncertain.
     #[cfg(test)]
     fn apply(&self, input: &str) -> Option<String> {
         self.apply_text(&input.into()).known().map(str::to_owned)
     }
 }
 
-/// Reads options and operands in any order.
+/// Parses the options and operands of `sed`, which may come in any order.
 #[derive(Default)]
 struct Reader {
-    /// `i`, `n`, `E`, `f`, and `?` for what busybox lacks or is not modelled.
+    /// The options seen so far: `i`, `n`, `E` and `f`, and `?` for an option that busybox lacks or that is not
+    /// modelled.
     flags: String,
     backup_suffix: Option<String>,
-    /// Those of all `-e`, each on a line of its own.
+    /// The scripts of all `-e` options, joined with line breaks.
     script: Option<Text>,
     operands: Vec<Text>,
     are_options_over: bool,
 }
 
 impl Reader {
-    /// Reads one word, and gives those that are left.
-    fn word<'w>(&mut self, word: &Text, behind: &'w [Text]) -> Option<&'w [Text]> {
-        if self.are_options_over || !word.may_begin_with('-') || word.known() == Some("-") {
-            self.operands.push(word.clone());
-            return Some(behind);
+    /// Parses one argument, and returns the arguments that remain. An option may consume the next argument as its
+    /// value.
+    fn word<'w>(&mut self, argument: &Text, remaining_arguments: &'w [Text]) -> Option<&'w [Text]> {
+        if self.are_options_over || !argument.may_begin_with('-') || argument.known() == Some("-") {
+            self.operands.push(argument.clone());
+            return Some(remaining_arguments);
         }
-        if word.known() == Some("--") {
+        if argument.known() == Some("--") {
             self.are_options_over = true;
-            return Some(behind);
+            return Some(remaining_arguments);
         }
-        if word.known_start().starts_with("--") { self.long(word, behind) } else { self.cluster(word, behind) }
+        if argument.known_start().starts_with("--") {
+            self.long(argument, remaining_arguments)
+        } else {
+            self.cluster(argument, remaining_arguments)
+        }
     }
 
-    fn long<'w>(&mut self, word: &Text, behind: &'w [Text]) -> Option<&'w [Text]> {
-        if let Some(script) = without_start(word, "--expression=") {
+    fn long<'w>(&mut self, argument: &Text, remaining_arguments: &'w [Text]) -> Option<&'w [Text]> {
+        if let Some(script) = without_start(argument, "--expression=") {
             self.add_script(&script);
-            return Some(behind);
+            return Some(remaining_arguments);
         }
-        match word.known()? {
+        match argument.known()? {
             "--quiet" | "--silent" => self.flags.push('n'),
             "--regexp-extended" => self.flags.push('E'),
             "--in-place" => self.flags.push('i'),
             "--posix" | "--separate" | "--debug" | "--null-data" | "--unbuffered" | "--sandbox" => self.flags.push('?'),
             "--expression" => {
-                let (script, behind) = behind.split_first()?;
+                let (script, remaining_arguments) = remaining_arguments.split_first()?;
                 self.add_script(script);
-                return Some(behind);
+                return Some(remaining_arguments);
             }
             known if known.starts_with("--file=") => self.add_file(),
             known => self.set_in_place(known.strip_prefix("--in-place=")?),
         }
-        Some(behind)
+        Some(remaining_arguments)
     }
 
-    /// `-ni.bak`
-    fn cluster<'w>(&mut self, word: &Text, behind: &'w [Text]) -> Option<&'w [Text]> {
-        let letters = word.known_start().strip_prefix('-')?;
+    /// Parses a group of short options, such as `-ni.bak`.
+    fn cluster<'w>(&mut self, argument: &Text, remaining_arguments: &'w [Text]) -> Option<&'w [Text]> {
+        let letters = argument.known_start().strip_prefix('-')?;
         for (index, letter) in letters.char_indices() {
             let before = letters.get(..index)?;
-            let rest = without_start(word, &format!("-{before}{letter}"))?;
+            let rest = without_start(argument, &format!("-{before}{letter}"))?;
             match letter {
                 'n' | 'E' => self.flags.push(letter),
                 'r' => self.flags.push('E'),
                 's' | 'u' | 'z' => self.flags.push('?'),
                 'i' => {
                     self.set_in_place(rest.known()?);
-                    return Some(behind);
+                    return Some(remaining_arguments);
                 }
                 'e' | 'f' => {
-                    let (value, behind) = if rest.is_empty() { behind.split_first()? } else { (&rest, behind) };
+                    let (value, remaining_arguments) =
+                        if rest.is_empty() { remaining_arguments.split_first()? } else { (&rest, remaining_arguments) };
                     if letter == 'e' {
                         self.add_script(value);
                     } else {
                         self.add_file();
                     }
-                    return Some(behind);
+                    return Some(remaining_arguments);
                 }
                 _ => return None,
             }
         }
-        // What follows in the word are options too.
-        word.known().map(|_| behind)
+        // An unknown rest of the argument would be more options, so the argument must be fully known.
+        argument.known().map(|_| remaining_arguments)
     }
 
     fn set_in_place(&mut self, suffix: &str) {
         self.flags.push('i');
         if !suffix.is_empty() {
-            // A star in it stands for the name, a slash for a folder.
+            // In a backup suffix, `*` stands for the file name and `/` names a folder. Neither is modelled.
             self.flags.push_str(if suffix.contains(['*', '/']) { "?" } else { "" });
             self.backup_suffix = Some(suffix.to_owned());
         }
@@ -165,15 +174,15 @@ impl Reader {
 
     fn add_script(&mut self, script: &Text) {
         match &mut self.script {
-            Some(before) => {
-                before.push_str("\n");
-                before.push(script);
+            Some(earlier_scripts) => {
+                earlier_scripts.push_str("\n");
+                earlier_scripts.push(script);
             }
             None => self.script = Some(script.clone()),
         }
     }
 
-    /// A script in a file is not read.
+    /// Records the option `-f`. The script file is not read, so the call counts as unsupported.
     fn add_file(&mut self) {
         self.flags.push_str("?f");
         self.add_script(&Text::default());
@@ -189,30 +198,30 @@ impl Reader {
         let program = if has('?') { None } else { Program::read(&script, has('E'), has('n')) };
         let in_place = has('i');
         let may_write_others = program.is_none() && (has('f') || may_write(&script));
-        // A mistake leaves a file as it is, but prints nothing.
+        // After a syntax error, `sed -i` leaves the file unchanged, but `sed` without `-i` prints nothing.
         let program = program.filter(|program| in_place || !program.may_fail);
         let (backup_suffix, files) = (self.backup_suffix, self.operands);
         Some(SedCall { in_place, backup_suffix, program, may_write_others, files })
     }
 }
 
-/// Whether a script may hold `w`, `W` or `e`, as a command or a flag: wherever they follow no other letter than a
-/// flag.
+/// Returns true if a script may use `w`, `W` or `e` as a command or flag. Each of these letters counts unless it
+/// follows a letter that is not a flag of `s`.
 fn may_write(script: &Text) -> bool {
     let Some(known) = script.known() else { return true };
-    let mut before = ' ';
-    for letter in known.chars() {
-        if matches!(letter, 'w' | 'W' | 'e') && (!before.is_alphabetic() || "gpIiMm".contains(before)) {
+    let mut previous = ' ';
+    for character in known.chars() {
+        if matches!(character, 'w' | 'W' | 'e') && (!previous.is_alphabetic() || "gpIiMm".contains(previous)) {
             return true;
         }
-        before = letter;
+        previous = character;
     }
     false
 }
 
-/// The rest of a word that begins with these characters.
-fn without_start(word: &Text, start: &str) -> Option<Text> {
-    let mut rest = Text::from(word.known_start().strip_prefix(start)?);
+/// Returns `word` without `prefix`; `None` unless the known start of `word` begins with `prefix`.
+fn without_start(word: &Text, prefix: &str) -> Option<Text> {
+    let mut rest = Text::from(word.known_start().strip_prefix(prefix)?);
     for piece in word.pieces().iter().skip(1) {
         rest.push_piece(piece);
     }
@@ -249,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn says_which_programs_may_write_other_files() {
+    fn detects_scripts_that_may_write_other_files() {
         assert!(read(&[&format!("{}w /data/a", "p;".repeat(100))]).may_write_others, "behind what is read");
         for script in ["w file", "s/a/b/w file", "s/a/b/gw file", "/a/{N;W file\n}", "1e date", "s/a/date/e"] {
             assert!(read(&["-n", script]).may_write_others, "{script}");
@@ -261,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_no_words_that_may_be_options() {
+    fn rejects_unknown_arguments_that_may_be_options() {
         let unknown = |shape| Text::from(Unknown::new(shape, Needs::Budget));
         assert!(SedCall::read(&["p".into(), unknown(Shape::Line)]).is_none());
         let call = SedCall::read(&["p".into(), unknown(Shape::Word)]).unwrap();
@@ -269,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_what_it_puts_in_even_if_it_is_unknown() {
+    fn keeps_known_text_around_an_unknown_replacement() {
         let mut script = Text::from("s|^port .*|port ");
         script.push(&Unknown::new(Shape::Word, Needs::Budget).into());
         script.push_str("|");
@@ -287,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn replaces_as_image_libraries_do() {
+    fn builds_a_global_substitution_from_pattern_and_replacement() {
         let program = Program::replacing("^#?(save) .*", &"\\1 \"\"".into(), true).unwrap();
         assert_eq!(program.apply("#save 5\nx\n").unwrap(), "save \"\"\nx\n");
     }

@@ -1,4 +1,5 @@
-//! Reads the script of `sed`. What GNU's and busybox's read differently, or what is not modelled, is not read.
+//! Parses a `sed` script. A script is rejected if GNU and busybox interpret it differently, or if it uses a feature
+//! that is not modelled.
 
 use super::command::{Address, Command, Function, Lines};
 use super::substitute::{Part, PlainWord, Substitution};
@@ -6,21 +7,23 @@ use crate::shell::text::{Shape, Text, Unknown};
 use crate::shell::tools::regex::{Regex, Syntax};
 use crate::shell::tools::symbols::{Symbol, symbols_of, text_of};
 
-/// The longest script that is read, in symbols and in commands, and the deepest nesting of groups.
+/// The maximum length of a script, in symbols.
 const MAX_LENGTH: usize = 1 << 15;
+/// The maximum number of commands in a script.
 const MAX_COMMANDS: usize = 64;
+/// The maximum nesting depth of `{ … }` blocks.
 const MAX_DEPTH: usize = 8;
 
-/// The commands of a script, and whether an unknown piece of it may make it a mistake.
-pub(super) fn read(script: &Text, is_extended: bool) -> Option<(Vec<Command>, bool)> {
+/// Parses a script. Returns its commands, and a flag that is true if an unknown piece may cause a syntax error.
+pub(super) fn read(script: &Text, uses_extended_regex: bool) -> Option<(Vec<Command>, bool)> {
     let symbols = symbols_of(script);
     if symbols.len() > MAX_LENGTH || script.known_start().starts_with("#n") {
         return None;
     }
-    let syntax = if is_extended { Syntax::Extended } else { Syntax::Basic };
-    let mut reader = Reader { rest: &symbols, syntax, depth: 0, count: 0, may_fail: false };
-    let commands = reader.commands()?;
-    reader.rest.is_empty().then_some((commands, reader.may_fail))
+    let syntax = if uses_extended_regex { Syntax::Extended } else { Syntax::Basic };
+    let mut parser = Reader { rest: &symbols, syntax, depth: 0, count: 0, may_fail: false };
+    let commands = parser.commands()?;
+    parser.rest.is_empty().then_some((commands, parser.may_fail))
 }
 
 struct Reader<'s> {
@@ -32,7 +35,7 @@ struct Reader<'s> {
 }
 
 impl Reader<'_> {
-    /// Commands up to the end or to the `}` of the group that they are in.
+    /// Parses commands up to the end of the script or the `}` that closes the current block.
     fn commands(&mut self) -> Option<Vec<Command>> {
         let mut commands = Vec::new();
         loop {
@@ -75,7 +78,8 @@ impl Reader<'_> {
         Some(Command::new(lines, is_negated, function, number))
     }
 
-    /// A command ends at a semicolon, a line break, a comment or the end of its group.
+    /// Returns `Some` if the command ends here: at a semicolon, a line break, a comment, or the end of the block or
+    /// script.
     fn end_of_command(&mut self) -> Option<()> {
         self.skip(&[' ', '\t']);
         (self.rest.is_empty() || matches!(self.peek()?, ';' | '\n' | '}' | '#')).then_some(())
@@ -92,7 +96,7 @@ impl Reader<'_> {
     }
 
     fn lines(&mut self) -> Option<Lines> {
-        if !self.peek().is_some_and(|letter| matches!(letter, '$' | '/' | '\\' | '0'..='9')) {
+        if !self.peek().is_some_and(|character| matches!(character, '$' | '/' | '\\' | '0'..='9')) {
             return Some(Lines::All);
         }
         let first = self.address()?;
@@ -116,7 +120,7 @@ impl Reader<'_> {
             }
             '\\' => {
                 self.next()?;
-                let delimiter = self.next().filter(|letter| !matches!(letter, '\n' | '\\'))?;
+                let delimiter = self.next().filter(|character| !matches!(character, '\n' | '\\'))?;
                 self.match_address(delimiter)
             }
             _ => None,
@@ -125,11 +129,11 @@ impl Reader<'_> {
 
     fn number(&mut self) -> Option<Address> {
         let mut number = 0_usize;
-        while let Some(digit) = self.peek().and_then(|letter| letter.to_digit(10)) {
+        while let Some(digit) = self.peek().and_then(|character| character.to_digit(10)) {
             self.next()?;
             number = number.checked_mul(10)?.checked_add(usize::try_from(digit).ok()?)?;
         }
-        // `0,/regex/` and `1~2` are GNU's.
+        // The addresses `0,/regex/` and `1~2` are GNU extensions, so they are rejected.
         (number > 0 && self.peek() != Some('~')).then_some(Address::Number(number))
     }
 
@@ -143,50 +147,50 @@ impl Reader<'_> {
         Some(Address::Match(regex?))
     }
 
-    /// Reads a regular expression up to its delimiter.
+    /// Reads the text of a regular expression up to `delimiter`.
     fn expression(&mut self, delimiter: char) -> Option<String> {
         let mut expression = String::new();
         let mut bracket = Bracket::default();
         loop {
-            let letter = self.next()?;
-            if bracket.is_inside(letter, expression.chars().next_back()) {
-                // A backslash in a bracket is read in several ways.
-                if letter == '\n' || letter == '\\' {
+            let character = self.next()?;
+            if bracket.is_inside(character, expression.chars().next_back()) {
+                // Implementations of `sed` disagree about a backslash inside `[…]`.
+                if character == '\n' || character == '\\' {
                     return None;
                 }
-                expression.push(letter);
+                expression.push(character);
                 continue;
             }
-            match letter {
+            match character {
                 '\n' => return None,
-                letter if letter == delimiter => return Some(expression),
+                character if character == delimiter => return Some(expression),
                 '\\' => self.push_escaped(&mut expression, delimiter)?,
-                letter => expression.push(letter),
+                character => expression.push(character),
             }
         }
     }
 
     fn push_escaped(&mut self, expression: &mut String, delimiter: char) -> Option<()> {
         match self.next()? {
-            letter if letter == delimiter => {
-                if !is_literal_delimiter(letter) {
+            character if character == delimiter => {
+                if !is_literal_delimiter(character) {
                     return None;
                 }
-                expression.push(letter);
+                expression.push(character);
             }
             'n' => expression.push('\n'),
             't' => expression.push('\t'),
             '\n' => return None,
-            letter => {
+            character => {
                 expression.push('\\');
-                expression.push(letter);
+                expression.push(character);
             }
         }
         Some(())
     }
 
     fn substitution(&mut self) -> Option<Substitution> {
-        let delimiter = self.next().filter(|letter| !matches!(letter, '\n' | '\\'))?;
+        let delimiter = self.next().filter(|character| !matches!(character, '\n' | '\\'))?;
         let expression = self.expression(delimiter)?;
         let replacement = self.replacement(delimiter)?;
         let (mut is_global, mut which, mut prints, mut ignores_case) = (false, None, false, false);
@@ -205,17 +209,17 @@ impl Reader<'_> {
         let regex = build(&expression, self.syntax)?;
         let groups = regex.groups();
         let lacks_group = replacement.iter().any(|part| matches!(part, Part::Group(number) if *number > groups));
-        // GNU replaces from the match of that number on; empty matches are counted in several ways, and busybox counts
-        // none where the expression is held to the start.
-        let is_counted = match which {
+        // A numeric flag, as in `s/a/b/2`, is not portable in three cases. With `g`, GNU replaces from that match on.
+        // Implementations count empty matches differently. Busybox does not count matches if the expression has `^`.
+        let is_count_portable = match which {
             Some(_) if is_global => false,
             None | Some(1) => true,
             Some(_) => !regex.holds_start() && regex.is_match(&Text::default()) == Some(false),
         };
-        let is_read = !lacks_group && is_counted;
+        let is_supported = !lacks_group && is_count_portable;
         let which = which.unwrap_or(1);
         let word = PlainWord::of(&expression).filter(|_| !ignores_case);
-        is_read.then_some(Substitution { regex, replacement, is_global, which, prints, word })
+        is_supported.then_some(Substitution { regex, replacement, is_global, which, prints, word })
     }
 
     fn replacement(&mut self, delimiter: char) -> Option<Vec<Part>> {
@@ -227,11 +231,11 @@ impl Reader<'_> {
             let part = match symbol {
                 Symbol::Run(unknown) => Part::Unknown(self.unknown(unknown, delimiter)?),
                 Symbol::Char('\n') => return None,
-                Symbol::Char(letter) if *letter == delimiter => break,
+                Symbol::Char(character) if *character == delimiter => break,
                 Symbol::Char('&') => Part::Whole,
                 Symbol::Char('\\') => match self.next()? {
-                    letter if letter == delimiter => {
-                        known.push(Some(letter).filter(|letter| is_literal_delimiter(*letter))?);
+                    character if character == delimiter => {
+                        known.push(Some(character).filter(|character| is_literal_delimiter(*character))?);
                         continue;
                     }
                     '0' => Part::Whole,
@@ -244,13 +248,13 @@ impl Reader<'_> {
                         known.push('\t');
                         continue;
                     }
-                    letter => {
-                        known.push(Some(letter).filter(|letter| !letter.is_alphanumeric())?);
+                    character => {
+                        known.push(Some(character).filter(|character| !character.is_alphanumeric())?);
                         continue;
                     }
                 },
-                Symbol::Char(letter) => {
-                    known.push(*letter);
+                Symbol::Char(character) => {
+                    known.push(*character);
                     continue;
                 }
             };
@@ -265,9 +269,11 @@ impl Reader<'_> {
         Some(parts)
     }
 
-    /// An unknown piece of a replacement. A word holds nothing that means something there but the delimiter: what it
-    /// holds behind that is a mistake, since a delimiter follows as well. Of any other line it is taken for granted that it
-    /// holds none: `sed` would write no password or address that works.
+    /// Accepts an unknown piece in the replacement of an `s` command; `None` if the piece may contain a line break.
+    ///
+    /// The only special character that a `Shape::Word` can contain is the delimiter. That would be a syntax error,
+    /// because the real delimiter follows too. Any other single-line piece is assumed to have no special characters,
+    /// because otherwise `sed` would not write a working password or address.
     fn unknown(&mut self, unknown: &Unknown, delimiter: char) -> Option<Unknown> {
         if unknown.shape.may_break() {
             return None;
@@ -276,7 +282,7 @@ impl Reader<'_> {
         Some(unknown.clone())
     }
 
-    /// The text of `a`, `i` and `c`: the rest of the line, or the next line.
+    /// Parses the text argument of the commands `a`, `i` and `c`, which is the rest of the line or the next line.
     fn text(&mut self) -> Option<Text> {
         self.skip(&[' ', '\t']);
         if self.take('\\') {
@@ -290,7 +296,7 @@ impl Reader<'_> {
         (text.is_filled() && !text.may_hold('\\')).then_some(text)
     }
 
-    /// The rest of the line, with its line break; an unknown piece of it may hold none.
+    /// Consumes the script up to the next line break; `None` if an unknown piece of that text may contain a line break.
     fn line(&mut self) -> Option<Text> {
         let end = self.rest.iter().position(|symbol| *symbol == Symbol::Char('\n')).unwrap_or(self.rest.len());
         let (line, rest) = self.rest.split_at_checked(end)?;
@@ -304,60 +310,61 @@ impl Reader<'_> {
     }
 
     fn next(&mut self) -> Option<char> {
-        let letter = self.peek()?;
+        let character = self.peek()?;
         self.rest = self.rest.get(1..)?;
-        Some(letter)
+        Some(character)
     }
 
-    fn take(&mut self, letter: char) -> bool {
-        let is_there = self.peek() == Some(letter);
+    fn take(&mut self, character: char) -> bool {
+        let is_there = self.peek() == Some(character);
         if is_there {
             self.rest = self.rest.get(1..).unwrap_or_default();
         }
         is_there
     }
 
-    fn skip(&mut self, letters: &[char]) {
-        while let Some(letter) = self.peek().filter(|letter| letters.contains(letter)) {
-            self.take(letter);
+    fn skip(&mut self, characters: &[char]) {
+        while let Some(character) = self.peek().filter(|character| characters.contains(character)) {
+            self.take(character);
         }
     }
 }
 
-/// Whether a delimiter behind a backslash stands for itself in all tools.
-fn is_literal_delimiter(letter: char) -> bool {
-    matches!(letter, '/' | ',' | '#' | '@' | ':' | '%' | '~' | '!' | ';' | '"' | '\'' | '_' | '=')
+/// Returns true if every `sed` treats this delimiter as a literal character when it is escaped with a backslash.
+fn is_literal_delimiter(character: char) -> bool {
+    matches!(character, '/' | ',' | '#' | '@' | ':' | '%' | '~' | '!' | ';' | '"' | '\'' | '_' | '=')
 }
 
-/// Whether reading is inside of `[…]`.
+/// Tracks if the parser is inside a bracket expression (`[…]`) of a regular expression.
 #[derive(Default)]
 struct Bracket {
-    /// How many characters were read behind the `[`, without a `^`; nothing outside.
+    /// The number of characters read after the `[`, not counting a leading `^`; `None` outside brackets.
     read: Option<usize>,
     is_named: bool,
     is_escaped: bool,
 }
 
 impl Bracket {
-    /// Says whether a character is a part of a bracket. `before` is the last that was read.
-    fn is_inside(&mut self, letter: char, before: Option<char>) -> bool {
-        let Some(read) = self.read else {
-            if letter == '[' && !self.is_escaped {
+    /// Consumes `character`, and returns true if it is inside a bracket expression. `previous` is the character before
+    /// it.
+    fn is_inside(&mut self, character: char, previous: Option<char>) -> bool {
+        let Some(read_count) = self.read else {
+            if character == '[' && !self.is_escaped {
                 self.read = Some(0);
                 self.is_named = false;
             }
             self.is_escaped = false;
             return false;
         };
-        match letter {
-            '^' if read == 0 && before == Some('[') => return true,
-            ':' if before == Some('[') && read > 0 => self.is_named = true,
-            ']' if self.is_named => self.is_named = before != Some(':'),
-            ']' if read > 0 => self.read = None,
+        match character {
+            '^' if read_count == 0 && previous == Some('[') => return true,
+            ':' if previous == Some('[') && read_count > 0 => self.is_named = true,
+            ']' if self.is_named => self.is_named = previous != Some(':'),
+            ']' if read_count > 0 => self.read = None,
             _ => {}
         }
         if self.read.is_some() {
-            self.read = Some(read + 1);
+            self.read = Some(read_count + 1);
         }
         true
     }

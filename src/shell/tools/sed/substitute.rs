@@ -1,28 +1,29 @@
-//! `s` of `sed`.
+//! The `s` (substitute) command of `sed`.
 
 use crate::needs::Needs;
 use crate::shell::text::{Piece, Shape, Text, Unknown};
 use crate::shell::tools::regex::{Found, Match, Regex};
 use crate::shell::tools::unseen::MAX_OUTPUT;
 
-/// How often one substitution may look at a line, on an average.
+/// The number of times that one substitution may scan a line, on average.
 const MAX_ROUNDS: usize = 8;
 
-/// `s/regex/replacement/flags`
+/// A parsed `s/regex/replacement/flags` command.
 #[derive(Debug, Clone)]
 pub(super) struct Substitution {
     pub(super) regex: Regex,
     pub(super) replacement: Vec<Part>,
-    /// `g`
+    /// True if the flag `g` is set, which replaces all matches.
     pub(super) is_global: bool,
-    /// Which match is replaced, from 1.
+    /// The number of the match to replace, counted from 1.
     pub(super) which: usize,
-    /// `p`
+    /// True if the flag `p` is set, which prints the line after a replacement.
     pub(super) prints: bool,
     pub(super) word: Option<PlainWord>,
 }
 
-/// An expression that is one word, such as a placeholder or a directive, or `.*` around one.
+/// A regular expression that is one literal word, such as a placeholder or a directive name, optionally between two
+/// `.*`.
 #[derive(Debug, Clone)]
 pub(super) struct PlainWord {
     word: String,
@@ -44,26 +45,26 @@ impl PlainWord {
     }
 }
 
-/// A part of a replacement.
+/// A part of the replacement in an `s` command.
 #[derive(Debug, Clone)]
 pub(super) enum Part {
     Known(String),
-    /// `&`
+    /// The whole match, written `&`.
     Whole,
-    /// `\1` to `\9`
+    /// A capture group, written `\1` to `\9`.
     Group(usize),
     Unknown(Unknown),
 }
 
-/// What a substitution makes of a line.
+/// The result of applying an `s` command to a line.
 pub(super) enum Substituted {
     Unchanged,
     Changed(Text),
-    /// It may be changed or not.
+    /// The line may or may not have changed. The text keeps as much of the line as is certain.
     Unknown(Text),
 }
 
-/// A line, and whether anything in it was replaced.
+/// The text of a line after a substitution, with a flag that is true if any match was replaced.
 struct Replaced {
     text: Text,
     is_changed: bool,
@@ -74,10 +75,11 @@ impl Substitution {
         self.regex.may_match_within(text)
     }
 
-    /// What becomes of a line.
+    /// Applies the substitution to one line. `needs` is the missing input to report if the result is unknown.
     pub(super) fn apply(&self, line: &Text, needs: &Needs) -> Substituted {
         let Some(known) = line.known() else {
-            // The unknown value of a directive, an address or a password, is taken not to spell the word.
+            // Assume that the unknown value of a directive, such as an address or a password, does not contain the
+            // searched word.
             match self.word.as_ref().filter(|_| line.known_start().trim_start().contains(' ')) {
                 Some(word) if !word.is_in(line) => return Substituted::Unchanged,
                 Some(word) if word.takes_line && self.replacement.is_empty() => {
@@ -98,8 +100,8 @@ impl Substitution {
     }
 
     fn unseen(&self, line: &Text, needs: &Needs) -> Substituted {
-        let breaks = self.replacement.iter().any(may_break_line) || line.may_hold('\n');
-        let shape = if breaks { Shape::Any } else { line.shape().max(Shape::Line) };
+        let may_have_line_break = self.replacement.iter().any(may_break_line) || line.may_hold('\n');
+        let shape = if may_have_line_break { Shape::Any } else { line.shape().max(Shape::Line) };
         let needs = line.unknown().map_or(needs, |unknown| &unknown.needs);
         let mut text = Text::default();
         if line.known().is_none() {
@@ -110,32 +112,32 @@ impl Substitution {
         Substituted::Unknown(text)
     }
 
-    /// The line with its matches replaced.
+    /// Replaces the matches in a fully known line; `None` if the result is uncertain or too expensive to compute.
     fn replace(&self, line: &str) -> Option<Replaced> {
         let mut output = Text::default();
-        let (mut from, mut copied, mut count, mut steps) = (0, 0, 0, 0_usize);
+        let (mut search_start, mut copied, mut count, mut steps) = (0, 0, 0, 0_usize);
         let mut is_changed = false;
         let mut last_end = None;
-        let mut room = MAX_OUTPUT;
-        while from <= line.len() {
-            let found = match self.regex.find_at(line, from) {
+        let mut capacity = MAX_OUTPUT;
+        while search_start <= line.len() {
+            let matched = match self.regex.find_at(line, search_start) {
                 Found::Nowhere => break,
                 Found::Unknown => return None,
-                Found::At(found) => found,
+                Found::At(matched) => matched,
             };
-            let (start, end) = found.span;
-            steps += self.regex.cost(line, from, &found);
+            let (start, end) = matched.span;
+            steps += self.regex.cost(line, search_start, &matched);
             if steps > MAX_ROUNDS * (line.len() + 64) {
                 return None;
             }
             let is_empty = start == end;
-            // An empty match right behind another is none.
+            // An empty match directly after another match does not count as a match.
             if !(is_empty && last_end == Some(start)) {
                 count += 1;
                 if count >= self.which {
                     output.push_str(line.get(copied..start)?);
-                    room = room.checked_sub(self.measure_replacement(end - start))?;
-                    self.push_replacement(&mut output, line, &found)?;
+                    capacity = capacity.checked_sub(self.measure_replacement(end - start))?;
+                    self.push_replacement(&mut output, line, &matched)?;
                     copied = end;
                     is_changed = true;
                     if !self.is_global {
@@ -144,30 +146,30 @@ impl Substitution {
                 }
             }
             last_end = Some(end);
-            from = if is_empty { end + line.get(end..)?.chars().next().map_or(1, char::len_utf8) } else { end };
+            search_start = if is_empty { end + line.get(end..)?.chars().next().map_or(1, char::len_utf8) } else { end };
         }
         output.push_str(line.get(copied..)?);
         Some(Replaced { text: output, is_changed })
     }
 
-    /// The most bytes that replace a match of this length, and one for each part.
-    fn measure_replacement(&self, matched: usize) -> usize {
+    /// Returns an upper bound on the size in bytes of one replacement, plus one byte for each part of the replacement.
+    fn measure_replacement(&self, match_length: usize) -> usize {
         let sizes = self.replacement.iter().map(|part| match part {
             Part::Known(known) => known.len(),
             Part::Unknown(_) => size_of::<Piece>(),
-            Part::Whole | Part::Group(_) => matched,
+            Part::Whole | Part::Group(_) => match_length,
         });
         self.replacement.len() + sizes.sum::<usize>()
     }
 
-    fn push_replacement(&self, output: &mut Text, line: &str, found: &Match) -> Option<()> {
+    fn push_replacement(&self, output: &mut Text, line: &str, matched: &Match) -> Option<()> {
         for part in &self.replacement {
             match part {
                 Part::Known(known) => output.push_str(known),
                 Part::Unknown(unknown) => output.push_piece(&Piece::Unknown(unknown.clone())),
-                Part::Whole => output.push_str(line.get(found.span.0..found.span.1)?),
+                Part::Whole => output.push_str(line.get(matched.span.0..matched.span.1)?),
                 Part::Group(number) => {
-                    let (start, end) = (*found.groups.get(number.checked_sub(1)?)?)?;
+                    let (start, end) = (*matched.groups.get(number.checked_sub(1)?)?)?;
                     output.push_str(line.get(start..end)?);
                 }
             }
