@@ -1,4 +1,4 @@
-//! An assumption of a rendering, and the objects that rest on it.
+//! An assumption that was needed to render a chart or a Kustomize overlay, and the objects to which it applies.
 
 use std::fmt;
 
@@ -6,13 +6,13 @@ use super::document::Document;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Assumption {
-    /// Completes "assuming …".
+    /// The text of the assumption, which follows the word "assuming" in a message.
     pub(super) text: String,
-    /// True if it says that another chart renders the same.
+    /// True if the assumption is that a substitute chart renders the same objects as the requested chart.
     pub(super) is_stand_in: bool,
-    /// If given, it holds only for this one of an overlay's `helmCharts`.
+    /// If set, the assumption applies only to the chart with this number in a Kustomize overlay's `helmCharts`.
     pub(super) chart_number: Option<usize>,
-    /// If not empty, it holds only for the dependency that has one of these names.
+    /// If not empty, the assumption applies only to the chart dependency that has one of these names.
     pub(super) dependency: Vec<String>,
 }
 
@@ -29,9 +29,9 @@ impl Assumption {
         self.dependency.iter().any(|name| template.contains(&format!("/charts/{name}/")))
     }
 
-    /// Joins some into the clause `assuming …`; `None` if there are none.
-    pub(super) fn join<'a>(all: impl Iterator<Item = &'a Self>) -> Option<String> {
-        let mut texts: Vec<&str> = all.map(|one| one.text.as_str()).collect();
+    /// Joins the assumptions into one clause that begins with "assuming"; `None` if there are no assumptions.
+    pub(super) fn join<'a>(assumptions: impl Iterator<Item = &'a Self>) -> Option<String> {
+        let mut texts: Vec<&str> = assumptions.map(|assumption| assumption.text.as_str()).collect();
         texts.sort_unstable();
         texts.dedup();
         (!texts.is_empty()).then(|| format!("assuming {}", texts.join(", and ")))

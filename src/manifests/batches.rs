@@ -1,4 +1,5 @@
-//! Splits a large cluster into groups of namespaces, so that an audit holds the trees of only one group at a time.
+//! Splits a large cluster into groups of namespaces, so that an audit keeps the parsed objects of only one group in
+//! memory at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -12,7 +13,7 @@ use crate::policy::Policies;
 /// A batch with this many workloads takes no further namespace.
 const FULL: usize = 256;
 
-/// The possible workloads of some namespaces.
+/// The documents in a group of namespaces that may be Redis workloads.
 #[derive(Default)]
 pub(crate) struct Batch(Vec<DocumentId>);
 
@@ -21,7 +22,8 @@ impl ManifestSet {
         Batch(self.candidates().filter_map(|document| self.id_of(document)).collect())
     }
 
-    /// Returns at least one batch. Namespaces that Sentinels tie together are in the same.
+    /// Splits the possible workloads into at least one batch. If Sentinels in one namespace monitor a server in
+    /// another, both namespaces are in the same batch.
     pub(crate) fn split_into_batches(&mut self, policies: &Policies) -> Vec<Batch> {
         let all = self.as_one_batch();
         if all.0.len() <= FULL {
@@ -55,7 +57,8 @@ impl ManifestSet {
         self.read_workloads(&documents, Some(policies))
     }
 
-    /// Finds the namespaces whose Sentinels watch an address or another namespace, and those that they name.
+    /// Finds the namespaces whose Sentinels monitor an IP address or a host in another namespace, and those other
+    /// namespaces.
     fn find_tied_namespaces(&mut self, namespaces: &BTreeMap<String, Batch>, policies: &Policies) -> BTreeSet<String> {
         let mut with_sentinels = BTreeSet::new();
         for document in self.candidates().chain(self.documents_of_kind("ConfigMap")) {
@@ -63,22 +66,27 @@ impl ManifestSet {
                 with_sentinels.insert(document.name.namespace.clone());
             }
         }
-        let mut tied = BTreeSet::new();
-        for (own, batch) in namespaces.iter().filter(|(namespace, _)| with_sentinels.contains(*namespace)) {
+        let mut linked = BTreeSet::new();
+        for (sentinel_namespace, batch) in
+            namespaces.iter().filter(|(namespace, _)| with_sentinels.contains(*namespace))
+        {
             for workload in self.workloads_of(batch, policies) {
                 for host in workload.workload.peer().watched_hosts() {
                     if host.parse::<IpAddr>().is_ok() {
-                        tied.insert(own.clone());
+                        linked.insert(sentinel_namespace.clone());
                     }
-                    for other in host.split('.').skip(1).filter(|label| label != own && namespaces.contains_key(*label))
+                    for other in host
+                        .split('.')
+                        .skip(1)
+                        .filter(|label| label != sentinel_namespace && namespaces.contains_key(*label))
                     {
-                        tied.extend([own.clone(), other.to_owned()]);
+                        linked.extend([sentinel_namespace.clone(), other.to_owned()]);
                     }
                 }
             }
             self.forget_trees();
         }
-        tied
+        linked
     }
 }
 

@@ -1,5 +1,5 @@
-//! The places that a run may read and write. Anybody may have written the files of a repository, so no link or path in
-//! them may lead to a place that the user did not name.
+//! The paths that a run may read and write. The files of a repository are untrusted, so no symlink or path in them may
+//! lead to a location that the user did not name.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -10,66 +10,68 @@ use std::sync::Arc;
 pub(crate) struct Boundary(Arc<[PathBuf]>);
 
 impl Boundary {
-    /// Makes the boundary of named paths: the git repository of each, or else the path itself. Without git, standard
-    /// input and a file of the working directory stand for that directory.
+    /// Allows the git repository that contains each path, or the path itself if it is in no repository. Outside a
+    /// repository, standard input and a file in the working directory allow the whole working directory.
     pub(crate) fn around<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Self {
         let working = fs::canonicalize(".").unwrap_or_default();
-        let mut tops = Vec::new();
+        let mut roots = Vec::new();
         for path in paths {
             let path = if path.as_os_str() == "-" { &working } else { path };
             let Ok(real) = fs::canonicalize(path) else { continue };
-            if tops.iter().any(|top| real.starts_with(top)) {
+            if roots.iter().any(|root| real.starts_with(root)) {
                 continue;
             }
-            tops.push(match find_repository(&real) {
-                Some(top) => top.to_owned(),
+            roots.push(match find_repository(&real) {
+                Some(root) => root.to_owned(),
                 None if real.is_file() && real.parent() == Some(&working) => working.clone(),
                 None => real,
             });
         }
-        Self(tops.into())
+        Self(roots.into())
     }
 
-    /// Makes the boundary of one canonical folder.
-    pub(super) fn of_folder(real: PathBuf) -> Self {
-        Self(Arc::new([real]))
+    /// Creates a boundary that allows only one canonical folder.
+    pub(super) fn of_folder(canonical_folder: PathBuf) -> Self {
+        Self(Arc::new([canonical_folder]))
     }
 
-    /// Returns true if a canonical path may be used. Git's own folder may not: it holds the credentials of a checkout.
-    pub(super) fn holds(&self, real: &Path) -> bool {
-        self.0.iter().any(|top| is_in_work_tree(real, top))
+    /// Returns true if a canonical path may be used. A `.git` folder is never allowed, because it contains the
+    /// credentials of a checkout.
+    pub(super) fn holds(&self, canonical_path: &Path) -> bool {
+        self.0.iter().any(|root| is_in_work_tree(canonical_path, root))
     }
 
-    /// Returns true if a path may be used, or does not exist.
+    /// Returns true if `path` resolves to a location inside the boundary, or does not exist.
     pub(crate) fn holds_named(&self, path: &Path) -> bool {
-        fs::canonicalize(path).ok().is_none_or(|real| self.holds(&real))
+        fs::canonicalize(path).ok().is_none_or(|canonical_path| self.holds(&canonical_path))
     }
 }
 
-/// Returns the top of the git repository that holds a canonical path.
-pub(crate) fn find_repository(real: &Path) -> Option<&Path> {
-    real.ancestors().find(|folder| folder.join(".git").exists())
+/// Returns the root of the git repository that contains a canonical path.
+pub(crate) fn find_repository(canonical_path: &Path) -> Option<&Path> {
+    canonical_path.ancestors().find(|folder| folder.join(".git").exists())
 }
 
-/// Returns the first link in a path that lies in a git repository and leads out of it. The user names such a link, but
-/// the repository's author chooses its target.
+/// Returns the first symlink in `path` that lies in a git repository and leads out of that repository. The user names
+/// such a link, but the repository's author chooses its target.
 pub(crate) fn find_link_out(path: &Path) -> Option<PathBuf> {
-    let mut named = PathBuf::new();
+    let mut prefix = PathBuf::new();
     for component in path.components() {
-        let above = if named.as_os_str().is_empty() { PathBuf::from(".") } else { named.clone() };
-        named.push(component);
-        if !named.is_symlink() {
+        let parent = if prefix.as_os_str().is_empty() { PathBuf::from(".") } else { prefix.clone() };
+        prefix.push(component);
+        if !prefix.is_symlink() {
             continue;
         }
-        let (above, target) = (fs::canonicalize(above).ok()?, fs::canonicalize(&named).ok()?);
-        if find_repository(&above).is_some_and(|top| !is_in_work_tree(&target, top)) {
-            return Some(named);
+        let (parent, target) = (fs::canonicalize(parent).ok()?, fs::canonicalize(&prefix).ok()?);
+        if find_repository(&parent).is_some_and(|root| !is_in_work_tree(&target, root)) {
+            return Some(prefix);
         }
     }
     None
 }
 
-/// Joins a path to an absolute folder by its text alone, as Kustomize and Helm do; `None` if it climbs above the root.
+/// Joins `path` to an absolute folder without resolving symlinks, as Kustomize and Helm do; `None` if `..` goes above
+/// the root.
 pub(super) fn join_by_text(folder: &Path, path: &Path) -> Option<PathBuf> {
     let mut joined = folder.to_owned();
     for component in path.components() {
@@ -83,6 +85,6 @@ pub(super) fn join_by_text(folder: &Path, path: &Path) -> Option<PathBuf> {
     Some(joined)
 }
 
-fn is_in_work_tree(real: &Path, top: &Path) -> bool {
-    real.strip_prefix(top).is_ok_and(|below| !below.iter().any(|name| name.eq_ignore_ascii_case(".git")))
+fn is_in_work_tree(canonical_path: &Path, root: &Path) -> bool {
+    canonical_path.strip_prefix(root).is_ok_and(|below| !below.iter().any(|name| name.eq_ignore_ascii_case(".git")))
 }

@@ -4,20 +4,25 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-/// A chart with its values.
+/// A `[[chart]]` entry for plimsoll.toml: a Helm chart with its values files and `set` values.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ChartEntry {
     pub(crate) path: String,
-    /// The name of a chart of `--charts` that lies outside the repository. It is written in place of the path.
+    /// The chart's name, if the chart comes from `--charts` and lies outside the repository. The entry then has the
+    /// name instead of the path.
     pub(crate) name: Option<String>,
     pub(crate) values: Vec<String>,
     pub(crate) set: Vec<String>,
 }
 
 impl ChartEntry {
-    pub(super) fn new(chart: &str, files: impl IntoIterator<Item = Arc<str>>) -> Self {
+    pub(super) fn new(chart_path: &str, values_files: impl IntoIterator<Item = Arc<str>>) -> Self {
         let name = |label: &str| label.trim_start_matches("./").to_owned();
-        Self { path: name(chart), values: files.into_iter().map(|file| name(&file)).collect(), ..Self::default() }
+        Self {
+            path: name(chart_path),
+            values: values_files.into_iter().map(|file| name(&file)).collect(),
+            ..Self::default()
+        }
     }
 
     pub(crate) fn list_lines(&self) -> Vec<String> {
@@ -40,7 +45,7 @@ impl ChartEntry {
     }
 }
 
-/// Quotes a text for TOML and YAML, which both read JSON's strings but for a raw DEL.
+/// Quotes a string for TOML and YAML. Both accept JSON's string syntax, except for an unescaped DEL character.
 pub(crate) fn quote_toml(text: &str) -> String {
     Value::from(text).to_string().replace('\x7f', "\\u007f")
 }

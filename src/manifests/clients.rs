@@ -1,4 +1,5 @@
-//! Reads a workload as a client. A proxy also gets its Services, which the set's lists leave out since they select no Redis.
+//! Reads a workload as a client of Redis. For a proxy, this also finds the Services that select the proxy; the manifest
+//! set's lists omit those Services because they select no Redis.
 
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ pub(super) fn read_client<'a>(workload: &Document, services: impl Iterator<Item 
     let Some(proxy) = &mut named.client.proxy else { return named };
     let labels = hash_labels(&Value::Object(proxy.pod_labels.clone()), "");
     for service in services {
-        // The hashes spare most Services a second reading.
+        // Compare the label hashes first, so that most Services need not be parsed again.
         if service.name.namespace == workload.name.namespace
             && service.selector.iter().all(|label| labels.contains(label))
             && service_selects(&service.peek(), Some(&proxy.pod_labels))

@@ -1,5 +1,5 @@
-//! One object of a manifest. Its tree is either kept, or read again when somebody asks: of the many objects of a folder
-//! only those matter that a workload names.
+//! One Kubernetes object of a manifest. The parsed object is either kept in memory or parsed again on demand, because
+//! most objects in a folder matter only if a workload refers to them.
 
 use std::borrow::Cow;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -13,68 +13,68 @@ use crate::kubernetes::{Client, Kind, NamedClient, ObjectRef, json, parse_object
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, ItemRange, Part, Path, Position, Span, decode, read_part};
 
-/// The name that stands for the file of a cluster's objects.
+/// The placeholder file name of objects that were read from a cluster.
 pub(super) static CLUSTER: LazyLock<Arc<str>> = LazyLock::new(|| Arc::from("the cluster"));
 
-/// Begins the comment that says which of an overlay's `helmCharts` has made an object.
+/// The prefix of the YAML comment that records which of a Kustomize overlay's `helmCharts` rendered an object.
 pub(super) const CHART_NUMBER: &str = "# plimsoll chart: ";
 
-/// One object of a manifest.
+/// One Kubernetes object from a manifest or a cluster, with the location from which it can be read again.
 #[derive(Debug, Clone)]
 pub(crate) struct Document {
-    /// The file as it was named, or [`super::read::STDIN`].
+    /// The name of the file as the user gave it, or [`super::read::STDIN`].
     pub(crate) file: Arc<str>,
-    /// The line on which its document starts, from 1.
+    /// The line of the file on which the YAML document starts, counted from 1.
     pub(crate) line: usize,
-    /// Its name, in the namespace that it was put into.
+    /// The object's kind and name, with the namespace that it has or was assigned.
     pub(crate) name: ObjectRef,
-    /// Whether it has a name, and not only the start of one.
+    /// True if the object has a `metadata.name`, and not only a `generateName` prefix.
     pub(super) is_named: bool,
-    /// Whether API servers still serve the version in which it is written.
+    /// True if API servers still serve the `apiVersion` in which the object was written.
     pub(super) is_served: bool,
-    /// Whether a changed file reaches it, under `--changed` or `--before`.
+    /// True if a changed file affects the object, under `--changed` or `--before`.
     pub(super) is_reached: bool,
-    /// The object; nothing as long as nobody has asked for one that was not kept.
+    /// The parsed object. If the object was not kept in memory, this is empty until first use.
     pub(super) value: OnceLock<Arc<Value>>,
-    /// The hashes of the labels in the selector of a Service that was not kept.
+    /// The hashes of a Service's selector labels, set only if the parsed Service was not kept in memory.
     pub(super) selector: Box<[u64]>,
-    /// The connections of a workload that was not kept.
+    /// A workload's connections as a client, set only if the parsed workload was not kept in memory.
     pub(super) client: Option<Box<Client>>,
-    /// What it was read from.
+    /// The file or text from which the object was read.
     pub(super) source: Arc<Source>,
-    /// The piece of the source.
+    /// The byte range of the object's YAML document within `source`.
     pub(super) part: Part,
-    /// Where it is in that piece: `items[3]` in a List.
+    /// The path of the object within its YAML document, such as `items[3]` in a List.
     pub(super) path: Path,
 }
 
-/// Where a text can be read again.
+/// The storage from which the text of a document can be read again.
 #[derive(Debug)]
 pub(crate) enum Source {
-    /// A file.
+    /// A file on disk.
     File(PathBuf),
-    /// Texts that are in memory anyway.
+    /// Bytes that are already in memory.
     Held(Arc<[u8]>),
     /// The decoded text of standard input or of a large file.
     Text(String),
-    /// One object of a cluster as JSON, which takes a tenth of the memory of its tree.
+    /// One object of a cluster as JSON text, which takes a tenth of the memory of the parsed object.
     Packed(Box<str>),
-    /// One item of a large List. Its document's part and path count from the start of the item.
+    /// One item of a large List. The document's `part` and `path` are relative to the start of the item.
     Item(Box<ListItem>),
 }
 
-/// The place of an item in the text that holds its List.
+/// The location of one item within the text of a Kubernetes List.
 #[derive(Debug)]
 pub(crate) struct ListItem {
     pub(super) whole: Arc<Source>,
     pub(super) range: ItemRange,
-    /// The line on which the List's part begins.
+    /// The line on which the List's YAML document begins.
     pub(super) list_line: usize,
     pub(super) index: usize,
 }
 
 impl Source {
-    /// Its text as UTF-8; none where the file is gone since.
+    /// Returns the source's text as UTF-8 bytes; empty if the file can no longer be read.
     pub(super) fn read(&self) -> Cow<'_, [u8]> {
         match self {
             Self::Held(bytes) => Cow::Borrowed(bytes),
@@ -88,7 +88,7 @@ impl Source {
         }
     }
 
-    /// Returns the text of one item of a List in it.
+    /// Returns the text of one item of a Kubernetes List in this source.
     pub(super) fn read_item(&self, item: ItemRange) -> Cow<'_, [u8]> {
         let range = item.start.byte..item.end;
         match self {
@@ -97,7 +97,7 @@ impl Source {
         }
     }
 
-    /// Returns the text of the whole file, if it is in memory as it was written.
+    /// Returns the original text of the whole file, if that text is in memory.
     pub(super) fn held_text(&self) -> Option<&str> {
         match self {
             Self::Held(bytes) => str::from_utf8(bytes).ok(),
@@ -107,14 +107,15 @@ impl Source {
         }
     }
 
-    /// Returns the position of its text in the file.
+    /// Returns the position in the file at which this source's text starts. Only a List item starts after the
+    /// beginning.
     pub(super) fn start(&self) -> Position {
         if let Self::Item(item) = self { item.range.start } else { Position::START }
     }
 }
 
 impl Document {
-    /// An object of a cluster: it is in no file.
+    /// Creates a document for an object that was read from a cluster and so has no file.
     pub(super) fn of_cluster(object: Arc<Value>) -> Self {
         static NO_TEXT: LazyLock<Arc<Source>> = LazyLock::new(|| Arc::new(Source::Held(Arc::default())));
         Self {
@@ -133,7 +134,7 @@ impl Document {
         }
     }
 
-    /// Keeps an object of a cluster as text until somebody asks for it.
+    /// Creates a document that stores a cluster's object as JSON text, and parses the text again on demand.
     pub(crate) fn packed(object: Arc<Value>) -> Self {
         let mut document = Self::of_cluster(object);
         document.unfold_plan();
@@ -144,29 +145,29 @@ impl Document {
         document
     }
 
-    /// Frees the tree of a packed object.
+    /// Frees the parsed object if the document also stores the object as JSON text.
     pub(super) fn forget_tree(&mut self) {
         if self.value.get().is_some() && matches!(*self.source, Source::Packed(_)) {
             self.value.take();
         }
     }
 
-    /// Returns false if only its name is in memory.
+    /// Returns true if the whole object is in memory, parsed or as JSON text, and false if only its name is.
     pub(super) fn is_kept(&self) -> bool {
         self.value.get().is_some() || matches!(*self.source, Source::Packed(_))
     }
 
-    /// The object, read again where it was not kept; null where it is gone since.
+    /// Returns the parsed object, reading and caching it if needed; JSON null if the object is no longer in its file.
     pub(crate) fn value(&self) -> &Arc<Value> {
         self.value.get_or_init(|| Arc::new(self.read_again()))
     }
 
-    /// Returns the object without keeping it in memory.
+    /// Returns the parsed object. If the object has to be read again, the result is not cached.
     pub(crate) fn peek(&self) -> Arc<Value> {
         self.value.get().map_or_else(|| Arc::new(self.read_again()), Arc::clone)
     }
 
-    /// Reads the connections of a workload or CronJob.
+    /// Reads the connections that a workload or CronJob makes as a client.
     pub(super) fn read_client(&self) -> NamedClient {
         match &self.client {
             Some(client) => NamedClient { name: self.name.clone(), client: Client::clone(client) },
@@ -174,12 +175,12 @@ impl Document {
         }
     }
 
-    /// The object, for whoever needs nothing else.
+    /// Consumes the document and returns the parsed object.
     pub(crate) fn into_value(mut self) -> Arc<Value> {
         self.value.take().unwrap_or_else(|| Arc::new(self.read_again()))
     }
 
-    /// Returns the first line of its piece of the file, and its path in that piece.
+    /// Returns the line on which the object's YAML document starts, and the object's path within that document.
     pub(crate) fn address(&self) -> (usize, Path) {
         match &*self.source {
             Source::Item(item) => (item.list_line, Path::root("items").index(item.index)),
@@ -192,15 +193,15 @@ impl Document {
         self.find_comment("# Source: ")
     }
 
-    /// Returns the number of the chart that has made it, among the `helmCharts` of its overlay.
+    /// Returns the number of the chart that rendered the object, among the `helmCharts` of its Kustomize overlay.
     pub(crate) fn find_chart_number(&self) -> Option<usize> {
         self.find_comment(CHART_NUMBER)?.parse().ok()
     }
 
-    fn find_comment(&self, start: &str) -> Option<String> {
+    fn find_comment(&self, prefix: &str) -> Option<String> {
         let bytes = self.source.read();
         let text = std::str::from_utf8(self.part.slice(&bytes)).ok()?;
-        text.lines().find_map(|line| line.strip_prefix(start)).map(|rest| rest.trim().to_owned())
+        text.lines().find_map(|line| line.strip_prefix(prefix)).map(|rest| rest.trim().to_owned())
     }
 
     fn read_again(&self) -> Value {
@@ -217,40 +218,41 @@ impl Document {
         if ObjectRef::of(&item.value) == self.name { item.value } else { Value::Null }
     }
 
-    /// Reads a stored workload with the values of its plan, as its Pods run.
+    /// Expands a stored workload's plan annotation into its Pod template, so that the template matches the running
+    /// Pods.
     pub(super) fn unfold_plan(&mut self) {
         if let Some(value) = self.value.get_mut().filter(|value| plan::has_plan(value)) {
             *value = plan::expand_plan_if_present(value);
         }
     }
 
-    /// Gives a namespace to an object that names none.
+    /// Assigns `namespace` to a namespaced object that has no namespace.
     pub(super) fn put_into(&mut self, namespace: &str) {
         if !self.name.namespace.is_empty() || Kind::of(&self.name).is_some_and(|kind| !kind.namespaced) {
             return;
         }
         namespace.clone_into(&mut self.name.namespace);
-        self.client.take_if(|client| !client.mentions.is_empty()); // Its hosts depend on the namespace.
+        self.client.take_if(|client| !client.mentions.is_empty()); // The cached client's hosts depend on the namespace.
         if let Some(value) = self.value.get_mut() {
             put_into(Arc::make_mut(value), namespace);
         }
     }
 
-    /// What is to be said of it.
+    /// Creates a diagnostic that points to the start of this document.
     pub(super) fn diagnostic(&self, message: String) -> Diagnostic {
         let start = Position { line: self.line, column: 1, byte: self.part.start };
         Diagnostic { message, ..Diagnostic::default() }.with_location(&self.file, Span::at(start))
     }
 }
 
-/// Returns a hash of each label at a pointer.
-pub(super) fn hash_labels(object: &Value, at: &str) -> Box<[u64]> {
-    let labels = json::at(object, at).and_then(Value::as_object).into_iter().flatten();
+/// Returns a hash of each key-value pair in the label map at a JSON pointer.
+pub(super) fn hash_labels(object: &Value, json_pointer: &str) -> Box<[u64]> {
+    let labels = json::at(object, json_pointer).and_then(Value::as_object).into_iter().flatten();
     let hasher = BuildHasherDefault::<DefaultHasher>::default();
     labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
 }
 
-/// Makes an object of a version that is no longer served one of the version that took its place.
+/// Replaces an `apiVersion` that is no longer served with its successor.
 pub(super) fn upgrade_version(object: &mut Value) {
     let ObjectRef { api_version, kind, .. } = ObjectRef::of(object);
     if let Some(version) = Kind::successor(&api_version, &kind)

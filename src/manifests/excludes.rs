@@ -1,4 +1,5 @@
-//! The files and folders that a search leaves out: those that the user excludes, and the folders that git ignores.
+//! The files and folders that the search for manifests skips: those that the user excludes, and the folders that git
+//! ignores.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,27 +11,29 @@ use super::base_checkout::BaseCheckout;
 use super::boundary::find_repository;
 use super::test_data::{is_archive, is_test_data};
 
-/// Patterns in the syntax of `.gitignore`. All paths given to its methods are canonical.
+/// The paths and `.gitignore`-style patterns that the search for manifests skips. All paths given to the methods are
+/// canonical.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Excludes {
-    /// From the command line, with the working directory.
+    /// The patterns from the command line, with the working directory to which they are relative.
     typed: Option<(PathBuf, Gitignore)>,
-    /// From the command line too: paths that no relative pattern can spell.
+    /// The excluded paths that can't be written as a relative pattern, such as a path outside the working directory.
     paths: Vec<PathBuf>,
-    /// From a file, with its folder.
+    /// The patterns from a settings file, with the folder to which they are relative.
     written: Option<(PathBuf, Gitignore)>,
-    /// The checkout whose `.gitignore` files count.
+    /// If set, `.gitignore` files are read from this checkout instead of the working tree.
     pub(super) base: Option<BaseCheckout>,
-    /// True if the folders of test data below a named path are left out.
+    /// True if the search skips test-data folders below the paths that the user named.
     pub(crate) skips_test_data: bool,
-    /// The same for archived folders.
+    /// True if the search skips archived folders below the paths that the user named.
     pub(super) skips_archives: bool,
-    /// The folders of either kind that are searched all the same.
+    /// The test-data and archived folders that are deployed, and are therefore still searched.
     pub(super) deployed: Vec<PathBuf>,
 }
 
 impl Excludes {
-    /// Sets the patterns of the command line. They start at the working directory, or at a folder that is searched.
+    /// Sets the exclude patterns from the command line. They are relative to the working directory or to a searched
+    /// folder.
     pub(crate) fn set_typed(&mut self, patterns: &[String]) -> Result<(), String> {
         let mut relative = Vec::new();
         for pattern in patterns {
@@ -46,18 +49,19 @@ impl Excludes {
         Ok(())
     }
 
-    /// Sets the patterns of a file in `folder`.
+    /// Sets the exclude patterns from a settings file in `folder`.
     pub(crate) fn set_written(&mut self, folder: &Path, patterns: &[String]) -> Result<(), String> {
         self.written = Some((fs::canonicalize(folder).unwrap_or_default(), compile(patterns)?));
         Ok(())
     }
 
-    /// Leaves a file or folder out of the search of `root`, which is canonical.
-    pub(crate) fn leave_out(&mut self, path: &Path, root: &Path) {
-        self.paths.extend(fs::canonicalize(path).ok().filter(|real| !root.starts_with(real)));
+    /// Excludes a file or folder from the search, unless it contains the canonical `search_root`.
+    pub(crate) fn leave_out(&mut self, path: &Path, search_root: &Path) {
+        self.paths.extend(fs::canonicalize(path).ok().filter(|real| !search_root.starts_with(real)));
     }
 
-    /// Returns the same patterns for the files of another checkout, or for a path that is read by itself.
+    /// Returns a copy of the patterns that applies to the files of `checkout`. With `None`, the copy is for a path that
+    /// is read on its own, and has no excluded paths.
     pub(crate) fn for_checkout(&self, checkout: Option<&BaseCheckout>) -> Self {
         let mut moved = Self { base: None, paths: Vec::new(), ..self.clone() };
         let Some(checkout) = checkout else { return moved };
@@ -69,7 +73,8 @@ impl Excludes {
         moved
     }
 
-    /// Takes the `.gitignore` files from another checkout, and leaves that out of the search.
+    /// Reads the `.gitignore` files from the base checkout from now on, and excludes that checkout's folder from the
+    /// search.
     pub(crate) fn set_base(&mut self, base: &BaseCheckout) {
         self.paths.push(base.folder.clone());
         self.base = Some(base.clone());
@@ -83,32 +88,35 @@ impl Excludes {
         self.typed.is_none() && self.paths.is_empty() && self.written.is_none() && !self.skips_test_data
     }
 
-    /// Returns true for a folder that is left out since nobody deploys it.
+    /// Returns true if `folder` is skipped because it is a test-data or archived folder that is not deployed.
     pub(super) fn is_undeployed(&self, folder: &Path) -> bool {
         let is_skipped = (self.skips_test_data && is_test_data(folder)) || (self.skips_archives && is_archive(folder));
         is_skipped && !self.deployed.iter().any(|deployed| deployed == folder)
     }
 
-    /// Returns true if a path that the user named is excluded. A file's defaults never overrule the user.
+    /// Returns true if a path that the user named is excluded. The patterns of a settings file never exclude such a
+    /// path.
     pub(super) fn has_named(&self, path: &Path, is_folder: bool) -> bool {
-        let Some((working, patterns)) = &self.typed else { return self.paths.iter().any(|own| path.starts_with(own)) };
+        let Some((working, patterns)) = &self.typed else {
+            return self.paths.iter().any(|excluded| path.starts_with(excluded));
+        };
         let relative = path.strip_prefix(working).ok().filter(|relative| !relative.as_os_str().is_empty());
-        self.paths.iter().any(|own| path.starts_with(own))
+        self.paths.iter().any(|excluded| path.starts_with(excluded))
             || relative.is_some_and(|relative| patterns.matched_path_or_any_parents(relative, is_folder).is_ignore())
     }
 
-    /// Returns true if an entry that was found under `root` is excluded.
-    pub(super) fn has(&self, root: &Path, path: &Path, is_folder: bool) -> bool {
-        let is_typed = self.typed.as_ref().is_some_and(|(working, patterns)| {
-            matches(patterns, working, path, is_folder) || matches(patterns, root, path, is_folder)
+    /// Returns true if a file or folder that was found under `search_root` is excluded.
+    pub(super) fn has(&self, search_root: &Path, path: &Path, is_folder: bool) -> bool {
+        let is_on_command_line = self.typed.as_ref().is_some_and(|(working, patterns)| {
+            matches(patterns, working, path, is_folder) || matches(patterns, search_root, path, is_folder)
         });
-        is_typed
-            || self.paths.iter().any(|own| own == path)
+        is_on_command_line
+            || self.paths.iter().any(|excluded| excluded == path)
             || self.written.as_ref().is_some_and(|(folder, patterns)| matches(patterns, folder, path, is_folder))
     }
 }
 
-/// Returns true if a `.gitignore` above an absolute path names it, or a folder of it.
+/// Returns true if a `.gitignore` in a parent folder ignores the absolute path `file` or one of its folders.
 pub(super) fn is_ignored_by_git(file: &Path) -> bool {
     GitIgnores::above(file, &Excludes::default()).is_none()
 }
@@ -123,39 +131,39 @@ fn compile(patterns: &[String]) -> Result<Gitignore, String> {
     builder.build().map_err(|error| error.to_string())
 }
 
-fn matches(patterns: &Gitignore, base: &Path, path: &Path, is_folder: bool) -> bool {
-    path.strip_prefix(base).is_ok_and(|relative| patterns.matched(relative, is_folder).is_ignore())
+fn matches(patterns: &Gitignore, pattern_folder: &Path, path: &Path, is_folder: bool) -> bool {
+    path.strip_prefix(pattern_folder).is_ok_and(|relative| patterns.matched(relative, is_folder).is_ignore())
 }
 
 /// The `.gitignore` files that apply in a folder.
 pub(super) struct GitIgnores {
-    /// Outermost first, each with its own folder.
+    /// The patterns of each `.gitignore` file with the folder that contains the file, outermost first.
     files: Vec<(PathBuf, Gitignore)>,
     base: Option<BaseCheckout>,
 }
 
 impl GitIgnores {
-    /// Reads the files between the top of the repository and `root`. Returns `None` if they ignore `root` or all of its
-    /// contents: a user who names such a folder wants it read.
-    pub(super) fn above(root: &Path, excludes: &Excludes) -> Option<Self> {
+    /// Reads the `.gitignore` files from the repository root down to `search_root`. Returns `None` if they ignore
+    /// `search_root` or all of its contents, because a user who names such a folder wants it read.
+    pub(super) fn above(search_root: &Path, excludes: &Excludes) -> Option<Self> {
         let mut ignores = Self { files: Vec::new(), base: excludes.base.clone() };
-        let Some(top) = find_repository(root) else { return Some(ignores) };
+        let Some(top) = find_repository(search_root) else { return Some(ignores) };
         ignores.push(top, ".git/info/exclude");
-        let folders: Vec<&Path> = root.ancestors().take_while(|folder| folder.starts_with(top)).collect();
+        let folders: Vec<&Path> = search_root.ancestors().take_while(|folder| folder.starts_with(top)).collect();
         for folder in folders.into_iter().rev() {
             if folder != top && ignores.has_folder(folder) {
                 return None;
             }
             ignores.push(folder, ".gitignore");
         }
-        if root != top && ignores.has_folder(&root.join("any folder")) {
+        if search_root != top && ignores.has_folder(&search_root.join("any folder")) {
             return None;
         }
-        ignores.pop(); // The search reads the root's own file.
+        ignores.pop(); // The folder walk adds the root's own `.gitignore` itself.
         Some(ignores)
     }
 
-    /// Adds a file of patterns. As in git, a missing file and a bad line count as empty.
+    /// Adds the patterns of an ignore file in `folder`. As in git, a missing file and an invalid line count as empty.
     pub(super) fn push(&mut self, folder: &Path, file: &str) {
         let mut builder = GitignoreBuilder::new(".");
         let mut file = folder.join(file);
@@ -177,7 +185,7 @@ impl GitIgnores {
             let Ok(relative) = path.strip_prefix(folder) else { continue };
             match patterns.matched(relative, true) {
                 Match::None => {}
-                found => return found.is_ignore(),
+                verdict => return verdict.is_ignore(),
             }
         }
         false

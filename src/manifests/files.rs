@@ -1,4 +1,4 @@
-//! Finds the files under a path.
+//! Finds the manifest files, Helm charts and kustomizations under a path.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -11,46 +11,51 @@ use super::excludes::{Excludes, GitIgnores};
 use crate::kubernetes::may_concern_redis;
 use crate::yaml::Diagnostic;
 
-/// The endings of files that are read in folders.
+/// The extensions of the files that are read when a folder is searched.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
-/// The endings of the files of helmfile and Terraform.
+/// The file extensions of helmfile and Terraform.
 const TOOL_ENDINGS: [&str; 3] = ["gotmpl", "tf", "tofu"];
-/// The names that Kustomize looks for.
+/// The file names under which Kustomize looks for a kustomization.
 pub(super) const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The file that makes a folder a Helm chart.
 pub(super) const CHART: &str = "Chart.yaml";
-/// The entries of a chart that only Helm can read.
+/// The files and folders of a chart that only Helm can read.
 const CHART_PARTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "crds"];
 
-/// The result of a search, sorted.
+/// The files and folders that a search found, sorted by name.
 #[derive(Default)]
 pub(super) struct Listing {
     pub(super) files: Vec<PathBuf>,
-    /// Kustomization files; they are not among `files`.
+    /// The kustomization files, which are not listed in `files`.
     pub(super) kustomizations: Vec<PathBuf>,
-    /// The folders of charts; their templates and subcharts are not searched.
+    /// The folders of Helm charts. Their templates and subcharts are not searched.
     pub(super) charts: Vec<PathBuf>,
-    /// The files of helmfile and Terraform; they are not among `files`.
+    /// The files of helmfile and Terraform, which are not listed in `files`.
     pub(super) tool_files: Vec<PathBuf>,
-    /// The files with any other ending.
+    /// The files that are not read, because their extension belongs to neither a manifest, helmfile nor Terraform.
     pub(super) unread_files: Vec<PathBuf>,
-    /// The folders that were left out since nobody deploys them.
+    /// The test-data and archived folders that were skipped because they are not deployed.
     pub(super) undeployed: Vec<PathBuf>,
     pub(super) errors: Vec<Diagnostic>,
-    /// The links out of the boundary that may hide a Redis.
+    /// A diagnostic for each symlink that leads out of the repository and whose target may define a Redis.
     pub(super) links_out: Vec<Diagnostic>,
 }
 
-/// A path's files: itself, whatever its ending, or all manifests under it, sorted. Hidden ones are left out, links are
-/// followed, and no folder is read twice. What can't be read is a diagnostic beside the rest.
+/// Lists `path` itself if it is a file, or else all manifest files under it, sorted. Hidden entries are skipped,
+/// symlinks are followed, and no folder is read twice. Also returns a diagnostic for each entry that can't be read.
 pub(crate) fn list_files(path: &Path) -> (Vec<PathBuf>, Vec<Diagnostic>) {
     let listing = Walk::default().run(path);
     (listing.files, listing.errors)
 }
 
-/// Searches like [`list_files`], but leaves out excluded and git-ignored entries, and links out of the boundary. With
-/// `finds_sources`, charts and kustomizations are listed apart.
-pub(super) fn search(path: &Path, excludes: &Excludes, boundary: &Boundary, finds_sources: bool) -> Listing {
+/// Searches like [`list_manifest_files`], but skips excluded and git-ignored entries, and symlinks that leave the
+/// boundary. With `separates_charts_and_overlays`, Helm charts and kustomizations are listed separately.
+pub(super) fn search(
+    path: &Path,
+    excludes: &Excludes,
+    boundary: &Boundary,
+    separates_charts_and_overlays: bool,
+) -> Listing {
     let root = fs::canonicalize(path).unwrap_or_default();
     let is_folder = root.is_dir();
     if excludes.has_named(&root, is_folder) {
@@ -58,13 +63,21 @@ pub(super) fn search(path: &Path, excludes: &Excludes, boundary: &Boundary, find
     }
     let ignores = if is_folder { GitIgnores::above(&root, excludes) } else { None };
     let excludes = Some(excludes).filter(|excludes| !excludes.is_empty());
-    Walk { root, excludes, boundary: Some(boundary), ignores, finds_sources, ..Walk::default() }.run(path)
+    Walk {
+        root,
+        excludes,
+        boundary: Some(boundary),
+        ignores,
+        finds_sources: separates_charts_and_overlays,
+        ..Walk::default()
+    }
+    .run(path)
 }
 
 #[derive(Default)]
 struct Walk<'a> {
     listing: Listing,
-    /// Folders by their real paths: a link may lead back up.
+    /// The canonical paths of the folders already visited. This prevents a loop through a symlink to a parent folder.
     entered: BTreeSet<PathBuf>,
     root: PathBuf,
     excludes: Option<&'a Excludes>,
@@ -88,15 +101,15 @@ impl Walk<'_> {
         self.listing
     }
 
-    fn folder(&mut self, folder: &Path, real: &Path) {
+    fn folder(&mut self, folder: &Path, canonical_folder: &Path) {
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries,
             Err(error) => return self.listing.errors.push(diagnostic(folder, &error)),
         };
-        if !self.entered.insert(real.to_owned()) {
+        if !self.entered.insert(canonical_folder.to_owned()) {
             return;
         }
-        let mut found: Vec<DirEntry> = Vec::new();
+        let mut visible_entries: Vec<DirEntry> = Vec::new();
         let mut has_ignores = self.excludes.is_some_and(|excludes| excludes.base.is_some());
         let mut is_chart = false;
         for entry in entries {
@@ -104,51 +117,55 @@ impl Walk<'_> {
                 Ok((name, _)) if name.as_encoded_bytes().starts_with(b".") => has_ignores |= name == ".gitignore",
                 Ok((name, entry)) => {
                     is_chart |= self.finds_sources && name == CHART;
-                    found.push(entry);
+                    visible_entries.push(entry);
                 }
                 Err(error) => self.listing.errors.push(diagnostic(folder, &error)),
             }
         }
-        if is_chart && !self.is_excluded(real, OsStr::new(CHART), false) {
+        if is_chart && !self.is_excluded(canonical_folder, OsStr::new(CHART), false) {
             self.listing.charts.push(folder.to_owned());
         }
-        found.retain(|entry| !is_chart || !CHART_PARTS.iter().any(|part| entry.file_name() == *part));
-        found.sort_by_cached_key(DirEntry::file_name);
+        visible_entries.retain(|entry| !is_chart || !CHART_PARTS.iter().any(|part| entry.file_name() == *part));
+        visible_entries.sort_by_cached_key(DirEntry::file_name);
         if let Some(ignores) = self.ignores.as_mut().filter(|_| has_ignores) {
-            ignores.push(real, ".gitignore");
+            ignores.push(canonical_folder, ".gitignore");
         }
-        for entry in found {
-            self.entry(&entry, real);
+        for entry in visible_entries {
+            self.entry(&entry, canonical_folder);
         }
         if let Some(ignores) = self.ignores.as_mut().filter(|_| has_ignores) {
             ignores.pop();
         }
     }
 
-    /// Only of links is more asked than the folder itself says: there may be very many files.
-    fn entry(&mut self, entry: &DirEntry, above: &Path) {
+    /// Adds a directory entry to the listing. Only symlinks cost an extra `stat` call, because there may be very many
+    /// files.
+    fn entry(&mut self, entry: &DirEntry, canonical_parent: &Path) {
         let path = entry.path();
         let is_manifest = path.extension().and_then(OsStr::to_str).is_some_and(|ending| ENDINGS.contains(&ending));
         let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());
         let kind = if is_link { fs::metadata(&path).map(|metadata| metadata.file_type()) } else { entry.file_type() };
         let is_folder = kind.as_ref().is_ok_and(FileType::is_dir);
-        if self.is_excluded(above, path.file_name().unwrap_or_default(), is_folder) {
+        if self.is_excluded(canonical_parent, path.file_name().unwrap_or_default(), is_folder) {
             return;
         }
         let is_wanted = if is_folder {
-            !self.ignores.as_ref().is_some_and(|ignores| ignores.has_folder(&above.join(entry.file_name())))
+            !self.ignores.as_ref().is_some_and(|ignores| ignores.has_folder(&canonical_parent.join(entry.file_name())))
         } else {
             is_manifest || self.is_kustomization(&path)
         };
         if !is_wanted {
             if !is_link && !is_folder {
-                let is_of_tool = path.extension().is_some_and(|own| TOOL_ENDINGS.iter().any(|ending| own == *ending));
+                let is_of_tool =
+                    path.extension().is_some_and(|extension| TOOL_ENDINGS.iter().any(|ending| extension == *ending));
                 let list = if is_of_tool { &mut self.listing.tool_files } else { &mut self.listing.unread_files };
                 list.push(path);
             }
             return;
         }
-        if is_folder && self.excludes.is_some_and(|excludes| excludes.is_undeployed(&above.join(entry.file_name()))) {
+        if is_folder
+            && self.excludes.is_some_and(|excludes| excludes.is_undeployed(&canonical_parent.join(entry.file_name())))
+        {
             return self.listing.undeployed.push(path);
         }
         let target = if is_link { fs::canonicalize(&path).ok() } else { None };
@@ -160,7 +177,9 @@ impl Walk<'_> {
             return if may_be_redis { self.listing.links_out.push(link) } else { self.listing.errors.push(link) };
         }
         match kind {
-            Ok(_) if is_folder => self.folder(&path, &target.unwrap_or_else(|| above.join(entry.file_name()))),
+            Ok(_) if is_folder => {
+                self.folder(&path, &target.unwrap_or_else(|| canonical_parent.join(entry.file_name())))
+            }
             Ok(kind) if kind.is_file() && self.is_kustomization(&path) => self.listing.kustomizations.push(path),
             Ok(kind) if kind.is_file() => self.listing.files.push(path),
             Err(error) if is_manifest => self.listing.errors.push(diagnostic(&path, &error)),
@@ -177,11 +196,11 @@ impl Walk<'_> {
     }
 }
 
-pub(super) fn has_ending(path: &Path, endings: &[&str]) -> bool {
-    path.extension().is_some_and(|own| endings.iter().any(|ending| own == *ending))
+pub(super) fn has_ending(path: &Path, extensions: &[&str]) -> bool {
+    path.extension().is_some_and(|actual| extensions.iter().any(|extension| actual == *extension))
 }
 
-/// Returns the folder that holds a file; `.` for a bare name.
+/// Returns the folder that contains a file; `.` for a file name without a folder.
 pub(crate) fn folder_of(file: &Path) -> PathBuf {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned()
 }
@@ -190,7 +209,7 @@ fn diagnostic(path: &Path, error: &io::Error) -> Diagnostic {
     Diagnostic::of_file(&path.display().to_string(), explain(error))
 }
 
-/// Why a file can't be read, without the number of the error.
+/// Formats the reason why a file can't be read. Common errors are phrased without the OS error number.
 pub(crate) fn explain(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::NotFound => "there is no such file or folder".to_owned(),

@@ -1,4 +1,4 @@
-//! The labels of namespaces, by which a policy may match, as far as manifests tell them.
+//! Reads the labels of namespaces from manifests, because a policy may select namespaces by label.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,21 +10,21 @@ use crate::policy::{self, Labels, Policies, Target};
 use crate::workload::Workload;
 use crate::yaml::Diagnostic;
 
-/// The name and the labels of a Namespace; nothing for any other object.
+/// Returns the name and the labels of a Namespace; `None` for any other object.
 pub(crate) fn namespace_labels(object: &Value) -> Option<(String, Labels)> {
     let name = ObjectRef::of(object);
-    let is_one = name.kind == "Namespace" && name.group().is_empty();
-    is_one.then(|| (name.name.clone(), with_name_label(&name.name, policy::labels_of(object))))
+    let is_namespace = name.kind == "Namespace" && name.group().is_empty();
+    is_namespace.then(|| (name.name.clone(), with_name_label(&name.name, policy::labels_of(object))))
 }
 
-/// The labels with the one that the API server gives every namespace: its name.
+/// Returns `labels` plus `kubernetes.io/metadata.name`, which the API server adds to every namespace.
 pub(crate) fn with_name_label(namespace: &str, mut labels: Labels) -> Labels {
     labels.insert("kubernetes.io/metadata.name".to_owned(), namespace.to_owned());
     labels
 }
 
-/// Says which policies ask for labels of a namespace that nobody has given: then another one has judged. Each is
-/// reported once, for workloads with the files and the objects that they were read from.
+/// Reports each policy that selects namespaces by labels that are not known, so that a different policy was applied. A
+/// policy is reported once for each namespace. Each workload comes with its file and its raw object.
 pub(crate) fn find_missing_labels<'a>(
     policies: &Policies,
     workloads: impl IntoIterator<Item = (&'a Arc<str>, &'a Workload, &'a Value)>,

@@ -1,5 +1,5 @@
-//! Finds the items of large Lists, such as `kubectl get -A -o yaml` writes. The tree of a whole List takes nine times the
-//! memory of its text.
+//! Finds the items of large Lists, such as the output of `kubectl get -A -o yaml`, so that they can be parsed one by
+//! one. A fully parsed List takes nine times the memory of its text.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read as _};
@@ -8,12 +8,13 @@ use std::path::Path;
 use super::read_bounded::max_size;
 use crate::yaml::{ListScanner, Position, ScannedList};
 
-/// A smaller text is parsed at once.
+/// The size in bytes from which a List is parsed item by item. A smaller text is parsed as a whole.
 const MIN_SIZE: u64 = 256 << 10;
-/// The most bytes of a line that are in memory: JSON may have only one line.
+/// The maximum number of bytes of one line that are read at once. A JSON file may consist of a single line.
 const MAX_PIECE: u64 = 32 << 10;
 
-/// Scans a file without holding it; `None` unless it is large and holds only Lists.
+/// Finds the List items of a file without loading the whole file; `None` unless the file is large and contains only
+/// Lists.
 pub(super) fn scan_file(path: &Path) -> Option<Vec<ScannedList>> {
     let metadata = fs::metadata(path).ok()?;
     if !metadata.is_file() || !(MIN_SIZE..=max_size()).contains(&metadata.len()) {
@@ -22,7 +23,7 @@ pub(super) fn scan_file(path: &Path) -> Option<Vec<ScannedList>> {
     scan(BufReader::new(File::open(path).ok()?.take(metadata.len())), Position::START)
 }
 
-/// Does the same for one document, which begins at `start` in its file.
+/// Finds the List items of one YAML document, which begins at `start` in its file; `None` unless it is a large List.
 pub(super) fn scan_document(text: &str, start: Position) -> Option<Vec<ScannedList>> {
     if (text.len() as u64) < MIN_SIZE { None } else { scan(text.as_bytes(), start) }
 }

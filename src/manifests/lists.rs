@@ -1,4 +1,4 @@
-//! The lists of one kind, by namespace. The trees of a list are built only when somebody asks for it.
+//! The objects of one kind in a manifest set, grouped by namespace. The objects of a namespace are parsed on first use.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::document::Document;
 use crate::kubernetes::{Kind, Lookup, Seen, text};
 
-/// The lists of one kind, by namespace.
+/// The objects of one Kubernetes kind, grouped by namespace.
 pub(super) struct Lists {
     kind: &'static Kind,
     by_namespace: BTreeMap<String, List>,
@@ -16,7 +16,7 @@ pub(super) struct Lists {
 
 #[derive(Default)]
 struct List {
-    /// The positions of its documents in their set.
+    /// The indices of the list's documents in the manifest set.
     positions: Vec<usize>,
     objects: OnceLock<Vec<Arc<Value>>>,
 }
@@ -26,18 +26,18 @@ impl Lists {
         Self { kind, by_namespace: BTreeMap::new() }
     }
 
-    /// Adds a document to the lists that it belongs to.
-    pub(super) fn add(&mut self, position: usize, document: &Document) {
+    /// Adds a document to each namespace's list that it belongs to. `document_index` is its index in the manifest set.
+    pub(super) fn add(&mut self, document_index: usize, document: &Document) {
         for lookup in Lookup::lists_with(&document.name) {
             if let Lookup::All(kind, namespace) = lookup
                 && kind == self.kind
             {
-                self.by_namespace.entry(namespace).or_default().positions.push(position);
+                self.by_namespace.entry(namespace).or_default().positions.push(document_index);
             }
         }
     }
 
-    /// Returns the list of a namespace. `documents` are all those of the set.
+    /// Returns the objects in `namespace`. `documents` must be all documents of the manifest set.
     pub(super) fn get(&self, namespace: &str, documents: &[Document]) -> Seen<&[Arc<Value>]> {
         let Some(list) = self.by_namespace.get(namespace) else { return Seen::Absent };
         let objects = list.objects.get_or_init(|| self.read(list, documents));
@@ -59,7 +59,7 @@ impl Lists {
         }
         if *self.kind == Kind::REDIS_CANDIDATES {
             // Rules search this list by name.
-            objects.sort_by(|one, other| text(one, "/metadata/name").cmp(text(other, "/metadata/name")));
+            objects.sort_by(|first, second| text(first, "/metadata/name").cmp(text(second, "/metadata/name")));
         }
         objects
     }

@@ -1,4 +1,5 @@
-//! From places in objects to spans in files. Texts are read again, and only those that a place is in.
+//! Maps field paths in objects to source locations in files. Only the files that contain a requested field are read
+//! again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,40 +9,44 @@ use super::parallel::map_in_parallel;
 use crate::kubernetes::Place;
 use crate::yaml::{Inside, Location, Wanted, find_spans};
 
-/// What is asked of a document's text about a place in the document's object.
+/// A function that builds the query with which a field is found in a document's YAML text.
 type Question = fn(&Document, &Place) -> Wanted;
 
-/// Where places are in their files, in the order of the question. A place that does not exist is where the nearest thing
-/// around it is.
-pub(crate) fn locate_places(wanted: &[(&Document, &Place)]) -> Vec<Location> {
-    locate(wanted, place_question)
+/// Returns the source location of each field, in the order of `places`. A field that does not exist gets the location
+/// of its nearest existing parent.
+pub(crate) fn locate_places(places: &[(&Document, &Place)]) -> Vec<Location> {
+    locate(places, place_question)
 }
 
-/// Where values are written in their files, each on one line, so that others may be written in their place; nothing for
-/// one that is not.
-pub(crate) fn locate_values(wanted: &[(&Document, &Place)]) -> Vec<Option<Location>> {
-    let located = locate(wanted, value_question).into_iter();
+/// Returns the source location of each field's value, so that the value can be replaced in the file; `None` for a value
+/// that is not written on a single line.
+pub(crate) fn locate_values(places: &[(&Document, &Place)]) -> Vec<Option<Location>> {
+    let located = locate(places, value_question).into_iter();
     located.map(|location| Some(location).filter(|location| location.span.start != location.span.end)).collect()
 }
 
-fn locate(wanted: &[(&Document, &Place)], question: Question) -> Vec<Location> {
-    // A file is read once, for all of its documents.
+fn locate(requests: &[(&Document, &Place)], build_query: Question) -> Vec<Location> {
+    // Group the requests by file, so that each file is read only once.
     let mut files: BTreeMap<*const Source, Vec<usize>> = BTreeMap::new();
-    for (index, (document, _)) in wanted.iter().enumerate() {
+    for (index, (document, _)) in requests.iter().enumerate() {
         files.entry(Arc::as_ptr(&document.source)).or_default().push(index);
     }
     let files: Vec<Vec<usize>> = files.into_values().collect();
-    let located = map_in_parallel(&files, |indices| locate_in_file(wanted, indices, question));
+    let located = map_in_parallel(&files, |indices| locate_in_file(requests, indices, build_query));
     let mut located: Vec<(usize, Location)> = located.into_iter().flatten().collect();
     located.sort_unstable_by_key(|(index, _)| *index);
     located.into_iter().map(|(_, location)| location).collect()
 }
 
-/// Those of the places that are in one file, each with its index.
-fn locate_in_file(wanted: &[(&Document, &Place)], indices: &[usize], question: Question) -> Vec<(usize, Location)> {
+/// Locates the entries of `requests` at `indices`, which all belong to one file. Returns each location with its index.
+fn locate_in_file(
+    requests: &[(&Document, &Place)],
+    indices: &[usize],
+    build_query: Question,
+) -> Vec<(usize, Location)> {
     let mut parts: BTreeMap<usize, Vec<(usize, &Document, &Place)>> = BTreeMap::new();
     for index in indices {
-        if let Some((document, place)) = wanted.get(*index) {
+        if let Some((document, place)) = requests.get(*index) {
             parts.entry(document.part.start).or_default().push((*index, document, place));
         }
     }
@@ -52,8 +57,8 @@ fn locate_in_file(wanted: &[(&Document, &Place)], indices: &[usize], question: Q
     let mut located = Vec::with_capacity(indices.len());
     for places in parts.into_values() {
         let Some((_, first, _)) = places.first() else { continue };
-        let questions: Vec<Wanted> = places.iter().map(|(_, document, place)| question(document, place)).collect();
-        let spans = find_spans(&bytes, first.part, &questions);
+        let queries: Vec<Wanted> = places.iter().map(|(_, document, place)| build_query(document, place)).collect();
+        let spans = find_spans(&bytes, first.part, &queries);
         for ((index, document, _), span) in places.into_iter().zip(spans) {
             located.push((
                 index,

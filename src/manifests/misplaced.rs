@@ -1,4 +1,5 @@
-//! Amounts that are where Kubernetes has no field for them: the API server drops them, or refuses the object.
+//! Finds CPU and memory settings that are written where Kubernetes has no such field. The API server drops them or
+//! rejects the object.
 
 use serde_json::Value;
 
@@ -6,30 +7,30 @@ use super::workload::{ManifestWorkload, locate_in_manifests};
 use crate::kubernetes::{Place, Pointer, list, text};
 use crate::yaml::Diagnostic;
 
-/// What `resources` of a container or Pod may hold (`ResourceRequirements` in the reference of the API).
+/// The valid fields of `resources` in a container or Pod (`ResourceRequirements` in the Kubernetes API reference).
 const FIELDS: [&str; 3] = ["limits", "requests", "claims"];
-/// What belongs into `resources`, and is written beside it.
+/// The keys that belong inside `resources`, but are sometimes written next to it by mistake.
 const RESOURCE_FIELDS: [&str; 4] = ["limits", "requests", "memory", "cpu"];
 
-/// Names the misplaced amounts of workloads, each with its place.
+/// Returns a diagnostic, with its source location, for each misplaced CPU or memory setting in the workloads.
 pub(crate) fn find_misplaced(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
-    let mut found: Vec<(&ManifestWorkload, Place, Diagnostic)> = Vec::new();
+    let mut unlocated: Vec<(&ManifestWorkload, Place, Diagnostic)> = Vec::new();
     for workload in workloads {
         for Misplaced { at, message, help } in find_in_template(workload.object(), &workload.workload.template) {
             let message = format!("{}: {message}", workload.name());
             let diagnostic = Diagnostic { message, ..Diagnostic::default() }.with_help(help);
             let place = workload.written_at(workload.workload.place(at));
-            // Components may share a field.
-            if workload.is_first() || found.iter().all(|(_, known, _)| *known != place) {
-                found.push((workload, place, diagnostic));
+            // Several workloads of one custom resource may share a field, which is reported only once.
+            if workload.is_first() || unlocated.iter().all(|(_, known, _)| *known != place) {
+                unlocated.push((workload, place, diagnostic));
             }
         }
     }
-    let wanted: Vec<(&ManifestWorkload, &Place)> =
-        found.iter().map(|(workload, place, _)| (*workload, place)).collect();
-    let locations = locate_in_manifests(&wanted);
-    let mut diagnostics = Vec::with_capacity(found.len());
-    for ((_, _, diagnostic), location) in found.into_iter().zip(locations) {
+    let places: Vec<(&ManifestWorkload, &Place)> =
+        unlocated.iter().map(|(workload, place, _)| (*workload, place)).collect();
+    let locations = locate_in_manifests(&places);
+    let mut diagnostics = Vec::with_capacity(unlocated.len());
+    for ((_, _, diagnostic), location) in unlocated.into_iter().zip(locations) {
         diagnostics.push(match location {
             Some(location) => diagnostic.with_location(&location.file, location.span),
             None => diagnostic,
@@ -38,43 +39,43 @@ pub(crate) fn find_misplaced(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> 
     diagnostics
 }
 
-/// A misplaced amount.
+/// A CPU or memory setting that is written where Kubernetes has no such field.
 struct Misplaced {
     at: Pointer,
     message: String,
     help: String,
 }
 
-/// The misplaced amounts of a Pod template.
+/// Finds the misplaced CPU and memory settings of a Pod template.
 fn find_in_template(object: &Value, template: &Pointer) -> Vec<Misplaced> {
     let spec = template.join("spec");
-    let mut found = misplaced_in(object, &spec);
+    let mut misplaced = misplaced_in(object, &spec);
     for field in ["containers", "initContainers"] {
         let at = spec.key(field);
         for index in 0..list(object, at.as_str()).len() {
-            found.extend(misplaced_in(object, &at.key(index)));
+            misplaced.extend(misplaced_in(object, &at.key(index)));
         }
     }
-    found
+    misplaced
 }
 
-/// Those of one container, or of the Pod itself.
-fn misplaced_in(object: &Value, at: &Pointer) -> Vec<Misplaced> {
-    let whose = match text(object, &format!("{at}/name")) {
+/// Finds the misplaced CPU and memory settings of one container, or of the Pod spec itself.
+fn misplaced_in(object: &Value, owner_pointer: &Pointer) -> Vec<Misplaced> {
+    let owner = match text(object, &format!("{owner_pointer}/name")) {
         "" => "the Pod".to_owned(),
         name => format!("container {name}"),
     };
-    let mut found = Vec::new();
-    for key in list_keys(object, at).filter(|key| RESOURCE_FIELDS.contains(&key.as_str())) {
-        let message = format!("`{key}` is not a field of {whose}");
-        found.push(Misplaced { at: at.key(key), message, help: suggest_place(key) });
+    let mut misplaced = Vec::new();
+    for key in list_keys(object, owner_pointer).filter(|key| RESOURCE_FIELDS.contains(&key.as_str())) {
+        let message = format!("`{key}` is not a field of {owner}");
+        misplaced.push(Misplaced { at: owner_pointer.key(key), message, help: suggest_place(key) });
     }
-    let resources = at.key("resources");
+    let resources = owner_pointer.key("resources");
     for key in list_keys(object, &resources).filter(|key| !FIELDS.contains(&key.as_str())) {
-        let message = format!("`resources.{key}` is not a field of {whose}");
-        found.push(Misplaced { at: resources.key(key), message, help: suggest_place(key) });
+        let message = format!("`resources.{key}` is not a field of {owner}");
+        misplaced.push(Misplaced { at: resources.key(key), message, help: suggest_place(key) });
     }
-    found
+    misplaced
 }
 
 fn list_keys<'a>(object: &'a Value, at: &Pointer) -> impl Iterator<Item = &'a String> {
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_field_is_found_in_every_container() {
+    fn finds_misplaced_fields_in_every_container() {
         let fine = json!({"resources": {"limits": {"memory": "1Gi"}, "requests": {"cpu": "1"}, "claims": []}});
         let wrong = json!({"resources": {"memory": "1Gi", "limits": {}}, "cpu": "1"});
         let template = json!({"spec": {"containers": [fine, wrong], "initContainers": [wrong], "limits": {}}});

@@ -1,9 +1,9 @@
-//! Reads files, folders and standard input into sets of objects, and renders overlays and charts (`render/`). The objects
-//! of a cluster make a set of the same form.
+//! Reads files, folders and standard input into sets of Kubernetes objects, and renders Kustomize overlays and Helm
+//! charts (`render/`). The objects of a cluster form the same kind of set.
 //!
-//! Bad input is not an internal error: what can't be read becomes a diagnostic, and the rest goes on. A file is read
-//! document by document, so that a bad one takes no other with it. Neither texts nor spans are kept: [`locate_places`]
-//! reads those files again that a finding is in.
+//! Bad input is not an internal error: input that can't be read becomes a diagnostic, and the rest is still processed.
+//! A file is parsed one YAML document at a time, so that a broken document does not affect the others. Neither texts
+//! nor spans are kept in memory: [`locate_places`] rereads the files that have findings.
 
 mod assumption;
 mod base_checkout;

@@ -1,15 +1,16 @@
-//! Positions in a list of objects, by the hashes of their names. The names of a repository share their version, kind and
-//! namespace, so they are slow to compare, and a map would copy each.
+//! Indexes a list of objects by the hashes of their names. The names in a repository often share their version, kind
+//! and namespace, so they are slow to compare, and a map would have to copy each name.
 
 use std::collections::{BTreeSet, HashMap};
 use std::hash::{BuildHasher as _, RandomState};
 
 use crate::kubernetes::ObjectRef;
 
-/// Two names may have one hash, so callers compare the names at the positions that they get.
+/// An index from the hash of an object's name to its positions in a list. Hashes can collide, so callers must compare
+/// the name at each returned position.
 pub(super) struct NameIndex {
     hasher: RandomState,
-    /// Hash and position, sorted.
+    /// The pairs of a name's hash and the object's position, sorted.
     entries: Vec<(u64, usize)>,
 }
 
@@ -21,32 +22,33 @@ impl NameIndex {
         Self { hasher, entries }
     }
 
-    /// The positions that may hold this name, in order.
+    /// Returns the positions of the objects that may have this name, in ascending order.
     pub(super) fn find_candidates(&self, name: &ObjectRef) -> impl Iterator<Item = usize> {
         let wanted = self.hasher.hash_one(name);
         let start = self.entries.partition_point(|(hash, _)| *hash < wanted);
         self.entries.iter().skip(start).map_while(move |(hash, position)| (*hash == wanted).then_some(*position))
     }
 
-    /// The positions whose name may be at another one too.
+    /// Returns the positions of the objects whose name has the same hash as another object's name.
     pub(super) fn find_shared(&self) -> BTreeSet<usize> {
-        let groups = self.entries.chunk_by(|(one, _), (other, _)| one == other);
+        let groups = self.entries.chunk_by(|(first_hash, _), (second_hash, _)| first_hash == second_hash);
         groups.filter(|group| group.len() > 1).flatten().map(|(_, position)| *position).collect()
     }
 }
 
-/// For names that several documents have: the last of them in each file, under each folder, and of all.
+/// An index for names that several documents share. It records the last such document in each file, under each folder,
+/// and overall.
 pub(super) struct NamesakeIndex {
     hasher: RandomState,
-    /// Positions by the hash of a name and a scope.
+    /// The position of the last document for each hash of a name and a scope (a file, a folder or everything).
     last: HashMap<u64, usize>,
 }
 
 impl NamesakeIndex {
-    /// Indexes positions, each with its name and file, in their order.
-    pub(super) fn new<'a>(namesakes: impl Iterator<Item = (usize, &'a ObjectRef, &'a str)>) -> Self {
+    /// Builds the index from the position, name and file of each document, given in document order.
+    pub(super) fn new<'a>(documents: impl Iterator<Item = (usize, &'a ObjectRef, &'a str)>) -> Self {
         let mut index = Self { hasher: RandomState::new(), last: HashMap::new() };
-        for (position, name, file) in namesakes {
+        for (position, name, file) in documents {
             for scope in list_scopes(file) {
                 index.last.insert(index.hasher.hash_one((name, scope)), position);
             }
@@ -54,13 +56,14 @@ impl NamesakeIndex {
         index
     }
 
-    /// The positions that may hold this name, the nearest to a file first: at most one for each folder above it.
+    /// Returns the positions of documents that may have this name, nearest to `file` first: at most one for the file,
+    /// one for each parent folder, and one overall.
     pub(super) fn find_near(&self, name: &ObjectRef, file: &str) -> impl Iterator<Item = usize> {
         list_scopes(file).filter_map(move |scope| self.last.get(&self.hasher.hash_one((name, scope))).copied())
     }
 }
 
-/// The file, the folders above it from the inside out, and `None` for everywhere.
+/// Lists `file`, then its parent folders from the innermost outwards, and finally `None`, which stands for all files.
 fn list_scopes(file: &str) -> impl Iterator<Item = Option<&str>> {
     let folders = file.rmatch_indices('/').filter_map(|(at, _)| file.get(..=at));
     let here = (!file.contains('/')).then_some("");
@@ -72,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_look_up_meets_as_few_namesakes_among_thousands_as_among_ten() {
+    fn returns_few_candidates_however_many_documents_share_a_name() {
         let name = ObjectRef::new("v1", "ConfigMap", "shop", "cart");
         for count in [10, 10_000] {
             let files: Vec<String> = (0..count).map(|number| format!("stages/{}/{number}.yaml", number / 2)).collect();

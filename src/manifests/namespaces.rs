@@ -1,6 +1,6 @@
-//! The namespace of objects that name none, where the others of their rendering do.
+//! Infers the namespace of objects that have none from the other objects that were rendered with them.
 //!
-//! `helm template -n shop` writes the namespace only where a template asks for it, and all objects land in `shop`.
+//! `helm template -n shop` writes the namespace only if a template prints it, but Helm installs all objects in `shop`.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -10,30 +10,35 @@ use super::document::Document;
 use crate::kubernetes::{Kind, KindRole};
 use crate::yaml::Diagnostic;
 
-/// The documents that are taken to be applied together.
+/// The grouping of documents that are assumed to be applied together.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scope {
     /// One file, or one chart as `helm template --output-dir` writes it.
     Rendering,
-    /// A weaker tie: here only the objects around workloads move, and only if a workload names one of them.
+    /// One folder. This is weaker evidence, so only supporting objects such as ConfigMaps get a namespace, and only if
+    /// a workload refers to one of them.
     Folder,
 }
 
-/// The namespaces in which objects exist, by their names and kinds. An empty one stands for none.
+/// Maps an object's name, and then its kind, to the namespaces in which the object exists. An empty string means no
+/// namespace.
 type Homes<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>;
 
-/// Puts objects without a namespace into that of their workloads, if there is just one. Returns a note on each assumption.
+/// Gives objects without a namespace the namespace of their workloads, if that is unambiguous. Returns a note for each
+/// such assumption.
 pub(super) fn infer_namespaces(documents: &mut [Document]) -> Vec<Diagnostic> {
     let mut notes = Vec::new();
     for scope in [Scope::Rendering, Scope::Folder] {
-        if !documents.iter().any(lacks_namespace) || documents.iter().all(|one| one.name.namespace.is_empty()) {
+        if !documents.iter().any(lacks_namespace) || documents.iter().all(|document| document.name.namespace.is_empty())
+        {
             break;
         }
         for indices in scope.group(documents) {
             let group: Vec<&Document> = indices.iter().filter_map(|index| documents.get(*index)).collect();
             let Some(namespace) = find_namespace(&group, scope).map(str::to_owned) else { continue };
-            let there = group.iter().filter(|document| document.name.namespace == namespace);
-            let taken: HashSet<(&str, &str)> = there.map(|one| (&*one.name.kind, &*one.name.name)).collect();
+            let in_namespace = group.iter().filter(|document| document.name.namespace == namespace);
+            let taken: HashSet<(&str, &str)> =
+                in_namespace.map(|document| (&*document.name.kind, &*document.name.name)).collect();
             let mut moved = Vec::new();
             for (index, document) in indices.iter().zip(&group) {
                 if lacks_namespace(document) && !taken.contains(&(&*document.name.kind, &*document.name.name)) {
@@ -58,7 +63,8 @@ pub(super) fn infer_namespaces(documents: &mut [Document]) -> Vec<Diagnostic> {
 }
 
 impl Scope {
-    /// Returns the positions of the documents of each group in which one lacks a namespace.
+    /// Groups the documents' indices by this scope, and returns only the groups in which some document lacks a
+    /// namespace.
     fn group(self, documents: &[Document]) -> Vec<Vec<usize>> {
         let mut groups: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for document in documents.iter().filter(|document| lacks_namespace(document)) {
@@ -84,9 +90,10 @@ fn lacks_namespace(document: &Document) -> bool {
     document.name.namespace.is_empty() && Kind::of(&document.name).is_some_and(|kind| kind.namespaced)
 }
 
-/// Returns the one namespace that joins the workloads of a group with the objects that they name.
+/// Returns the one namespace that would put a group's workloads together with the objects that they refer to; `None` if
+/// there is no single such namespace.
 fn find_namespace<'a>(group: &[&'a Document], scope: Scope) -> Option<&'a str> {
-    let (mut homes, mut workloads) = (Homes::new(), Vec::new());
+    let (mut object_namespaces, mut workloads) = (Homes::new(), Vec::new());
     for document in group {
         let name = &document.name;
         match (Kind::of(name), document.value.get()) {
@@ -94,43 +101,51 @@ fn find_namespace<'a>(group: &[&'a Document], scope: Scope) -> Option<&'a str> {
             (Some(kind), _)
                 if kind.namespaced && matches!(kind.role, KindRole::Configuration | KindRole::Neighbour) =>
             {
-                homes.entry(&name.name).or_default().entry(&name.kind).or_default().insert(&name.namespace);
+                object_namespaces.entry(&name.name).or_default().entry(&name.kind).or_default().insert(&name.namespace);
             }
             _ => {}
         }
     }
-    let mut found = BTreeSet::new();
+    let mut candidates = BTreeSet::new();
     for (namespace, object) in &workloads {
-        find_links(&mut found, &homes, namespace, object);
+        find_links(&mut candidates, &object_namespaces, namespace, object);
     }
     match scope {
-        Scope::Rendering if found.is_empty() => found.extend(workloads.iter().map(|(namespace, _)| *namespace)),
+        Scope::Rendering if candidates.is_empty() => {
+            candidates.extend(workloads.iter().map(|(namespace, _)| *namespace))
+        }
         Scope::Folder if workloads.iter().any(|(namespace, _)| namespace.is_empty()) => return None,
         Scope::Rendering | Scope::Folder => {}
     }
-    found.pop_first().filter(|namespace| found.is_empty() && !namespace.is_empty())
+    candidates.pop_first().filter(|namespace| candidates.is_empty() && !namespace.is_empty())
 }
 
-/// Adds the namespace of each pair of a workload and an object that it names, of which only one has a namespace.
-fn find_links<'a>(found: &mut BTreeSet<&'a str>, homes: &Homes<'a>, namespace: &'a str, value: &Value) {
+/// Searches a workload's `value` for names of other objects. If exactly one of the workload and such an object has a
+/// namespace, adds that namespace to `candidates`.
+fn find_links<'a>(
+    candidates: &mut BTreeSet<&'a str>,
+    object_namespaces: &Homes<'a>,
+    workload_namespace: &'a str,
+    value: &Value,
+) {
     match value {
-        Value::String(word) => {
-            for others in homes.get(word.as_str()).into_iter().flat_map(BTreeMap::values) {
-                if namespace.is_empty() && !others.contains("") {
-                    found.extend(others.iter().take(2));
-                } else if others.contains("") && !others.contains(namespace) {
-                    found.insert(namespace);
+        Value::String(name) => {
+            for namespaces in object_namespaces.get(name.as_str()).into_iter().flat_map(BTreeMap::values) {
+                if workload_namespace.is_empty() && !namespaces.contains("") {
+                    candidates.extend(namespaces.iter().take(2));
+                } else if namespaces.contains("") && !namespaces.contains(workload_namespace) {
+                    candidates.insert(workload_namespace);
                 }
             }
         }
         Value::Array(items) => {
             for item in items {
-                find_links(found, homes, namespace, item);
+                find_links(candidates, object_namespaces, workload_namespace, item);
             }
         }
         Value::Object(fields) => {
             for field in fields.values() {
-                find_links(found, homes, namespace, field);
+                find_links(candidates, object_namespaces, workload_namespace, field);
             }
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

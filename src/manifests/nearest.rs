@@ -1,4 +1,5 @@
-//! The manifests as one of them sees them: of several objects of one name it means the one nearest to its file.
+//! Resolves object names from the viewpoint of one document: if several objects share a name, the one nearest to the
+//! document's file is used.
 
 use std::sync::Arc;
 
@@ -8,7 +9,8 @@ use super::document::{Document, hash_labels};
 use super::set::{ManifestSet, folder};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, text};
 
-/// The inventory as one document sees it: of several objects of one name it means the one nearest to its file.
+/// An inventory for one document. If several objects share a name, a look-up returns the one nearest to the document's
+/// file.
 #[derive(Clone, Copy)]
 pub(crate) struct NearestFirst<'a> {
     set: &'a ManifestSet,
@@ -16,12 +18,12 @@ pub(crate) struct NearestFirst<'a> {
 }
 
 impl<'a> NearestFirst<'a> {
-    /// The manifests as `document` sees them.
+    /// Creates an inventory of `set` that prefers the objects nearest to the file of `document`.
     pub(super) fn new(set: &'a ManifestSet, document: &'a Document) -> Self {
         Self { set, document }
     }
 
-    /// The nearest document of a name; the document itself, where it is its own.
+    /// Finds the nearest document with this name. The document's own name resolves to the document itself.
     pub(super) fn find(&self, name: &ObjectRef) -> Option<&'a Document> {
         if *name == self.document.name {
             return Some(self.document);
@@ -29,7 +31,8 @@ impl<'a> NearestFirst<'a> {
         self.set.find_nearest(name, &self.document.file)
     }
 
-    /// Returns true if one manifest alone says which keys a Secret has. The Secrets of a cluster's dump are never read.
+    /// Returns true if a single manifest defines all keys of a Secret. Returns false for a cluster dump, whose Secrets
+    /// are never read.
     fn is_only_source(&self, secret: &ObjectRef) -> bool {
         let Some(nearest) = self.find(secret) else { return false };
         let beside = self.set.named(secret).filter(|other| folder(&other.file) == folder(&nearest.file));
@@ -40,21 +43,23 @@ impl<'a> NearestFirst<'a> {
                 .any(|maker| maker.name.name == secret.name || text(maker.value(), "/spec/target/name") == secret.name)
     }
 
-    /// Finds a Secret of the document's namespace, or else the `SealedSecret` or `ExternalSecret` that makes it.
-    pub(super) fn find_secret_source(&self, name: &str) -> Option<&'a Document> {
+    /// Finds a Secret in the document's namespace, or else the `SealedSecret` or `ExternalSecret` that creates the
+    /// Secret.
+    pub(super) fn find_secret_source(&self, secret_name: &str) -> Option<&'a Document> {
         let namespace = &self.document.name.namespace;
-        if let Some(secret) = self.find(&ObjectRef::new("v1", "Secret", namespace, name)) {
+        if let Some(secret) = self.find(&ObjectRef::new("v1", "Secret", namespace, secret_name)) {
             return Some(secret);
         }
         let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
         let maker = makers.find(|maker| {
             maker.name.namespace == *namespace
-                && (maker.name.name == name || text(maker.value(), "/spec/target/name") == name)
+                && (maker.name.name == secret_name || text(maker.value(), "/spec/target/name") == secret_name)
         })?;
         self.find(&maker.name)
     }
 
-    /// Returns true if no budget or NetworkPolicy here selects the Pods, and one in a missing part of the set might.
+    /// Returns true if the set is incomplete and has no PodDisruptionBudget or NetworkPolicy that selects the
+    /// document's Pods, so that a missing manifest might have one.
     fn may_lack_selector(&self, kind: &'static Kind, lookup: &Lookup) -> bool {
         let selector = match kind.name {
             "PodDisruptionBudget" if self.set.is_partial => "/spec/selector/matchLabels",
@@ -67,12 +72,12 @@ impl<'a> NearestFirst<'a> {
         !labels.is_empty() && !objects.iter().any(selects)
     }
 
-    /// The set that the document is in.
+    /// Returns the manifest set that contains the document.
     pub(super) fn set(&self) -> &'a ManifestSet {
         self.set
     }
 
-    /// Whether the objects are those of a cluster: then they are in no file that somebody edits.
+    /// Returns true if the objects were read from a cluster, so that there is no manifest for the user to edit.
     pub(super) fn is_of_cluster(&self) -> bool {
         self.set.is_of_cluster()
     }
@@ -85,14 +90,14 @@ impl Inventory for NearestFirst<'_> {
                 return Seen::Unknown(lookup.needs());
             }
             Lookup::Object(name) => name,
-            // Manifests are about to be applied: nothing runs yet.
+            // Manifests have not been applied yet, so no Pods exist.
             Lookup::Pods(_, _) => return self.set.not_found(lookup),
             Lookup::All(kind, _) if self.may_lack_selector(kind, lookup) => return Seen::Unknown(lookup.needs()),
             Lookup::All(kind, _) => return self.set.list(kind, lookup),
         };
         match self.find(name).map(Document::value) {
             None => self.set.not_found(lookup),
-            // A file that is gone since it was read.
+            // The object has disappeared from its file since the file was first read.
             Some(value) if value.is_null() => Seen::Absent,
             Some(value) => Seen::Found(std::slice::from_ref(value)),
         }

@@ -1,50 +1,55 @@
-//! Work on many things at once, on as many threads as there are processors.
+//! Maps a function over many items in parallel, by default with one thread for each processor.
 
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{self, Scope, ScopedJoinHandle};
 
-/// Deeply nested documents are read on the stack.
+/// The stack size of a worker thread, in bytes. Parsing a deeply nested document needs a large stack.
 const STACK: usize = 8 << 20;
-/// How many neighbours a thread takes at once.
+/// The default number of consecutive items that a thread takes at once.
 const BATCH: usize = 16;
 
-/// The items that this process has finished, and all that it has taken on. Only the progress bar reads them.
+/// The number of items that this process has finished. Only the progress bar reads this counter.
 static DONE: AtomicUsize = AtomicUsize::new(0);
+/// The number of items that this process has queued. Only the progress bar reads this counter.
 static TAKEN: AtomicUsize = AtomicUsize::new(0);
 
-/// Returns how many items are finished, and how many there are so far.
+/// Returns the number of finished items and the total number of items queued so far.
 pub(crate) fn count_parallel_work() -> (usize, usize) {
     (DONE.load(Ordering::Relaxed), TAKEN.load(Ordering::Relaxed))
 }
 
-/// What comes out for each item, in their order.
+/// Applies `work` to each item in parallel, and returns the results in the order of the items.
 pub(crate) fn map_in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     map_in_batches(items, BATCH, work)
 }
 
-/// The same, with a thread taking `size` items at once: 1 for slow work.
-pub(crate) fn map_in_batches<T: Sync, R: Send>(items: &[T], size: usize, work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    map_on_threads(items, size, thread::available_parallelism().map_or(1, usize::from), work)
+/// Applies `work` to each item in parallel. Each thread takes `batch_size` items at once; use 1 for slow work.
+pub(crate) fn map_in_batches<T: Sync, R: Send>(
+    items: &[T],
+    batch_size: usize,
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
+    map_on_threads(items, batch_size, thread::available_parallelism().map_or(1, usize::from), work)
 }
 
-/// The same on a given number of threads, for work that mostly waits.
+/// Applies `work` to each item on at most `thread_count` threads. This suits work that mostly waits.
 pub(super) fn map_on_threads<T: Sync, R: Send>(
     items: &[T],
-    size: usize,
-    threads: usize,
+    batch_size: usize,
+    thread_count: usize,
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
     TAKEN.fetch_add(items.len(), Ordering::Relaxed);
-    let next = AtomicUsize::new(0);
-    let threads = threads.min(items.len().div_ceil(size));
+    let next_index = AtomicUsize::new(0);
+    let thread_count = thread_count.min(items.len().div_ceil(batch_size));
     let mut batches: Vec<(usize, Vec<R>)> = thread::scope(|scope| {
         let mut workers = Vec::new();
-        for _ in 0..threads {
-            workers.extend(spawn(scope, || map_batches(items, size, &next, &work)).ok());
+        for _ in 0..thread_count {
+            workers.extend(spawn(scope, || map_batches(items, batch_size, &next_index, &work)).ok());
         }
         if workers.is_empty() {
-            return map_batches(items, size, &next, &work);
+            return map_batches(items, batch_size, &next_index, &work);
         }
         workers.into_iter().flat_map(join).collect()
     });
@@ -54,18 +59,23 @@ pub(super) fn map_on_threads<T: Sync, R: Send>(
     results
 }
 
-/// What comes out for the batches that no other thread takes, each with where it starts.
-fn map_batches<T, R>(items: &[T], size: usize, next: &AtomicUsize, work: impl Fn(&T) -> R) -> Vec<(usize, Vec<R>)> {
+/// Claims and processes batches until none remain. Returns the results of each batch with the index of its first item.
+fn map_batches<T, R>(
+    items: &[T],
+    batch_size: usize,
+    next_index: &AtomicUsize,
+    work: impl Fn(&T) -> R,
+) -> Vec<(usize, Vec<R>)> {
     let mut done = Vec::new();
     loop {
-        let start = next.fetch_add(size, Ordering::Relaxed);
+        let start = next_index.fetch_add(batch_size, Ordering::Relaxed);
         let Some(rest) = items.get(start..).filter(|rest| !rest.is_empty()) else { return done };
-        done.push((start, rest.iter().take(size).map(&work).collect()));
-        DONE.fetch_add(rest.len().min(size), Ordering::Relaxed);
+        done.push((start, rest.iter().take(batch_size).map(&work).collect()));
+        DONE.fetch_add(rest.len().min(batch_size), Ordering::Relaxed);
     }
 }
 
-/// Does something on a stack that is large enough.
+/// Runs `work` on a new thread whose stack is large enough for deeply nested documents.
 pub(super) fn run_on_large_stack<R: Send>(work: impl FnOnce() -> R + Send) -> io::Result<R> {
     thread::scope(|scope| spawn(scope, work).map(join))
 }
@@ -77,7 +87,7 @@ fn spawn<'scope, R: Send + 'scope>(
     thread::Builder::new().stack_size(STACK).spawn_scoped(scope, work)
 }
 
-/// A panic goes on here: nothing vanishes silently.
+/// Waits for a worker's result. If the worker panicked, the panic is resumed here, so that no result is lost silently.
 fn join<R>(worker: ScopedJoinHandle<R>) -> R {
     worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }

@@ -1,4 +1,5 @@
-//! Collects what a repository says of its servers' purposes. A client is often in another release than its server.
+//! Collects evidence about the purpose of each Redis server from the whole repository, because a client is often in a
+//! different release than its server.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,7 +20,7 @@ use crate::purpose::{KnownPurpose, PurposeSource, RepositoryEvidence};
 
 const RELEASE_KINDS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
 
-/// Adds the clients among some manifests.
+/// Adds the Redis clients in `set` to the repository's index of clients by Service.
 pub(crate) fn add_clients(repository: &mut RepositoryPurposes, set: &ManifestSet) {
     let kinds = Kind::all().iter().filter(|kind| kind.runs_pods()).map(|kind| kind.name).chain(RELEASE_KINDS);
     let documents: Vec<&Document> = kinds.flat_map(|kind| set.documents_of_kind(kind)).collect();
@@ -40,12 +41,12 @@ pub(crate) fn add_clients(repository: &mut RepositoryPurposes, set: &ManifestSet
     }
 }
 
-/// Picks the declarations that hold for a workload, and the clients of its Services.
+/// Collects the purpose declarations that apply to a workload, and the clients of the workload's Services.
 pub(super) fn gather_evidence(
     repository: &RepositoryPurposes,
     manifests: &NearestFirst,
     workload: &Document,
-    services: &[String],
+    service_names: &[String],
 ) -> RepositoryEvidence {
     let origin = manifests.set().origin();
     let mut declared = Vec::new();
@@ -59,10 +60,10 @@ pub(super) fn gather_evidence(
     }
     let namespace = &workload.name.namespace;
     let mut clients = Vec::new();
-    for service in services {
+    for service in service_names {
         clients.extend(list_clients(repository, find_service(manifests, namespace, service)).into_iter().cloned());
     }
-    let proxied = find_proxied_clients(namespace, services, |namespace, service| {
+    let proxied = find_proxied_clients(namespace, service_names, |namespace, service| {
         let address = find_service(manifests, namespace, service);
         if address.defined_at.is_some() {
             list_clients(repository, address)
@@ -80,33 +81,33 @@ pub(super) fn gather_evidence(
     }
 }
 
-/// Lists the NetworkPolicies of a rendered workload's namespace that lie in the folder of its values or its release, above it or
-/// below it. Those of a sibling folder may be another stage's.
+/// Lists the NetworkPolicies in a rendered workload's namespace whose files lie in, above or below the folder of the
+/// workload's values file or release. Sibling folders are skipped, because they may belong to another environment.
 fn list_policies_beside(
     repository: &RepositoryPurposes,
-    values: Option<&PathBuf>,
+    values_file: Option<&PathBuf>,
     workload: &Document,
 ) -> Vec<Arc<Value>> {
-    let source = values.map_or(Path::new(&*workload.file), PathBuf::as_path);
+    let source = values_file.map_or(Path::new(&*workload.file), PathBuf::as_path);
     let folder_of = |file: &Path| Some(fs::canonicalize(file).ok()?.parent()?.to_owned());
     let namespace = workload.name.namespace.as_str();
-    // A values file does not say where it is installed.
-    let may_be_own =
+    // A values file does not name its target namespace, so an empty or default namespace matches every policy.
+    let may_share_namespace =
         |policy: &&Arc<Value>| matches!(namespace, "" | "default") || text(policy, "/metadata/namespace") == namespace;
-    let mut beside = Vec::new();
+    let mut nearby = Vec::new();
     for (file, policies) in &repository.network_policies {
-        let mut own = policies.iter().filter(may_be_own).peekable();
-        if own.peek().is_some()
-            && let Some((one, other)) = folder_of(Path::new(&**file)).zip(folder_of(source))
-            && (one.starts_with(&other) || other.starts_with(&one))
+        let mut matching = policies.iter().filter(may_share_namespace).peekable();
+        if matching.peek().is_some()
+            && let Some((policy_folder, source_folder)) = folder_of(Path::new(&**file)).zip(folder_of(source))
+            && (policy_folder.starts_with(&source_folder) || source_folder.starts_with(&policy_folder))
         {
-            beside.extend(own.cloned());
+            nearby.extend(matching.cloned());
         }
     }
-    beside
+    nearby
 }
 
-/// Lists the clients of one definition of a Service, and those that have none among their own manifests.
+/// Lists the clients of one definition of a Service, plus the clients whose own manifests do not define that Service.
 fn list_clients(repository: &RepositoryPurposes, mut address: ServiceAddress) -> Vec<&Arc<Value>> {
     let mut clients: Vec<_> = repository.clients.get(&address).into_iter().flatten().collect();
     if address.defined_at.take().is_some() {
@@ -115,11 +116,15 @@ fn list_clients(repository: &RepositoryPurposes, mut address: ServiceAddress) ->
     clients
 }
 
-/// Lists the clients of all Services of a name, for a proxy that is deployed apart from its server.
-fn list_clients_anywhere<'a>(repository: &'a RepositoryPurposes, undefined: &ServiceAddress) -> Vec<&'a Arc<Value>> {
+/// Lists the clients of every Service with this namespace and name, for a proxy that is deployed separately from its
+/// server.
+fn list_clients_anywhere<'a>(
+    repository: &'a RepositoryPurposes,
+    unresolved_service: &ServiceAddress,
+) -> Vec<&'a Arc<Value>> {
     let mut clients = Vec::new();
-    for (address, summaries) in repository.clients.range(undefined..) {
-        if address.namespace != undefined.namespace || address.name != undefined.name {
+    for (address, summaries) in repository.clients.range(unresolved_service..) {
+        if address.namespace != unresolved_service.namespace || address.name != unresolved_service.name {
             break;
         }
         clients.extend(summaries);
@@ -127,12 +132,12 @@ fn list_clients_anywhere<'a>(repository: &'a RepositoryPurposes, undefined: &Ser
     clients
 }
 
-/// Returns true if a declaration holds for any workload of a set that may run Redis.
+/// Returns true if a purpose declaration applies to any workload in `set` that may run Redis.
 pub(crate) fn is_declared_in(declaration: &Declaration, set: &ManifestSet) -> bool {
     set.candidates().any(|workload| is_declared_for(declaration, set, workload))
 }
 
-/// Returns true if a declaration names a workload, and its file, overlay, base or release.
+/// Returns true if a purpose declaration matches both the workload's name and its file, overlay, base or release.
 fn is_declared_for(declaration: &Declaration, set: &ManifestSet, workload: &Document) -> bool {
     let ObjectRef { namespace, name, .. } = &workload.name;
     let is_named = |written: &String| written == name || written.split_once('/') == Some((namespace, name));

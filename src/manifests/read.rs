@@ -1,4 +1,4 @@
-//! Files into objects, document by document.
+//! Parses manifest files into objects, one YAML document at a time.
 
 use std::collections::HashSet;
 use std::io;
@@ -23,54 +23,57 @@ use crate::yaml::{
     read_part, skim_object, split_parts,
 };
 
-/// How standard input is called in diagnostics and places.
+/// The file name that stands for standard input in diagnostics and source locations.
 pub(crate) const STDIN: &str = "<stdin>";
 
-/// A larger file is kept as a text where parts of it may be read again: reading all of it for each would take too long.
+/// The size in bytes up to which a file is read again on demand. The text of a larger file stays in memory, because
+/// rereading the whole file for each object would take too long.
 const MAX_READ_AGAIN: usize = 64 << 10;
 
-/// A larger document is parsed only if it looks like a manifest: a tree takes up to 70 times the memory of its text.
+/// The size in bytes above which a document is parsed only if it looks like a manifest. A parsed document takes up to
+/// 70 times the memory of its text.
 const MAX_UNRELATED: usize = 64 << 10;
 
-/// The files, or items of a List, whose results are in memory before they are merged.
+/// The number of files, or items of a List, that are parsed before their results are merged. This bounds memory use.
 const FILES_AT_ONCE: usize = 2048;
-/// The items that a thread takes at once.
+/// The number of List items that a thread takes at once.
 const ITEMS_AT_ONCE: usize = 128;
 
-/// What is kept of an object.
+/// The amount of an object that is kept in memory after its file is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Keep {
-    /// All of it.
+    /// The whole parsed object is kept.
     Value,
-    /// Its name: it is read again when somebody asks for it.
+    /// Only the name is kept, and the object is read again on demand.
     Name,
-    /// That it is there.
+    /// The object is only counted.
     Nothing,
 }
 
-/// Decides what is kept of an object, from its name, the object, and whether its document mentions Redis.
+/// A function that decides how much of an object is kept in memory. It gets the object's name, the object, and a flag
+/// that is true if the document mentions Redis.
 pub(crate) type Choice = fn(&ObjectRef, &Value, bool) -> Keep;
 
-/// What was read.
+/// The objects and diagnostics that result from reading manifest files.
 #[derive(Debug, Default)]
 pub(crate) struct Manifests {
     /// The objects that were kept, in the order of the files.
     pub(crate) documents: Vec<Document>,
     /// The manifests that could not be read, or that the API server would refuse.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// How many of the `diagnostics`, from the first, are of documents that may hold Redis.
+    /// The number of leading `diagnostics` that concern documents that may define a Redis.
     pub(crate) unread_redis: usize,
-    /// Remarks that fail no run, such as a duplicate key.
+    /// Warnings that never fail a run, such as a duplicate key.
     pub(crate) notes: Vec<Diagnostic>,
-    /// The errors of files that are no manifests.
+    /// The errors from files that are not manifests.
     pub(crate) skipped: Vec<Diagnostic>,
-    /// What was read and is not judged as it is.
+    /// The objects that were read but can't be evaluated as they are written.
     pub(crate) unjudged: Vec<Unjudged>,
     /// The files without a Kubernetes object.
     pub(crate) other_files: Vec<PathBuf>,
-    /// How many Kubernetes objects there were, kept or not.
+    /// The number of Kubernetes objects that were read, including those that were not kept.
     pub(crate) objects: usize,
-    /// Whether a path that was named is not there, or may not be read.
+    /// True if a path that the user named does not exist or can't be read.
     pub(crate) absent: bool,
 }
 
@@ -80,33 +83,35 @@ impl Manifests {
         Self::read_paths(paths, None)
     }
 
-    /// The same, keeping only what `choose` says: what memory it takes is bound by that and the largest file.
-    pub(crate) fn read_chosen(paths: &[PathBuf], choose: Choice) -> Self {
-        Self::read_paths(paths, Some(choose))
+    /// Reads files and folders, and keeps only as much of each object as `choose_retention` returns. Memory use is
+    /// bounded by the kept objects plus the largest file.
+    pub(crate) fn read_chosen(paths: &[PathBuf], choose_retention: Choice) -> Self {
+        Self::read_paths(paths, Some(choose_retention))
     }
 
-    fn read_paths(paths: &[PathBuf], choose: Option<Choice>) -> Self {
+    fn read_paths(paths: &[PathBuf], choose_retention: Option<Choice>) -> Self {
         let mut manifests = Self::default();
         let mut inputs = Vec::new();
         let mut seen = HashSet::new();
         for path in paths {
             let is_stdin = path.as_os_str() == "-";
-            let (found, errors) = if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_files(path) };
-            manifests.absent |= found.is_empty() && !path.is_dir();
-            // One path names no file twice.
-            inputs.extend(found.into_iter().filter(|path| paths.len() == 1 || seen.insert(path.clone())));
+            let (listed, errors) = if is_stdin { (vec![path.clone()], Vec::new()) } else { files::list_files(path) };
+            manifests.absent |= listed.is_empty() && !path.is_dir();
+            // A single path can't yield a file twice, so duplicates are only checked if there are several paths.
+            inputs.extend(listed.into_iter().filter(|path| paths.len() == 1 || seen.insert(path.clone())));
             manifests.diagnostics.extend(errors);
         }
         drop(seen);
-        manifests.read_listed(&inputs, choose)
+        manifests.read_listed(&inputs, choose_retention)
     }
 
-    /// Adds the objects of these files; `-` is standard input. Without a choice all are kept.
-    pub(super) fn read_listed(self, inputs: &[PathBuf], choose: Option<Choice>) -> Self {
+    /// Reads the given files and adds their objects; `-` is standard input. If `choose_retention` is `None`, all
+    /// objects are kept.
+    pub(super) fn read_listed(self, files: &[PathBuf], choose_retention: Option<Choice>) -> Self {
         let mut manifests = self;
-        manifests.documents.reserve(2 * inputs.len());
-        for paths in inputs.chunks(FILES_AT_ONCE) {
-            for (path, read) in paths.iter().zip(map_in_parallel(paths, |path| read_file(path, choose))) {
+        manifests.documents.reserve(2 * files.len());
+        for paths in files.chunks(FILES_AT_ONCE) {
+            for (path, read) in paths.iter().zip(map_in_parallel(paths, |path| read_file(path, choose_retention))) {
                 if read.objects == 0 && read.diagnostics.is_empty() {
                     manifests.other_files.push(path.clone());
                 }
@@ -116,13 +121,14 @@ impl Manifests {
         manifests
     }
 
-    /// Reads a text; `file` is its name in diagnostics.
-    pub(crate) fn parse(file: &str, text: &str) -> Self {
-        let read = run_on_large_stack(|| read_held(file, text.to_owned(), None));
-        read.unwrap_or_else(|error| Self::failed(file, files::explain(&error)))
+    /// Parses manifests from `text`. Diagnostics use `file_name` as the name of the file.
+    pub(crate) fn parse(file_name: &str, text: &str) -> Self {
+        let read = run_on_large_stack(|| read_held(file_name, text.to_owned(), None));
+        read.unwrap_or_else(|error| Self::failed(file_name, files::explain(&error)))
     }
 
-    /// Gives objects without a namespace this one, or else that of their rendering, with a note.
+    /// Gives `namespace` to the objects that have none. With `None`, infers the namespace from nearby objects and adds
+    /// a note.
     pub(crate) fn fill_namespaces(&mut self, namespace: Option<&str>) {
         match namespace {
             Some(namespace) => self.documents.iter_mut().for_each(|document| document.put_into(namespace)),
@@ -130,7 +136,8 @@ impl Manifests {
         }
     }
 
-    /// Takes the notes. The errors of other files are among them only if they may explain why nothing was read.
+    /// Removes and returns the notes. If no object was read, the errors from non-manifest files are included, as they
+    /// may explain why.
     pub(crate) fn take_notes(&mut self) -> Vec<Diagnostic> {
         if self.objects == 0 {
             self.notes.append(&mut self.skipped);
@@ -162,29 +169,31 @@ impl Manifests {
         }
     }
 
-    /// A file of which nothing is known, so that it may hold Redis.
-    fn failed(file: &str, why: String) -> Self {
-        Self { diagnostics: vec![Diagnostic::of_file(file, why)], unread_redis: 1, ..Self::default() }
+    /// Creates the result for a file that can't be read. Its content is unknown, so it counts as possibly defining a
+    /// Redis.
+    fn failed(file_name: &str, reason: String) -> Self {
+        Self { diagnostics: vec![Diagnostic::of_file(file_name, reason)], unread_redis: 1, ..Self::default() }
     }
 }
 
-fn read_file(path: &Path, choose: Option<Choice>) -> Manifests {
+fn read_file(path: &Path, choose_retention: Option<Choice>) -> Manifests {
     if path.as_os_str() == "-" {
         return match read_bounded::read_stdin() {
-            Ok(bytes) => read_bytes(STDIN, None, bytes, choose),
+            Ok(bytes) => read_bytes(STDIN, None, bytes, choose_retention),
             Err(error) => Manifests::failed(STDIN, files::explain(&error)),
         };
     }
     let name = path.display().to_string();
-    if let Some(choose) = choose
+    if let Some(choose_retention) = choose_retention
         && let Some(lists) = scan_file(path)
-        && let Some(read) = read_lists(&Arc::from(&*name), &Arc::new(Source::File(path.to_owned())), &lists, choose)
+        && let Some(read) =
+            read_lists(&Arc::from(&*name), &Arc::new(Source::File(path.to_owned())), &lists, choose_retention)
     {
         return read;
     }
     let error = match read_bounded::read_file(path) {
         // A pipe, as in `check <(helm template …)`, can't be read again.
-        Ok(bytes) => return read_bytes(&name, Some(path).filter(|path| path.is_file()), bytes, choose),
+        Ok(bytes) => return read_bytes(&name, Some(path).filter(|path| path.is_file()), bytes, choose_retention),
         Err(error) => error,
     };
     let head = if error.kind() == io::ErrorKind::FileTooLarge { read_bounded::read_head(path) } else { None };
@@ -196,40 +205,50 @@ fn read_file(path: &Path, choose: Option<Choice>) -> Manifests {
     }
 }
 
-/// Decodes and reads a file. `path` is where it can be read again.
-fn read_bytes(file: &str, path: Option<&Path>, bytes: Vec<u8>, choose: Option<Choice>) -> Manifests {
+/// Decodes a file's bytes and parses its objects. `reread_path` is the path from which the file can be read again, if
+/// any.
+fn read_bytes(
+    file_name: &str,
+    reread_path: Option<&Path>,
+    bytes: Vec<u8>,
+    choose_retention: Option<Choice>,
+) -> Manifests {
     let is_utf8 = !bytes.iter().take(2).any(|byte| *byte == 0) && std::str::from_utf8(&bytes).is_ok();
-    let letters = if is_utf8 { String::new() } else { signs::to_ascii(&bytes) };
+    let ascii_text = if is_utf8 { String::new() } else { signs::to_ascii(&bytes) };
     let (text, encoding) = match decode(bytes) {
         Ok(decoded) => decoded,
         Err(error) => {
-            let (mut manifests, diagnostic) = (Manifests::default(), Diagnostic::of_file(file, error.to_string()));
+            let (mut manifests, diagnostic) = (Manifests::default(), Diagnostic::of_file(file_name, error.to_string()));
             match error {
                 DecodeError::Compressed => manifests.add_unread(diagnostic, true),
-                _ if signs::is_manifest(&letters) => manifests.add_unread(diagnostic, signs::may_hold_redis(&letters)),
+                _ if signs::is_manifest(&ascii_text) => {
+                    manifests.add_unread(diagnostic, signs::may_hold_redis(&ascii_text))
+                }
                 _ => manifests.skipped.push(diagnostic),
             }
             return manifests;
         }
     };
-    drop(letters);
-    let replaced = find_replaced_bytes(file, &text, encoding);
-    let mut manifests = match path.filter(|_| text.len() <= MAX_READ_AGAIN) {
-        Some(path) => read_text(file, Arc::new(Source::File(path.to_owned())), text.as_bytes(), choose),
-        None => read_held(file, text, choose),
+    drop(ascii_text);
+    let replaced = find_replaced_bytes(file_name, &text, encoding);
+    let mut manifests = match reread_path.filter(|_| text.len() <= MAX_READ_AGAIN) {
+        Some(reread_path) => {
+            read_text(file_name, Arc::new(Source::File(reread_path.to_owned())), text.as_bytes(), choose_retention)
+        }
+        None => read_held(file_name, text, choose_retention),
     };
     manifests.notes.extend(replaced.filter(|_| manifests.objects > 0));
     manifests
 }
 
-fn read_held(file: &str, text: String, choose: Option<Choice>) -> Manifests {
+fn read_held(file_name: &str, text: String, choose_retention: Option<Choice>) -> Manifests {
     let source = Arc::new(Source::Text(text));
-    read_text(file, Arc::clone(&source), &source.read(), choose)
+    read_text(file_name, Arc::clone(&source), &source.read(), choose_retention)
 }
 
-/// All objects of a text in UTF-8.
-fn read_text(file: &str, source: Arc<Source>, bytes: &[u8], choose: Option<Choice>) -> Manifests {
-    let mut reader = Reader::new(Arc::from(file), source, bytes, choose);
+/// Parses all objects in a UTF-8 text.
+fn read_text(file_name: &str, source: Arc<Source>, bytes: &[u8], choose_retention: Option<Choice>) -> Manifests {
+    let mut reader = Reader::new(Arc::from(file_name), source, bytes, choose_retention);
     let mut end = 0;
     for part in split_parts(bytes) {
         let skipped = bytes.get(end..part.start).filter(|skipped| !skipped.is_empty());
@@ -240,22 +259,27 @@ fn read_text(file: &str, source: Arc<Source>, bytes: &[u8], choose: Option<Choic
     reader.finish()
 }
 
-/// Reads Lists item by item; `None` if an item can't be read without the rest.
-fn read_lists(file: &Arc<str>, whole: &Arc<Source>, lists: &[ScannedList], choose: Choice) -> Option<Manifests> {
+/// Parses Lists item by item; `None` if an item can't be parsed separately from the rest of its List.
+fn read_lists(
+    file: &Arc<str>,
+    whole: &Arc<Source>,
+    lists: &[ScannedList],
+    choose_retention: Choice,
+) -> Option<Manifests> {
     let mut manifests = Manifests::default();
     manifests.documents.reserve(lists.iter().map(|list| list.items.len()).sum());
     for list in lists {
         let mentions_redis = list.items.iter().any(|range| may_concern_redis(&whole.read_item(*range)));
-        let read_one = |&index: &usize| {
+        let read_list_item = |&index: &usize| {
             let item =
                 ListItem { whole: Arc::clone(whole), range: *list.items.get(index)?, list_line: list.line, index };
             let bytes = whole.read_item(item.range);
             let source = Arc::new(Source::Item(Box::new(item)));
-            Reader::new(Arc::clone(file), source, &bytes, Some(choose)).read_as_item(list, mentions_redis)
+            Reader::new(Arc::clone(file), source, &bytes, Some(choose_retention)).read_as_item(list, mentions_redis)
         };
         let indices: Vec<usize> = (0..list.items.len()).collect();
-        for some in indices.chunks(FILES_AT_ONCE) {
-            for read in map_in_batches(some, ITEMS_AT_ONCE, read_one) {
+        for chunk in indices.chunks(FILES_AT_ONCE) {
+            for read in map_in_batches(chunk, ITEMS_AT_ONCE, read_list_item) {
                 manifests.append(read?);
             }
         }
@@ -268,14 +292,16 @@ struct Reader<'a> {
     source: Arc<Source>,
     bytes: &'a [u8],
     choose: Option<Choice>,
-    /// The namespace in the header that Helm printed above the documents.
+    /// The namespace from the header that Helm printed above the documents.
     release_namespace: Option<&'a str>,
-    /// The documents that could not be read. The rest of the file decides what they are.
+    /// The error and text of each document that could not be parsed. The rest of the file decides if they count as
+    /// manifests.
     broken: Vec<(Diagnostic, &'a str)>,
     manifests: Manifests,
 }
 
-/// The facts about a document that all its objects share. A List may hold thousands, so each is worked out once.
+/// The facts that all objects in one YAML document share. They are computed once, because a List may have thousands of
+/// objects.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct PartFacts {
@@ -283,20 +309,21 @@ struct PartFacts {
     first_line: usize,
     is_alone: bool,
     mentions_redis: bool,
-    /// The same for the object's own text, if that is known apart from its List.
+    /// True if the object's own text may concern Redis. Equals `mentions_redis` unless a List is parsed item by item.
     is_related: bool,
     mentions_us: bool,
-    /// The choice for an object that was skimmed.
+    /// The retention that was already chosen from a quick scan of the object, without a full parse.
     chosen: Option<Keep>,
 }
 
 impl<'a> Reader<'a> {
-    fn new(file: Arc<str>, source: Arc<Source>, bytes: &'a [u8], choose: Option<Choice>) -> Self {
+    fn new(file: Arc<str>, source: Arc<Source>, bytes: &'a [u8], choose_retention: Option<Choice>) -> Self {
         let manifests = Manifests::default();
-        Self { file, source, bytes, choose, release_namespace: None, broken: Vec::new(), manifests }
+        Self { file, source, bytes, choose: choose_retention, release_namespace: None, broken: Vec::new(), manifests }
     }
 
-    /// Reads the text as one item of a List. The parser's errors and notes are left to a reading of the whole List.
+    /// Parses the text as one item of a List. Returns `None` on a parser error or note, so that the caller parses the
+    /// whole List and reports it.
     fn read_as_item(mut self, list: &ScannedList, mentions_redis: bool) -> Option<Manifests> {
         let part = Part { start: 0, end: self.bytes.len(), line: 1 };
         let mut read = read_part(&self.file, self.bytes, part);
@@ -373,7 +400,8 @@ impl<'a> Reader<'a> {
         self.report_slips(slips, part);
     }
 
-    /// Returns a few fields of an object, if they show that it is not kept.
+    /// Scans a few fields of an object without a full parse. Returns them with the retention if the whole object need
+    /// not be kept.
     fn skim(&self, text: &str) -> Option<(Value, Keep)> {
         let choose = self.choose?;
         if !signs::is_unrelated(text) {
@@ -399,14 +427,14 @@ impl<'a> Reader<'a> {
         }
         let name = ObjectRef::of(&value);
         if let Some(kind) = Kind::of(&name).filter(|_| facts.mentions_redis) {
-            let mut found = typos::find_typos(&value, kind);
+            let mut object_typos = typos::find_typos(&value, kind);
             if facts.mentions_us {
-                found.extend(typos::find_misplaced_ignores(&value, &name, kind));
+                object_typos.extend(typos::find_misplaced_ignores(&value, &name, kind));
             }
-            for typo in &mut found {
+            for typo in &mut object_typos {
                 typo.message = format!("{}: {}", name.to_string().trim_end(), typo.message);
             }
-            slips.add(found, &path, &value);
+            slips.add(object_typos, &path, &value);
         }
         self.keep(name, path, value, facts);
     }
@@ -434,7 +462,8 @@ impl<'a> Reader<'a> {
         }
         let (value, selector) = match keep {
             Keep::Nothing => return,
-            // One of many would make all of them be read again.
+            // Only an object that is alone in its document is dropped, because rereading one item would parse its whole
+            // List again.
             Keep::Name if facts.is_alone && name.kind == "Service" => {
                 (OnceLock::new(), hash_labels(&object, "/spec/selector"))
             }
@@ -472,7 +501,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Decides what the broken documents are: parts of a chart's template, manifests, or somebody else's data.
+    /// Classifies the documents that failed to parse as a Helm template, broken manifests or unrelated data, and
+    /// returns the result.
     fn finish(self) -> Manifests {
         let Self { file, bytes, broken, mut manifests, .. } = self;
         manifests.documents.shrink_to_fit();
@@ -504,7 +534,7 @@ impl<'a> Reader<'a> {
 mod tests {
     use super::*;
 
-    /// Returns how often reading goes over each byte of a text, and the objects found.
+    /// Returns the number of passes that the parser makes over `text`, and the number of objects found.
     fn count_passes(text: &str) -> (usize, usize) {
         yaml::SLICED.set(0);
         let objects = read_held("a.json", text.to_owned(), Some(|_, _, _| Keep::Name)).objects;
@@ -512,7 +542,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_on_one_line_takes_as_many_passes_at_any_length() {
+    fn reads_a_single_line_list_in_a_constant_number_of_passes() {
         let item = r#"{"apiVersion":"v1","kind":"Pod","metadata":{"name":"redis","labels":{"a":1}}}"#;
         for count in [30, 3000] {
             let text = format!(r#"{{"apiVersion":"v1","kind":"List","items":[{}]}}"#, vec![item; count].join(","));

@@ -1,4 +1,4 @@
-//! Reading all that a file or standard input holds: devices may have no end.
+//! Reads files and standard input up to a size limit, because a device or pipe may never end.
 
 use std::fs::File;
 use std::io::{self, Read, Seek as _, SeekFrom};
@@ -9,13 +9,13 @@ use std::sync::OnceLock;
 use crate::kubernetes::Quantity;
 
 const DEFAULT_MAX_SIZE: u64 = 512 << 20;
-/// Enough of a file to tell what it is.
+/// The number of bytes at the start of a file that suffice to recognise its type.
 const HEAD: u64 = 64 << 10;
 
-/// The limit of `--max-file-size`, which holds for every file that the process reads.
+/// The value of `--max-file-size`, which applies to every file that the process reads.
 static MAX_SIZE: OnceLock<u64> = OnceLock::new();
 
-/// Sets the size of the largest file or stream that is read, in bytes. Only the first call counts.
+/// Sets the maximum size in bytes of a file or stream that is read. Only the first call has an effect.
 pub(crate) fn set_max_file_size(bytes: u64) {
     let _ = MAX_SIZE.set(bytes);
 }
@@ -24,10 +24,10 @@ pub(super) fn max_size() -> u64 {
     MAX_SIZE.get().copied().unwrap_or(DEFAULT_MAX_SIZE)
 }
 
-/// All bytes of a file.
+/// Reads a whole file.
 ///
 /// # Errors
-/// When it can't be read, or is larger than the limit.
+/// Fails if the file can't be read, or is larger than `--max-file-size`.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
     let metadata = file.metadata()?;
@@ -37,17 +37,17 @@ pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     if metadata.len() > max_size() {
         return Err(too_large(max_size()));
     }
-    // With its size known a file takes one read, and there may be very many.
+    // Reserve the known size up front, so that each of the possibly many files needs only one read.
     let mut bytes = Vec::new();
     bytes.try_reserve_exact(usize::try_from(metadata.len()).unwrap_or(usize::MAX))?;
     file.take(metadata.len()).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
-/// All bytes of standard input.
+/// Reads all of standard input.
 ///
 /// # Errors
-/// As those of [`read_file`].
+/// Fails if the input can't be read, or is larger than `--max-file-size`.
 pub(crate) fn read_stdin() -> io::Result<Vec<u8>> {
     read_stream(io::stdin().lock(), max_size())
 }
@@ -59,7 +59,7 @@ pub(crate) fn read_head(path: &Path) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// Reads a piece of a regular file.
+/// Reads a range of bytes from a regular file.
 pub(super) fn read_range(path: &Path, range: Range<usize>) -> io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (File::open(path)?, vec![0; range.len()]);
     file.seek(SeekFrom::Start(range.start as u64))?;
@@ -67,16 +67,16 @@ pub(super) fn read_range(path: &Path, range: Range<usize>) -> io::Result<Vec<u8>
     Ok(bytes)
 }
 
-fn too_large(most: u64) -> io::Error {
-    let message = format!("is larger than {}; split it, or raise --max-file-size", Quantity::of_bytes(most));
+fn too_large(max_bytes: u64) -> io::Error {
+    let message = format!("is larger than {}; split it, or raise --max-file-size", Quantity::of_bytes(max_bytes));
     io::Error::new(io::ErrorKind::FileTooLarge, message)
 }
 
-fn read_stream(stream: impl Read, most: u64) -> io::Result<Vec<u8>> {
+fn read_stream(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = stream.take(most.saturating_add(1)).read_to_end(&mut bytes)?;
-    if read as u64 > most {
-        return Err(too_large(most));
+    let read = stream.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
+    if read as u64 > max_bytes {
+        return Err(too_large(max_bytes));
     }
     Ok(bytes)
 }
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stream_without_end_is_given_up() {
+    fn rejects_an_endless_stream() {
         let error = read_stream(io::repeat(0), 1 << 20).unwrap_err();
         assert_eq!(error.to_string(), "is larger than 1Mi; split it, or raise --max-file-size");
         assert_eq!(read_stream(&b"port 1"[..], 6).unwrap(), b"port 1");

@@ -1,4 +1,4 @@
-//! The ways in which a rendering may differ from what the cluster gets.
+//! The possible differences between Plimsoll's rendering of a chart or overlay and the objects that the cluster gets.
 
 use std::collections::BTreeSet;
 
@@ -9,17 +9,19 @@ use crate::yaml::{Diagnostic, Location};
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Caveats {
-    /// Each completes "assuming …". Every finding of the rendering rests on them.
+    /// The assumptions on which every finding of the rendering depends. Each text follows the word "assuming" in a
+    /// message.
     pub(super) assumptions: Vec<String>,
-    /// Sentences on differences that rarely change a finding.
+    /// Notes about differences from the real rendering that rarely change a finding.
     pub(super) notes: Vec<String>,
-    /// The assumptions that another chart renders the same.
+    /// The assumptions that a substitute chart renders the same objects as the requested chart.
     pub(super) stand_ins: Vec<Assumption>,
 }
 
 impl Caveats {
-    /// Adds them to a rendering, if it has a Redis. `title` names the release, chart or overlay.
-    pub(super) fn add_to(mut self, set: &mut ManifestSet, title: &str, location: &Location) {
+    /// Attaches the assumptions to a rendered set, and adds the notes if the set has a Redis. `source_title` names the
+    /// release, chart or overlay.
+    pub(super) fn add_to(mut self, set: &mut ManifestSet, source_title: &str, location: &Location) {
         set.assumptions = self.stand_ins;
         set.assumptions.extend(self.assumptions.into_iter().map(|text| Assumption { text, ..Assumption::default() }));
         if set.assumptions.is_empty() && self.notes.is_empty() {
@@ -34,7 +36,7 @@ impl Caveats {
             self.notes.push(format!("{subject} is judged {assuming}"));
         }
         for topic in self.notes {
-            let diagnostic = Diagnostic { message: format!("{title}: {topic}"), ..Diagnostic::default() };
+            let diagnostic = Diagnostic { message: format!("{source_title}: {topic}"), ..Diagnostic::default() };
             set.caveats.push(Caveat { note: diagnostic.with_location(&location.file, location.span), topic });
         }
     }

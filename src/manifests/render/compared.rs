@@ -1,4 +1,4 @@
-//! The facts that a comparison of two states needs of each project.
+//! Support for comparing a project before and after a change.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -19,7 +19,8 @@ use crate::manifests::unjudged_inputs::MessageLevel;
 use crate::yaml::Diagnostic;
 
 impl Project {
-    /// Renders a set a second time, which shows its random values. Returns `None` if no chart has a part in it.
+    /// Renders a set a second time, to reveal values that are generated randomly. Returns `None` if no Helm chart
+    /// contributes to the set.
     pub(crate) fn render_again(&self, set: &ManifestSet) -> Option<ManifestSet> {
         if let Some(release) = self.releases.list().iter().position(|release| release.has_made(set)) {
             let unedited = ReleaseEdits { release, files: &BTreeMap::new(), inline: BTreeMap::new() };
@@ -29,7 +30,7 @@ impl Project {
         Some(self.overlays.read_build(overlay, &self.build_again(overlay, Drafts::new()).ok()?))
     }
 
-    /// Lists the inputs that probably hold a Redis, and were not read, rendered or judged.
+    /// Lists a diagnostic for each input that probably defines a Redis, but was not read, rendered or judged.
     pub(crate) fn list_hidden_servers(&self) -> Vec<Diagnostic> {
         let mut hidden = self.unjudged.list_messages(&[MessageLevel::Error, MessageLevel::Warning]);
         for set in self.sets() {
@@ -43,8 +44,9 @@ impl Project {
 }
 
 impl Sources {
-    /// Copies the files that overlays lack in a temporary checkout, and have in the working tree, such as a Secret's
-    /// `.env`. Otherwise the name of that Secret would seem to change. Returns true if there was one.
+    /// Copies into a temporary checkout the files that its Kustomize overlays lack but the working tree has, such as a
+    /// Secret's `.env`. Otherwise the Secret's generated name would seem to change. Returns true if any file was
+    /// copied.
     pub(crate) fn borrow_private_files(&self, checkout: &BaseCheckout) -> bool {
         let mut has_copied = false;
         for overlay in &self.overlays {
@@ -57,7 +59,7 @@ impl Sources {
 }
 
 impl RenderOptions {
-    /// Returns the same options for these paths of another checkout.
+    /// Returns a copy of the options whose paths point into `checkout`, for rendering `paths` there.
     pub(crate) fn in_checkout(&self, checkout: &BaseCheckout, paths: &[PathBuf]) -> Self {
         let mut options = Self { boundary: Boundary::around(paths.iter().chain([&checkout.folder])), ..self.clone() };
         for folder in &mut options.vendored {
@@ -67,7 +69,8 @@ impl RenderOptions {
             *chart = checkout.find(chart).unwrap_or_else(|| checkout.redirect(chart));
             values.files = values.files.iter().filter_map(|file| checkout.find(file)).collect();
         }
-        // Values on the command line may be in a file that git does not hold.
+        // A values file from the command line may not be tracked by git, so keep its path if the checkout lacks the
+        // file.
         for file in &mut options.typed.files {
             if let Some(version) = checkout.find(file) {
                 *file = version;

@@ -1,4 +1,4 @@
-//! Makes a project of a run, with one list of all inputs that it has not judged.
+//! Turns a finished rendering run into a `Project`, with one list of all inputs that were not judged.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,11 +15,12 @@ use crate::manifests::unjudged_inputs::{MessageLevel, UnjudgedInput, UnjudgedInp
 use crate::rules::Ruleset;
 
 impl Run<'_> {
-    /// `other` is of the state that this one is compared with.
-    pub(super) fn finish(mut self, other: Option<&Identities>) -> Project {
+    /// Builds the project from the results of the run. `other_state` describes the other side of a before-and-after
+    /// comparison.
+    pub(super) fn finish(mut self, other_state: Option<&Identities>) -> Project {
         let options = self.options;
         let patches = Patches::read(self.sets(), &self.overlays.applied, &options.boundary);
-        let unjudged = self.take_unjudged(other);
+        let unjudged = self.take_unjudged(other_state);
         let Self { renderer, plain, overlays, has_sources, inputs, helmfile_releases, .. } = self;
         Project {
             plain,
@@ -42,10 +43,11 @@ impl Run<'_> {
         }
     }
 
-    fn take_unjudged(&mut self, other: Option<&Identities>) -> UnjudgedInputs {
+    fn take_unjudged(&mut self, other_state: Option<&Identities>) -> UnjudgedInputs {
         let options = self.options;
-        let is_reached = |trail: &Trail| options.changed.is_none() || trail.is_reached(other);
-        let (reached, unreached) = self.renderer.unrendered.drain(..).partition(|one| is_reached(&one.trail));
+        let is_reached = |trail: &Trail| options.changed.is_none() || trail.is_reached(other_state);
+        let (reached, unreached) =
+            self.renderer.unrendered.drain(..).partition(|unrendered| is_reached(&unrendered.trail));
         let (mut inputs, mut unchanged) = (list_unrendered(reached), list_unrendered(unreached).all);
         unchanged.extend(self.plain.take_unchanged(|file| options.is_changed(Path::new(file))));
         for (set, trail) in &mut self.renderer.renderings {

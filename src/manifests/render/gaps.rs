@@ -1,4 +1,4 @@
-//! The inputs for which a change is not compared, each with the entry of plimsoll.toml that settles it.
+//! Finds the inputs that can't be compared before and after a change, and suggests a plimsoll.toml entry for each.
 
 use std::cell::LazyCell;
 use std::fs;
@@ -13,27 +13,27 @@ use crate::manifests::set::ManifestSet;
 use crate::manifests::unjudged_inputs::UnjudgedCause;
 use crate::yaml::Diagnostic;
 
-/// The names of folders whose servers hold nobody's data.
+/// The names of folders that contain examples or tests, whose servers store no real data.
 const SAMPLES: [&str; 10] = ["doc", "docs", "e2e", "example", "examples", "hack", "sample", "samples", "test", "tests"];
 
-/// An input that probably holds a Redis, and was not read, rendered or judged.
+/// An input that probably defines a Redis, but was not read, rendered or judged.
 pub(crate) struct Gap {
     pub(crate) diagnostic: Diagnostic,
     pub(crate) settlement: Option<Settlement>,
 }
 
-/// An entry of plimsoll.toml.
+/// A suggested plimsoll.toml entry that either gets an unchecked input checked or excludes it.
 pub(crate) enum Settlement {
-    /// The chart is judged with these values.
+    /// A `[[chart]]` entry, so that the chart is judged with the given values.
     Chart(ChartEntry),
-    /// The pattern of a folder of tests or examples, for `exclude`.
+    /// An `exclude` pattern for a folder of tests or examples.
     Sample(String),
-    /// The patterns of an input that may be deployed and of its values files, for `exclude`.
+    /// The `exclude` patterns for an input that may really be deployed, and for its values files.
     Exclude(Vec<String>),
 }
 
 impl Gap {
-    /// Returns its message, with the entry in its advice.
+    /// Returns the diagnostic, with the suggested plimsoll.toml entry added to its help text.
     pub(crate) fn advise(self) -> Diagnostic {
         let advice = match &self.settlement {
             None => return self.diagnostic,
@@ -56,15 +56,18 @@ fn advise_exclusion(patterns: &[String]) -> String {
 
 impl Project {
     pub(crate) fn list_gaps(&self) -> Vec<Gap> {
-        let judged = LazyCell::new(|| -> Vec<PathBuf> {
-            self.sets().flat_map(ManifestSet::workloads).flat_map(|one| fs::canonicalize(one.anchor_file())).collect()
+        let judged_files = LazyCell::new(|| -> Vec<PathBuf> {
+            self.sets()
+                .flat_map(ManifestSet::workloads)
+                .flat_map(|workload| fs::canonicalize(workload.anchor_file()))
+                .collect()
         });
         let mut gaps = Vec::new();
         for diagnostic in self.list_hidden_servers() {
             let input = self.unjudged.all.iter().find(|input| input.diagnostic == diagnostic);
-            let needs_program_or_chart =
-                input.is_some_and(|it| matches!(it.cause, UnjudgedCause::NeedsDownload | UnjudgedCause::NeedsTool));
-            let exclusion = self.find_exclusion_with_values(&diagnostic, &judged);
+            let needs_program_or_chart = input
+                .is_some_and(|input| matches!(input.cause, UnjudgedCause::NeedsDownload | UnjudgedCause::NeedsTool));
+            let exclusion = self.find_exclusion_with_values(&diagnostic, &judged_files);
             let settlement = match (input.and_then(|input| input.entry.clone()), exclusion) {
                 (Some(entry), _) => Some(Settlement::Chart(entry)),
                 (None, Some(Settlement::Exclude(_))) if needs_program_or_chart => None,
@@ -75,13 +78,14 @@ impl Project {
         gaps
     }
 
-    /// Without its release, a values file would be the next input that is not judged.
-    fn find_exclusion_with_values(&self, diagnostic: &Diagnostic, judged: &[PathBuf]) -> Option<Settlement> {
+    /// Suggests `exclude` patterns for the diagnostic's file and its values files. A values file whose release is
+    /// excluded would otherwise be reported next.
+    fn find_exclusion_with_values(&self, diagnostic: &Diagnostic, judged_files: &[PathBuf]) -> Option<Settlement> {
         let file = fs::canonicalize(diagnostic.file.as_deref()?).ok()?;
-        let mut settlement = find_exclusion(&file, judged)?;
+        let mut settlement = find_exclusion(&file, judged_files)?;
         if let Settlement::Exclude(patterns) = &mut settlement {
             for values in self.tool_values.get(&file).into_iter().flatten() {
-                if let Some(Settlement::Exclude(of_values)) = find_exclusion(values, judged) {
+                if let Some(Settlement::Exclude(of_values)) = find_exclusion(values, judged_files) {
                     patterns.extend(of_values);
                 }
             }
@@ -90,32 +94,35 @@ impl Project {
     }
 }
 
-/// Returns `None` if no pattern takes a canonical file out without one of the `judged` files.
-fn find_exclusion(file: &Path, judged: &[PathBuf]) -> Option<Settlement> {
+/// Suggests an `exclude` pattern for a canonical file; `None` if no pattern excludes the file without also excluding
+/// one of `judged_files`.
+fn find_exclusion(file: &Path, judged_files: &[PathBuf]) -> Option<Settlement> {
     let of_settings = file.ancestors().find(|folder| folder.join("plimsoll.toml").is_file());
     let top = of_settings.map(Path::to_owned).or_else(|| fs::canonicalize(".").ok())?;
-    let folders: Vec<&Path> = file.ancestors().skip(1).take_while(|it| it.starts_with(&top) && *it != top).collect();
-    let to_pattern = |place: &Path| {
-        let path = place.strip_prefix(&top).ok()?.to_str()?.replace('[', "\\[").replace('*', "\\*");
-        let is_free = !path.is_empty() && !judged.iter().any(|judged| judged.starts_with(place));
-        is_free.then(|| format!("/{path}{}", if place.is_dir() { "/" } else { "" }))
+    let folders: Vec<&Path> =
+        file.ancestors().skip(1).take_while(|folder| folder.starts_with(&top) && *folder != top).collect();
+    let to_pattern = |excluded: &Path| {
+        let path = excluded.strip_prefix(&top).ok()?.to_str()?.replace('[', "\\[").replace('*', "\\*");
+        let is_excludable = !path.is_empty() && !judged_files.iter().any(|judged| judged.starts_with(excluded));
+        is_excludable.then(|| format!("/{path}{}", if excluded.is_dir() { "/" } else { "" }))
     };
     if let Some(pattern) = folders.iter().find(|folder| is_sample(folder)).and_then(|folder| to_pattern(folder)) {
         return Some(Settlement::Sample(pattern));
     }
-    // The search leaves out no part of an overlay or a chart.
-    let is_whole = file.ends_with(CHART) || KUSTOMIZATIONS.iter().any(|name| file.ends_with(name));
-    if is_in_kustomization(file) || (!is_whole && folders.iter().any(|folder| folder.join(CHART).is_file())) {
+    // `exclude` can't remove a single file from a Kustomize overlay or a Helm chart.
+    let defines_folder = file.ends_with(CHART) || KUSTOMIZATIONS.iter().any(|name| file.ends_with(name));
+    if is_in_kustomization(file) || (!defines_folder && folders.iter().any(|folder| folder.join(CHART).is_file())) {
         return None;
     }
-    let pattern = to_pattern(&if is_whole { folder_of(file) } else { file.to_owned() })?;
+    let pattern = to_pattern(&if defines_folder { folder_of(file) } else { file.to_owned() })?;
     Some(Settlement::Exclude(vec![pattern]))
 }
 
-/// A folder `test` beside `prod` is an environment.
+/// Returns true for a folder of examples or tests. A folder `test` next to one such as `prod` is an environment
+/// instead.
 fn is_sample(folder: &Path) -> bool {
     let mut siblings = fs::read_dir(folder_of(folder)).into_iter().flatten().flatten();
     SAMPLES.iter().any(|name| folder.ends_with(name))
         && !(folder.ends_with("test")
-            && siblings.any(|it| it.path().is_dir() && names_stage(&it.file_name().to_string_lossy())))
+            && siblings.any(|sibling| sibling.path().is_dir() && names_stage(&sibling.file_name().to_string_lossy())))
 }

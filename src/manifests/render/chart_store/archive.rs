@@ -1,4 +1,5 @@
-//! A packaged chart: a gzipped tar file with one folder. Anybody may have made it, so only plain files are taken from it.
+//! Reads a packaged Helm chart, which is a gzipped tar file with one folder. The archive is untrusted, so only regular
+//! files are extracted.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -13,7 +14,7 @@ use crate::manifests::render::tools::vetted_copy::create;
 
 const MAX_CHART_YAML: u64 = 1 << 20;
 
-/// Returns the text of its `Chart.yaml`.
+/// Returns the text of the `Chart.yaml` in a packaged chart.
 pub(crate) fn read_chart_yaml(archive: &Path) -> io::Result<String> {
     for entry in open(archive)?.entries()? {
         let entry = entry?;
@@ -37,7 +38,7 @@ pub(crate) fn unpack(archive: &Path, folder: &Path) -> io::Result<()> {
             return Err(io::Error::other("it is cut off"));
         }
     }
-    // The checksum comes after the last file.
+    // Read to the end, because the gzip checksum comes after the last file.
     let mut rest = archive.into_inner();
     io::copy(&mut rest, &mut io::sink())?;
     if rest.limit() == 0 {
@@ -50,7 +51,7 @@ fn open(archive: &Path) -> io::Result<Archive<io::Take<MultiGzDecoder<File>>>> {
     Ok(Archive::new(MultiGzDecoder::new(File::open(archive)?).take(MAX_BYTES)))
 }
 
-/// Returns the path of a plain file in the chart; `None` for any other entry.
+/// Returns the path of a regular file relative to the chart's folder; `None` for any other archive entry.
 fn find_path(entry: &Entry<impl Read>) -> io::Result<Option<PathBuf>> {
     if !entry.header().entry_type().is_file() {
         return Ok(None);

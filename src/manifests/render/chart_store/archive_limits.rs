@@ -1,4 +1,4 @@
-//! The limits of a packaged chart. They count the archives of its subcharts too, which Helm unpacks in memory.
+//! The size limits of a packaged chart. They include the archives of its subcharts, which Helm unpacks in memory.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -8,9 +8,9 @@ use std::path::Path;
 use flate2::read::MultiGzDecoder;
 use tar::Archive;
 
-/// Helm's own limit on an unpacked chart is 100 MiB.
+/// The maximum unpacked size of a chart, in bytes. Helm's own limit is 100 MiB.
 pub(crate) const MAX_BYTES: u64 = 128 << 20;
-/// The folders above one file. Each level of subcharts takes two.
+/// The maximum number of folders above a file in a chart. Each level of subcharts takes two.
 pub(crate) const MAX_FOLDER_DEPTH: usize = 64;
 const MAX_ARCHIVE_DEPTH: usize = 16;
 const MAX_ENTRIES: usize = 20_000;
@@ -32,13 +32,14 @@ pub(crate) enum Excess {
 }
 
 impl Excess {
-    /// Finds the cause of an error, if that is a limit.
+    /// Returns the exceeded limit that caused an I/O error; `None` if the error has another cause.
     pub(crate) fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }
 }
 
-/// Reads an archive without writing anything. Damage is no error here: whoever unpacks the archive reports it.
+/// Checks an archive against the limits without writing anything. A damaged archive passes, because unpacking reports
+/// the damage.
 pub(crate) fn check_archive(archive: &Path) -> Result<(), Excess> {
     match File::open(archive) {
         Ok(mut file) => Totals::default().add_archive(&mut file, 1),
@@ -46,7 +47,7 @@ pub(crate) fn check_archive(archive: &Path) -> Result<(), Excess> {
     }
 }
 
-/// Checks the path of an entry, which begins with the chart's own folder.
+/// Checks the depth and length of an archive entry's path, which begins with the chart's own folder.
 pub(crate) fn check_path(path: &[u8]) -> Result<(), Excess> {
     if path.iter().filter(|byte| is_separator(**byte)).count() > MAX_FOLDER_DEPTH + 1 {
         return Err(Excess::FolderDepth);
@@ -57,15 +58,15 @@ pub(crate) fn check_path(path: &[u8]) -> Result<(), Excess> {
 /// Returns true for a file that Helm unpacks as a subchart.
 pub(crate) fn is_packaged_subchart(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "tgz")
-        && path.parent().is_some_and(|it| it.ends_with("charts"))
+        && path.parent().is_some_and(|parent| parent.ends_with("charts"))
 }
 
-/// Helm also takes the separator of Windows.
+/// Returns true for `/` and `\`, because Helm also accepts the path separator of Windows.
 fn is_separator(byte: u8) -> bool {
     matches!(byte, b'/' | b'\\')
 }
 
-/// The contents of an archive and of all archives in it.
+/// The total number of entries and bytes in an archive, including all nested archives.
 #[derive(Default)]
 struct Totals {
     entries: usize,
@@ -73,8 +74,8 @@ struct Totals {
 }
 
 impl Totals {
-    fn add_archive(&mut self, packed: &mut dyn Read, depth: usize) -> Result<(), Excess> {
-        if depth > MAX_ARCHIVE_DEPTH {
+    fn add_archive(&mut self, packed: &mut dyn Read, nesting_depth: usize) -> Result<(), Excess> {
+        if nesting_depth > MAX_ARCHIVE_DEPTH {
             return Err(Excess::ArchiveDepth);
         }
         let allowed = MAX_BYTES.saturating_sub(self.bytes);
@@ -85,18 +86,18 @@ impl Totals {
             let path = String::from_utf8_lossy(&entry.path_bytes()).replace('\\', "/");
             self.add_path(&mut folders, &path)?;
             if is_packaged_subchart(Path::new(&path)) {
-                self.add_archive(&mut entry, depth + 1)?;
+                self.add_archive(&mut entry, nesting_depth + 1)?;
             }
         }
         self.bytes += allowed - archive.into_inner().limit();
         if self.bytes >= MAX_BYTES { Err(Excess::Bytes) } else { Ok(()) }
     }
 
-    /// Counts an entry, and the new folders above it: an archive need not list them.
-    fn add_path(&mut self, folders: &mut BTreeSet<String>, mut path: &str) -> Result<(), Excess> {
+    /// Counts an entry and each parent folder not yet seen, because an archive need not list its folders.
+    fn add_path(&mut self, seen_folders: &mut BTreeSet<String>, mut path: &str) -> Result<(), Excess> {
         self.entries += 1;
         while let Some((folder, _)) = path.rsplit_once('/')
-            && folders.insert(folder.to_owned())
+            && seen_folders.insert(folder.to_owned())
         {
             self.entries += 1;
             path = folder;

@@ -1,21 +1,22 @@
-//! The settings of downloads, and the advice for those that fail.
+//! The settings for downloading Helm charts, and the advice that is shown when a download fails.
 
 use std::time::Duration;
 
 use super::remote_chart::RemoteChart;
 use crate::manifests::render::obstacle::{Obstacle, hide_quoted};
 
-/// Helm may need half a gigabyte for the index of a large repository.
+/// The number of charts that are downloaded at once. It is small because Helm may need half a gigabyte for the index of
+/// a large repository.
 pub(crate) const PARALLEL_DOWNLOADS: usize = 4;
 
-/// Words of Helm's errors, in lower case.
+/// The lower-case words in a Helm error that indicate a failed or missing login.
 const REFUSALS: [&str; 4] = ["unauthorized", "forbidden", "denied", "credential"];
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Downloads {
-    /// For each call of Helm.
+    /// The time limit for each call of Helm.
     pub(crate) timeout: Duration,
-    /// Shows a line of progress.
+    /// The callback that prints a progress message.
     pub(crate) report: fn(&str),
 }
 
@@ -26,16 +27,16 @@ impl Downloads {
         (self.report)(&format!("downloading {}", describe(chart)));
     }
 
-    /// Names the chart in an error of Helm, and adds the remedy.
+    /// Rewrites an error from Helm so that it names the chart and suggests a solution.
     pub(in crate::manifests::render) fn explain(
         self,
         chart: &RemoteChart,
         obstacle: Obstacle,
-        is_silent: bool,
+        has_timed_out: bool,
     ) -> Obstacle {
         let Obstacle::Failed(error) = obstacle else { return obstacle };
         let lower = error.to_ascii_lowercase();
-        let cause = if is_silent {
+        let cause = if has_timed_out {
             format!(
                 "the server took more than {} s; raise --download-timeout, or pass --charts DIR",
                 self.timeout.as_secs()

@@ -1,4 +1,5 @@
-//! Finds the charts that a repository names but does not hold: in local folders, in archives, or by download.
+//! Finds the Helm charts that a repository refers to but does not contain: in local folders, in archives, or by
+//! download.
 
 pub(super) mod archive;
 pub(super) mod archive_limits;

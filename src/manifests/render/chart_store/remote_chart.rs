@@ -1,30 +1,30 @@
-//! A chart in a repository or registry, as a release or a dependency asks for it.
+//! A reference from a release or a dependency to a chart in a Helm repository or an OCI registry.
 
 use super::version::Range;
 use crate::manifests::render::obstacle::hide_quoted;
 
-/// Stands in place of the scheme where only the name of the source is known.
+/// The prefix that replaces the URL scheme if only the name of the chart's source object is known.
 const UNREAD: &str = "unread-source:";
-/// Hosts on which the first part of the path names the publisher.
+/// The hosts on which the first segment of the URL path names the publisher.
 const SHARED_HOSTS: [&str; 9] =
     ["github", "githubusercontent", "gitlab", "bitbucket", "codeberg", "ghcr", "docker", "quay", "artifacthub"];
-/// Words that publishers add to their names.
+/// The suffixes that publishers add to their names, as in `bitnamicharts`.
 const AFFIXES: [&str; 6] = ["charts", "chart", "helm", "legacy", "labs", "io"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RemoteChart {
     pub(crate) repository: String,
-    /// Empty if `repository` is the chart's whole address.
+    /// The name of the chart; empty if `repository` is the chart's whole address.
     pub(crate) name: String,
-    /// A version, a range or a tag; empty for the newest.
+    /// The requested version, version range or tag; empty for the newest version.
     pub(crate) version: String,
     pub(crate) is_plain_http: bool,
 }
 
 impl RemoteChart {
-    /// Makes a chart whose source, such as `HelmRepository bitnami`, is not among the files.
-    pub(crate) fn of_unread_source(source: &str, name: String, version: String) -> Self {
-        Self { repository: format!("{UNREAD}{source}"), name, version, is_plain_http: false }
+    /// Creates a chart reference whose source object, such as `HelmRepository bitnami`, is not among the manifests.
+    pub(crate) fn of_unread_source(source_name: &str, name: String, version: String) -> Self {
+        Self { repository: format!("{UNREAD}{source_name}"), name, version, is_plain_http: false }
     }
 
     pub(crate) fn unread_source(&self) -> Option<&str> {
@@ -36,14 +36,14 @@ impl RemoteChart {
         hide_quoted(format!("{name} {}", self.version).trim())
     }
 
-    /// Returns the name in its `Chart.yaml`: the last part of its address.
+    /// Returns the name that the chart has in its `Chart.yaml`, which is the last segment of the chart's address.
     pub(crate) fn chart_name(&self) -> &str {
         let address = if self.name.is_empty() { &self.repository } else { &self.name };
         let last = address.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
         last.split(['@', ':']).next().unwrap_or_default()
     }
 
-    /// Returns the server in its address, without credentials.
+    /// Returns the host of the chart's repository, without credentials.
     pub(crate) fn host(&self) -> &str {
         let address = self.repository.split_once("://").map_or(self.repository.as_str(), |(_, rest)| rest);
         address.split('/').next().and_then(|server| server.rsplit('@').next()).unwrap_or_default()
@@ -53,14 +53,15 @@ impl RemoteChart {
         self.repository.contains("@sha256:")
     }
 
-    /// Returns true if its address names one of these publishers, also as a folder of a mirror.
+    /// Returns true if the chart's address names one of `publishers`, either in the host or as a folder of a mirror.
     pub(crate) fn is_from(&self, publishers: &[String]) -> bool {
         let address = format!("{}/{}", self.repository, self.name);
         let above = address.trim_end_matches('/').rsplit_once('/').map_or("", |(above, _)| above);
         above.split(['/', '.', ':', '@', ' ']).any(|word| publishers.contains(&simplify(word)))
     }
 
-    /// Returns the arguments of `helm pull` that name it. Helm can't pull a tag that is no version, and gets the newest.
+    /// Returns the arguments with which `helm pull` downloads the chart. Helm can't pull a tag that is not a version,
+    /// so it then gets the newest version.
     pub(crate) fn arguments(&self) -> Vec<String> {
         let mut arguments = Vec::new();
         if !self.version.is_empty() && !self.has_digest() && Range::parse(&self.version).is_some() {
@@ -88,9 +89,9 @@ impl RemoteChart {
     }
 }
 
-/// Returns the owner of an address: `bitnami` for `https://bitnami.com` and for `https://github.com/bitnami/charts`.
-pub(crate) fn find_publisher(address: &str) -> Option<String> {
-    let mut parts = address.split_once("://").map_or(address, |(_, rest)| rest).split('/');
+/// Returns the publisher in a URL: `bitnami` for both `https://bitnami.com` and `https://github.com/bitnami/charts`.
+pub(crate) fn find_publisher(url: &str) -> Option<String> {
+    let mut parts = url.split_once("://").map_or(url, |(_, rest)| rest).split('/');
     let labels: Vec<&str> = parts.next()?.split('.').collect();
     let owner = match labels.as_slice() {
         [owner, "github" | "gitlab", "io"] => owner,
@@ -101,7 +102,7 @@ pub(crate) fn find_publisher(address: &str) -> Option<String> {
     Some(simplify(owner)).filter(|owner| !owner.is_empty())
 }
 
-/// Makes one name of `bitnami` and `bitnamicharts`, or of `bjw-s` and `bjw-s-labs`.
+/// Normalizes a publisher's name, so that `bitnami` equals `bitnamicharts`, and `bjw-s` equals `bjw-s-labs`.
 fn simplify(name: &str) -> String {
     let name = name.to_ascii_lowercase().replace(['-', '_'], "");
     let mut rest = name.as_str();

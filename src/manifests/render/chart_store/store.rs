@@ -1,7 +1,7 @@
-//! The charts that are at hand without a network: those in the folders of `--charts`, and earlier downloads.
+//! The Helm charts that are available offline: those in the folders of `--charts`, and earlier downloads.
 //!
-//! The cache has a folder for each address, which only a download from that address fills. So no repository can put a
-//! chart where another repository looks for a different one.
+//! The cache has one folder for each chart address, and only a download from that address writes to the folder. So a
+//! repository can't plant a chart where another repository would look for a different chart.
 
 use std::cmp::Reverse;
 use std::fs;
@@ -22,15 +22,15 @@ use crate::manifests::files::CHART;
 use crate::manifests::render::sources::paths::{Named, NotFound};
 use crate::manifests::render::trace::layer::{Layer, scalar};
 
-/// The levels of folders in which charts are searched.
+/// The maximum number of folder levels that are searched for charts.
 const MAX_DEPTH: usize = 4;
-/// Bounds a search: a few links can repeat a folder many times.
+/// The maximum number of directory entries in one search. A few symlinks can make a folder appear many times.
 const MAX_ENTRIES: usize = 100_000;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ChartStore {
     charts: Arc<[StoredChart]>,
-    /// The folder of the user's cache.
+    /// The user's cache folder for downloaded charts.
     cache: Option<PathBuf>,
 }
 
@@ -40,25 +40,25 @@ pub(crate) struct StoredChart {
     pub(crate) place: Named,
     name: String,
     pub(crate) version: Version,
-    /// The owners of the addresses in its `Chart.yaml`.
+    /// The publishers that appear in the URLs of the chart's `Chart.yaml`.
     publishers: Vec<String>,
 }
 
-/// How well a chart stands for the wanted one, the best first.
+/// The quality of the match between an available chart and the requested chart, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fit {
     Wanted,
-    /// It has the wanted version, and names no publisher.
+    /// The chart has the requested version, but names no publisher.
     Anonymous,
     OtherVersion,
-    /// It has the wanted version, but names another publisher. The wanted address may be a mirror.
+    /// The chart has the requested version, but names another publisher. The requested address may be a mirror.
     OtherPublisher,
     AnonymousOtherVersion,
-    /// It only has the same name.
+    /// The chart has only its name in common with the requested chart.
     Namesake,
 }
 
-/// The best chart at hand.
+/// An available chart that was chosen for a request, with the quality of the match.
 pub(crate) struct Choice {
     pub(crate) chart: StoredChart,
     pub(crate) fit: Fit,
@@ -66,10 +66,10 @@ pub(crate) struct Choice {
 }
 
 impl ChartStore {
-    /// Lists the charts in folders. The error names the file that is wrong, and why.
-    pub(crate) fn open(folders: &[PathBuf], cache: Option<PathBuf>) -> Result<Self, String> {
-        let (boundary, mut search) = (Boundary::around(folders), Search::default());
-        for folder in folders {
+    /// Creates a store of the charts in `chart_folders`. An error message names the offending file and the reason.
+    pub(crate) fn open(chart_folders: &[PathBuf], cache: Option<PathBuf>) -> Result<Self, String> {
+        let (boundary, mut search) = (Boundary::around(chart_folders), Search::default());
+        for folder in chart_folders {
             let (name, before) = (folder.display(), search.charts.len());
             let place = Named::new(folder, &boundary).ok_or_else(|| format!("{name}: there is no such folder"))?;
             search.add(&place, MAX_DEPTH)?;
@@ -80,13 +80,13 @@ impl ChartStore {
         Ok(Self { charts: search.charts.into(), cache })
     }
 
-    /// Adds the dependencies that lie in the `charts` folders of these charts.
-    pub(crate) fn add_dependencies(&mut self, charts: impl IntoIterator<Item = PathBuf>) {
+    /// Adds to the store the dependencies that are in the `charts/` subfolder of each given chart.
+    pub(crate) fn add_dependencies(&mut self, chart_folders: impl IntoIterator<Item = PathBuf>) {
         let mut search = Search { charts: self.charts.to_vec(), ..Search::default() };
-        for folder in charts {
+        for folder in chart_folders {
             let chart = Named::new(&folder, &Boundary::of_folder(folder.clone()));
             if let Some(dependencies) = chart.and_then(|chart| chart.join("charts")) {
-                let _ = search.add(&dependencies, 1); // The chart's own rendering reports a bad one.
+                let _ = search.add(&dependencies, 1); // Rendering the chart reports an invalid dependency.
             }
         }
         self.charts = search.charts.into();
@@ -100,21 +100,22 @@ impl ChartStore {
         charts.into_iter().map(|chart| chart.place.clone()).collect()
     }
 
-    /// Finds the canonical folder of the newest unpacked chart of a name; `None` if several publishers have one.
-    pub(crate) fn find_folder(&self, name: &str) -> Option<PathBuf> {
-        let named: Vec<&StoredChart> = self.charts.iter().filter(|chart| chart.name == name).collect();
+    /// Finds the canonical folder of the newest unpacked chart with this name; `None` if several publishers have such a
+    /// chart.
+    pub(crate) fn find_folder(&self, chart_name: &str) -> Option<PathBuf> {
+        let named: Vec<&StoredChart> = self.charts.iter().filter(|chart| chart.name == chart_name).collect();
         let mut folders = self.list_newest_folders();
         folders.retain(|folder| named.iter().any(|chart| chart.place.real == folder.real));
         if folders.len() == 1 { folders.pop().map(|folder| folder.real) } else { None }
     }
 
-    /// Chooses the newest chart in the wanted range, or else the nearest.
-    pub(in crate::manifests::render) fn choose(&self, wanted: &RemoteChart) -> Option<Choice> {
-        let range = Range::parse(&wanted.version);
+    /// Chooses the newest available chart in the requested version range, or else the chart with the nearest version.
+    pub(in crate::manifests::render) fn choose(&self, requested: &RemoteChart) -> Option<Choice> {
+        let range = Range::parse(&requested.version);
         let is_allowed = |chart: &StoredChart| range.as_ref().is_some_and(|range| range.allows(&chart.version));
         let mut choices = Vec::new();
-        for chart in self.charts.iter().filter(|chart| chart.name == wanted.chart_name()) {
-            let fit = match (is_allowed(chart), wanted.is_from(&chart.publishers), chart.publishers.is_empty()) {
+        for chart in self.charts.iter().filter(|chart| chart.name == requested.chart_name()) {
+            let fit = match (is_allowed(chart), requested.is_from(&chart.publishers), chart.publishers.is_empty()) {
                 (true, true, _) => Fit::Wanted,
                 (true, false, true) => Fit::Anonymous,
                 (true, false, false) if range.as_ref().is_some_and(Range::has_upper_bound) => Fit::OtherPublisher,
@@ -124,8 +125,8 @@ impl ChartStore {
             };
             choices.push(Choice { chart: chart.clone(), fit, is_cached: false });
         }
-        for chart in self.list_cached(wanted) {
-            let fit = if is_allowed(&chart) || wanted.has_digest() { Fit::Wanted } else { Fit::OtherVersion };
+        for chart in self.list_cached(requested) {
+            let fit = if is_allowed(&chart) || requested.has_digest() { Fit::Wanted } else { Fit::OtherVersion };
             choices.push(Choice { chart, fit, is_cached: true });
         }
         let target = range.as_ref().and_then(Range::first_version);
@@ -136,11 +137,11 @@ impl ChartStore {
         })
     }
 
-    /// Copies a download into the cache, whole or not at all.
-    pub(in crate::manifests::render) fn keep(&self, wanted: &RemoteChart, download: &StoredChart) -> io::Result<()> {
-        let Some(folder) = self.cache_of(wanted) else { return Ok(()) };
+    /// Copies a downloaded chart into the cache atomically.
+    pub(in crate::manifests::render) fn keep(&self, requested: &RemoteChart, download: &StoredChart) -> io::Result<()> {
+        let Some(folder) = self.cache_of(requested) else { return Ok(()) };
         let mut builder = fs::DirBuilder::new();
-        // A chart may be private.
+        // Only the user may read the cache folder, because a chart may be private.
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
         builder.recursive(true).create(&folder)?;
@@ -150,18 +151,18 @@ impl ChartStore {
         Ok(())
     }
 
-    fn list_cached(&self, wanted: &RemoteChart) -> Vec<StoredChart> {
-        self.cache_of(wanted).map(|folder| list_archives(&folder)).unwrap_or_default()
+    fn list_cached(&self, requested: &RemoteChart) -> Vec<StoredChart> {
+        self.cache_of(requested).map(|folder| list_archives(&folder)).unwrap_or_default()
     }
 
-    fn cache_of(&self, wanted: &RemoteChart) -> Option<PathBuf> {
-        let address = json!([wanted.repository.trim_end_matches('/'), wanted.name, wanted.is_plain_http]);
+    fn cache_of(&self, requested: &RemoteChart) -> Option<PathBuf> {
+        let address = json!([requested.repository.trim_end_matches('/'), requested.name, requested.is_plain_http]);
         let key: String = Sha256::digest(address.to_string()).iter().map(|byte| format!("{byte:02x}")).collect();
         Some(self.cache.as_ref()?.join(key))
     }
 }
 
-/// Lists the packaged charts in a folder of downloads. A damaged one counts as absent, so it is downloaded again.
+/// Lists the packaged charts in a folder of downloads. A damaged archive is omitted, so that it is downloaded again.
 pub(crate) fn list_archives(folder: &Path) -> Vec<StoredChart> {
     let boundary = Boundary::of_folder(folder.to_owned());
     let files = fs::read_dir(folder).into_iter().flatten().flatten();
@@ -169,9 +170,9 @@ pub(crate) fn list_archives(folder: &Path) -> Vec<StoredChart> {
     archives.filter_map(|archive| StoredChart::read(&archive).ok()).collect()
 }
 
-fn is_archive(place: &Named) -> bool {
-    let name = place.name.to_string_lossy();
-    (name.ends_with(".tgz") || name.ends_with(".tar.gz")) && place.real.is_file()
+fn is_archive(path: &Named) -> bool {
+    let name = path.name.to_string_lossy();
+    (name.ends_with(".tgz") || name.ends_with(".tar.gz")) && path.real.is_file()
 }
 
 #[derive(Default)]
@@ -181,28 +182,28 @@ struct Search {
 }
 
 impl Search {
-    fn add(&mut self, place: &Named, depth: usize) -> Result<(), String> {
-        if is_archive(place) || place.real.join(CHART).is_file() {
-            self.charts.push(StoredChart::read(place).map_err(|why| format!("{}: {why}", place.label()))?);
+    fn add(&mut self, path: &Named, remaining_depth: usize) -> Result<(), String> {
+        if is_archive(path) || path.real.join(CHART).is_file() {
+            self.charts.push(StoredChart::read(path).map_err(|reason| format!("{}: {reason}", path.label()))?);
             return Ok(());
         }
-        if depth == 0 || !place.real.is_dir() {
+        if remaining_depth == 0 || !path.real.is_dir() {
             return Ok(());
         }
-        let listed = fs::read_dir(&place.real).map_err(|error| format!("{}: {error}", place.label()))?;
+        let listed = fs::read_dir(&path.real).map_err(|error| format!("{}: {error}", path.label()))?;
         let mut entries: Vec<fs::DirEntry> = listed.flatten().collect();
         entries.retain(|entry| !entry.file_name().to_string_lossy().starts_with('.'));
         entries.sort_by_key(fs::DirEntry::file_name);
         self.entries += entries.len();
         if self.entries > MAX_ENTRIES {
-            return Err(format!("{}: more than {MAX_ENTRIES} files are no part of a chart", place.label()));
+            return Err(format!("{}: more than {MAX_ENTRIES} files are no part of a chart", path.label()));
         }
         for entry in entries {
-            match place.find_entry(&entry) {
-                Ok(below) => self.add(&below, depth - 1)?,
+            match path.find_entry(&entry) {
+                Ok(below) => self.add(&below, remaining_depth - 1)?,
                 Err(NotFound::Absent) => {}
                 Err(NotFound::Outside) => {
-                    let link = place.name.join(entry.file_name());
+                    let link = path.name.join(entry.file_name());
                     return Err(format!("{}: this link leads out; name its target with --charts", link.display()));
                 }
             }
@@ -227,15 +228,16 @@ impl StoredChart {
     }
 }
 
-/// Lists the owners of the addresses in a `Chart.yaml`.
-pub(crate) fn list_publishers(fields: &Layer) -> Vec<String> {
-    let mut addresses = vec![fields.text("home")];
-    addresses.extend(fields.items("sources").iter().filter_map(|source| scalar(&source.value)));
-    addresses.extend(fields.items("maintainers").iter().map(|maintainer| maintainer.text("url")));
+/// Lists the publishers that appear in the home, source and maintainer URLs of a `Chart.yaml`.
+pub(crate) fn list_publishers(chart_yaml: &Layer) -> Vec<String> {
+    let mut addresses = vec![chart_yaml.text("home")];
+    addresses.extend(chart_yaml.items("sources").iter().filter_map(|source| scalar(&source.value)));
+    addresses.extend(chart_yaml.items("maintainers").iter().map(|maintainer| maintainer.text("url")));
     addresses.iter().filter_map(|address| find_publisher(address)).collect()
 }
 
-/// Says why an archive can't be read. The errors of `tar` quote the bytes of a bad header.
+/// Formats the reason why an archive can't be read. The cause is shortened, because `tar` errors quote the bytes of a
+/// bad header.
 pub(crate) fn describe_bad_archive(error: &io::Error) -> String {
     if let Some(excess) = Excess::of(error) {
         return excess.to_string();

@@ -1,8 +1,9 @@
-//! Versions of charts, and ranges of them as Helm reads them: `1.2.3`, `1.x`, `~1.2`, `>=1.2 <2`, `1.2 - 1.4`, `1.x || 3.x`.
+//! Parses chart versions and version ranges as Helm does: `1.2.3`, `1.x`, `~1.2`, `>=1.2 <2`, `1.2 - 1.4`, `1.x ||
+//! 3.x`.
 
 use semver::{Comparator, Op, Version};
 
-/// Reads a version. Helm accepts `v1.2`, and a registry writes `_` for `+`.
+/// Parses a chart version. Helm accepts short forms such as `v1.2`, and an OCI registry writes `_` for `+`.
 pub(crate) fn parse_version(text: &str) -> Option<Version> {
     let text = text.trim().trim_start_matches('v').replace('_', "+");
     let (numbers, rest) = text.split_at(text.find(['-', '+']).unwrap_or(text.len()));
@@ -13,7 +14,7 @@ pub(crate) fn parse_version(text: &str) -> Option<Version> {
 /// The versions that a release or a dependency accepts.
 #[derive(Debug)]
 pub(crate) struct Range {
-    /// A version must meet all the conditions of one of these.
+    /// The alternatives that `||` separates. A version must meet all conditions of at least one alternative.
     alternatives: Vec<Vec<Condition>>,
 }
 
@@ -24,7 +25,8 @@ struct Condition {
 }
 
 impl Range {
-    /// Reads a range; `None` for anything else, such as the tag `stable`. An empty text accepts every release.
+    /// Parses a version range; `None` for other text, such as the tag `stable`. An empty text accepts every stable
+    /// version.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let text = text.split('@').next().unwrap_or_default();
         Some(Self { alternatives: text.split("||").map(parse_conditions).collect::<Option<_>>()? })
@@ -37,7 +39,7 @@ impl Range {
         })
     }
 
-    /// Returns true if it names one version, so that a newer publication can't change its meaning.
+    /// Returns true if the range names exactly one version, so that a newly published chart can't change its meaning.
     pub(crate) fn is_exact(&self) -> bool {
         let [conditions] = self.alternatives.as_slice() else { return false };
         let [Condition { comparator, is_negated: false }] = conditions.as_slice() else { return false };
@@ -48,7 +50,7 @@ impl Range {
         !self.allows(&Version::new(u64::MAX, 0, 0))
     }
 
-    /// Returns the first version that it names.
+    /// Returns the first version that is written in the range, with zeros for missing numbers.
     pub(crate) fn first_version(&self) -> Option<Version> {
         let Comparator { major, minor, patch, .. } = &self.alternatives.iter().flatten().next()?.comparator;
         Some(Version::new(*major, minor.unwrap_or(0), patch.unwrap_or(0)))
@@ -57,7 +59,8 @@ impl Range {
 
 impl Condition {
     fn holds(&self, version: &Version) -> bool {
-        // The crate compares a prerelease only with those of the same version; Helm compares it with all.
+        // The `semver` crate compares a prerelease only with prereleases of the same version, but Helm compares it with
+        // all versions.
         let Comparator { major, minor, patch, .. } = self.comparator;
         let is_same = (major, minor, patch) == (version.major, Some(version.minor), Some(version.patch));
         let release = Version::new(version.major, version.minor, version.patch);
@@ -92,14 +95,16 @@ fn parse_conditions(text: &str) -> Option<Vec<Condition>> {
     Some(conditions)
 }
 
-/// Measures how far two versions are apart; the first number that differs decides.
-pub(crate) fn measure_distance(one: &Version, other: &Version) -> [u64; 3] {
-    // Of the versions on one side, the one next to the other has the least changed.
-    let towards = |number: u64| if one < other { u64::MAX - number } else { number };
-    match (one.major.abs_diff(other.major), one.minor.abs_diff(other.minor)) {
-        (0, 0) => [0, 0, one.patch.abs_diff(other.patch)],
-        (0, minor) => [0, minor, towards(one.patch)],
-        (major, _) => [major, towards(one.minor), towards(one.patch)],
+/// Returns a sort key for the distance of `version` from `target`. The first version number that differs has the most
+/// weight.
+pub(crate) fn measure_distance(version: &Version, target: &Version) -> [u64; 3] {
+    // Among versions below the target, higher minor and patch numbers are nearer. Above the target, lower numbers are
+    // nearer.
+    let towards = |number: u64| if version < target { u64::MAX - number } else { number };
+    match (version.major.abs_diff(target.major), version.minor.abs_diff(target.minor)) {
+        (0, 0) => [0, 0, version.patch.abs_diff(target.patch)],
+        (0, minor) => [0, minor, towards(version.patch)],
+        (major, _) => [major, towards(version.minor), towards(version.patch)],
     }
 }
 
@@ -108,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_mean_what_they_mean_to_helm() {
+    fn interprets_version_ranges_like_helm() {
         for (range, inside, outside) in [
             ("1.2.3", "v1.2.3", "1.2.4"),
             ("1.2.0_b1", "1.2.0+b1", "1.2.1"),
