@@ -263,7 +263,10 @@ pub(super) fn upgrade_version(object: &mut Value) {
 }
 
 fn put_into(object: &mut Value, namespace: &str) {
-    let Some(object) = object.as_object_mut().filter(|_| !namespace.is_empty()) else { return };
+    if namespace.is_empty() {
+        return;
+    }
+    let Some(object) = object.as_object_mut() else { return };
     let metadata = object.entry("metadata").or_insert_with(|| Value::Object(Map::new()));
     if let Some(metadata) = metadata.as_object_mut() {
         metadata.insert("namespace".to_owned(), namespace.into());

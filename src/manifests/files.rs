@@ -127,13 +127,13 @@ impl Walk<'_> {
         }
         visible_entries.retain(|entry| !is_chart || !CHART_PARTS.iter().any(|part| entry.file_name() == *part));
         visible_entries.sort_by_cached_key(DirEntry::file_name);
-        if let Some(ignores) = self.ignores.as_mut().filter(|_| has_ignores) {
+        if has_ignores && let Some(ignores) = &mut self.ignores {
             ignores.push(canonical_folder, ".gitignore");
         }
         for entry in visible_entries {
             self.entry(&entry, canonical_folder);
         }
-        if let Some(ignores) = self.ignores.as_mut().filter(|_| has_ignores) {
+        if has_ignores && let Some(ignores) = &mut self.ignores {
             ignores.pop();
         }
     }

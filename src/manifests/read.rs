@@ -426,7 +426,9 @@ impl<'a> Reader<'a> {
             return;
         }
         let name = ObjectRef::of(&value);
-        if let Some(kind) = Kind::of(&name).filter(|_| facts.mentions_redis) {
+        if facts.mentions_redis
+            && let Some(kind) = Kind::of(&name)
+        {
             let mut object_typos = typos::find_typos(&value, kind);
             if facts.mentions_us {
                 object_typos.extend(typos::find_misplaced_ignores(&value, &name, kind));

@@ -151,7 +151,9 @@ impl<'w> Printer<'w> {
         let mut unescaped = Text::default();
         self.is_over = push_read(&mut unescaped, text, (Place::Argument, self.dialect), &self.needs);
         // An unknown escape sequence may be invalid, so the exit status becomes unknown.
-        self.status = self.status.filter(|_| unescaped.known().is_some());
+        if unescaped.known().is_none() {
+            self.status = None;
+        }
         self.output.push(&unescaped);
     }
 
@@ -159,7 +161,9 @@ impl<'w> Printer<'w> {
         let number = match argument.map(Text::known) {
             None => {
                 // Busybox treats a missing numeric argument as an error.
-                self.status = self.status.filter(|_| self.dialect == Dialect::Bash);
+                if self.dialect != Dialect::Bash {
+                    self.status = None;
+                }
                 Some(0)
             }
             Some(known) => known.and_then(whole_number),

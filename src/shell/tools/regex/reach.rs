@@ -66,7 +66,7 @@ impl<'s> Reach<'s> {
                 }
                 ends
             }
-            Node::Repeat { node, least, most } => self.after_repeat(node, (*least, *most), starts)?,
+            Node::Repeat { node, least, most } => self.after_repeat(node, *least, *most, starts)?,
             Node::Start => self.only(starts, 0),
             Node::End => self.only(starts, self.symbols.len()),
         })
@@ -83,10 +83,10 @@ impl<'s> Reach<'s> {
     fn after_repeat(
         &mut self,
         node: &Node,
-        min_and_max: (usize, Option<usize>),
+        min_count: usize,
+        max_count: Option<usize>,
         starts: Positions,
     ) -> Option<Positions> {
-        let (min_count, max_count) = min_and_max;
         if let (Node::Set(set), None) = (node, max_count) {
             return self.after_repeated_set(set, min_count, starts);
         }

@@ -22,6 +22,15 @@ enum Flow {
     LostRest,
 }
 
+/// The position of a line in the input of `sed`.
+#[derive(Clone, Copy)]
+struct LinePosition {
+    /// The line number, counted from 1.
+    number: usize,
+    /// True for the last line of the input; `None` if the text that follows may or may not be another line.
+    is_last: Option<bool>,
+}
+
 impl Program {
     /// Returns the output of `sed` for `input`, which with `-i` is the new content of the file. A partly unknown line
     /// stays unchanged if it is certain that no command applies to it.
@@ -34,7 +43,7 @@ impl Program {
         for (index, line) in lines.iter().enumerate() {
             let is_last =
                 if last == Some(index) && index + 1 < lines.len() { None } else { Some(index + 1 == lines.len()) };
-            let flow = editor.edit_line(line, (index + 1, is_last));
+            let flow = editor.edit_line(line, LinePosition { number: index + 1, is_last });
             if editor.output.size > MAX_OUTPUT {
                 return unseen(Shape::Any, &editor.needs);
             }
@@ -59,7 +68,7 @@ struct Editor<'p> {
 
 impl Editor<'_> {
     /// Runs the commands on one line, and appends the result to the output.
-    fn edit_line(&mut self, line: &Line, place: (usize, Option<bool>)) -> Flow {
+    fn edit_line(&mut self, line: &Line, position: LinePosition) -> Flow {
         if !line.is_certain() {
             return self.pass_by(line);
         }
@@ -71,7 +80,7 @@ impl Editor<'_> {
             // With `-n`, Busybox adds a line break when it prints a last line that has none.
             is_printable: line.has_break || !self.program.is_quiet,
             ranges: &mut self.ranges,
-            place,
+            position,
             needs: &self.needs,
         };
         let flow = line_editor.commands(&self.program.commands);
@@ -153,14 +162,14 @@ struct Run<'r> {
     /// True if all implementations of `sed` print this line identically with the command `p`.
     is_printable: bool,
     ranges: &'r mut [RangeState],
-    place: (usize, Option<bool>),
+    position: LinePosition,
     needs: &'r Needs,
 }
 
 impl Run<'_> {
     fn commands(&mut self, commands: &[Command]) -> Flow {
         for command in commands {
-            let (number, is_last) = self.place;
+            let LinePosition { number, is_last } = self.position;
             let selected = command.selects(&Current { number, is_last, text: &self.text }, self.ranges);
             let flow = match (selected, &command.function) {
                 (Selected::No, _) => continue,

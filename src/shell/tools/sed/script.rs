@@ -218,7 +218,7 @@ impl Reader<'_> {
         };
         let is_supported = !lacks_group && is_count_portable;
         let which = which.unwrap_or(1);
-        let word = PlainWord::of(&expression).filter(|_| !ignores_case);
+        let word = if ignores_case { None } else { PlainWord::of(&expression) };
         is_supported.then_some(Substitution { regex, replacement, is_global, which, prints, word })
     }
 
