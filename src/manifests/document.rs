@@ -188,7 +188,8 @@ impl Document {
         }
     }
 
-    /// Returns the template that Helm names in a comment above the object, such as `shop/charts/redis/templates/a.yaml`.
+    /// Returns the template path from Helm's `# Source:` comment above the object, such as
+    /// `shop/charts/redis/templates/a.yaml`.
     pub(crate) fn find_template(&self) -> Option<String> {
         self.find_comment("# Source: ")
     }

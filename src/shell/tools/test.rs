@@ -263,7 +263,7 @@ fn compare(left: &Text, binary: Binary, right: &Text) -> Truth {
     }
 }
 
-/// Whether a word cannot be an operator, and so is an operand in any position.
+/// Returns true if `word` cannot be an operator of `test`, and so is an operand in any position.
 fn is_operand(word: &Text) -> bool {
     match word.known() {
         Some(known) => is_plain(known),
