@@ -1,4 +1,4 @@
-//! Reads Argo CD's Application.
+//! Reads the Helm releases that an Argo CD Application installs.
 
 use std::sync::Arc;
 
@@ -15,20 +15,22 @@ use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::trace::layer::{Layer, scalar};
 
-/// Returns a release for each source that is a chart, or is elsewhere and may be one.
+/// Returns a release for each source of the Application that is a chart, or that is in another repository and may be a
+/// chart.
 pub(crate) fn read_application(installer: &Installer, application: &Layer) -> Vec<Release> {
     let mut releases = Vec::new();
     for source in list_sources(application) {
         let (chart, path) = (source.text("chart"), source.text("path"));
         let is_whole_artifact = source.text("repoURL").starts_with("oci://") && chart.is_empty();
-        // Plain manifests and overlays of this repository are found by the search.
+        // The file search already finds the plain manifests and overlays of this repository.
         let is_searched = installer.find_path(&path).is_some_and(|folder| !folder.real.join(CHART).is_file());
         if chart.is_empty() && !is_whole_artifact && (path.is_empty() || is_searched) {
             continue;
         }
         let name = match (chart.as_str(), is_whole_artifact) {
             (_, true) => source.text("repoURL"),
-            // `redis/overlays/prod` is named by more than its last part.
+            // The name keeps every segment, since in a path such as `redis/overlays/prod` the last one does not show
+            // Redis.
             ("", false) => path.replace('/', " "),
             (chart, false) => chart.to_owned(),
         };
@@ -45,7 +47,7 @@ pub(crate) fn list_sources(application: &Layer) -> Vec<Layer> {
     list_source_paths(&application.value).iter().filter_map(|path| application.below(path)).collect()
 }
 
-/// `valuesObject` replaces `values`.
+/// Returns the Helm values written inside an Argo CD source. If both fields are set, `valuesObject` replaces `values`.
 fn inline_values(source: &Layer) -> Option<Layer> {
     source.below("helm/valuesObject").or_else(|| source.below("helm/values"))
 }
@@ -59,33 +61,39 @@ fn find_chart(installer: &Installer, source: &Layer) -> Result<ChartSource, Obst
     Ok(ChartSource::Remote(RemoteChart { repository, name, version, is_plain_http: false }))
 }
 
-/// A source with the files in its chart's folder that override it. A later one wins.
+/// An Argo CD source, followed by the `.argocd-source*.yaml` files in its chart's folder. Later layers override earlier
+/// layers.
 struct Overridden(Vec<Layer>);
 
 impl Overridden {
-    fn new(source: &Layer, chart: &ChartSource, application: &str) -> Self {
+    fn new(source: &Layer, chart: &ChartSource, application_name: &str) -> Self {
         let mut layers = vec![source.clone()];
         if let ChartSource::Local(chart) = chart {
-            for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{application}.yaml")] {
+            for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{application_name}.yaml")] {
                 layers.extend(chart.folder.join_inside(&name).iter().flat_map(Layer::of_file));
             }
         }
         Self(layers)
     }
 
-    fn below(&self, path: &str) -> Option<Layer> {
-        self.0.iter().rev().find_map(|layer| layer.below(path))
+    fn below(&self, field_path: &str) -> Option<Layer> {
+        self.0.iter().rev().find_map(|layer| layer.below(field_path))
     }
 
-    fn text(&self, path: &str) -> String {
-        self.below(path).and_then(|layer| scalar(&layer.value)).unwrap_or_default()
+    fn text(&self, field_path: &str) -> String {
+        self.below(field_path).and_then(|layer| scalar(&layer.value)).unwrap_or_default()
     }
 
-    fn items(&self, path: &str) -> Vec<Layer> {
-        self.0.iter().rev().find(|layer| layer.below(path).is_some()).map(|layer| layer.items(path)).unwrap_or_default()
+    fn items(&self, field_path: &str) -> Vec<Layer> {
+        self.0
+            .iter()
+            .rev()
+            .find(|layer| layer.below(field_path).is_some())
+            .map(|layer| layer.items(field_path))
+            .unwrap_or_default()
     }
 
-    /// Maps are merged, and replace the text of `values`.
+    /// Returns the `valuesObject` maps of all layers, which Argo CD merges; if there is none, the `values` text.
     fn inline_values(&self) -> Vec<Layer> {
         let maps: Vec<Layer> = self.0.iter().filter_map(|layer| layer.below("helm/valuesObject")).collect();
         if maps.is_empty() { self.below("helm/values").into_iter().collect() } else { maps }
@@ -110,7 +118,7 @@ fn plan_source(
     invocation.application = Some(Arc::clone(&application.value));
     invocation.capabilities.kube_version = Some(fields.text("helm/kubeVersion")).filter(|version| is_written(version));
     invocation.capabilities.api_versions =
-        fields.items("helm/apiVersions").iter().filter_map(|it| scalar(&it.value)).collect();
+        fields.items("helm/apiVersions").iter().filter_map(|api_version| scalar(&api_version.value)).collect();
     let variables = [
         ("ARGOCD_APP_NAMESPACE", destination),
         ("ARGOCD_APP_NAME", name),
@@ -123,13 +131,14 @@ fn plan_source(
     let paths: Vec<String> =
         files.iter().map(|file| expand(file.value.as_str().unwrap_or_default(), &variables)).collect();
     for path in &paths {
-        let mut found = find_values_files(installer, source, &invocation, path, is_optional)?;
+        let mut matching_files = find_values_files(installer, source, &invocation, path, is_optional)?;
         if split_pattern(path).is_some() {
-            // A file that is also named by itself keeps that place in the order.
-            let named: Vec<Named> = paths.iter().filter_map(|path| find_values_path(installer, source, path)).collect();
-            found.retain(|values| !matches!(values, Values::File(file) if named.iter().any(|it| it.real == file.real)));
+            // A values file that is also listed without a wildcard keeps the position of that explicit entry.
+            let explicit_files: Vec<Named> =
+                paths.iter().filter_map(|path| find_values_path(installer, source, path)).collect();
+            matching_files.retain(|values| !matches!(values, Values::File(file) if explicit_files.iter().any(|explicit| explicit.real == file.real)));
         }
-        invocation.values.extend(found);
+        invocation.values.extend(matching_files);
     }
     invocation.values.extend(fields.inline_values().into_iter().map(Values::Inline));
     for parameter in fields.items("helm/parameters") {
@@ -146,7 +155,7 @@ fn plan_source(
     Ok(invocation)
 }
 
-/// Resolves one entry of `valueFiles`.
+/// Resolves one entry of Argo CD's `valueFiles`, which may be a glob pattern, to the files that it names.
 fn find_values_files(
     installer: &Installer,
     source: &Layer,
@@ -155,9 +164,9 @@ fn find_values_files(
     is_optional: bool,
 ) -> Result<Vec<Values>, Obstacle> {
     let name = path.rsplit('@').next().unwrap_or_default();
-    let refuse = |why: &str| Err(Obstacle::Unsupported(format!("the values file {name} {why}")));
+    let refuse = |reason: &str| Err(Obstacle::Unsupported(format!("the values file {name} {reason}")));
     if path.contains("{{") || path.contains("ARGOCD_") {
-        // A pattern of the ApplicationSet that matches no file means none.
+        // An optional path with one ApplicationSet parameter is treated as matching no file.
         return if is_optional && path.matches("{{").count() == 1 {
             Ok(Vec::new())
         } else {
@@ -168,7 +177,7 @@ fn find_values_files(
         return refuse("is not in this repository");
     }
     let is_in_download = invocation.local_chart().is_none() && !path.starts_with('$');
-    let found: Vec<Named> = match split_pattern(path) {
+    let files: Vec<Named> = match split_pattern(path) {
         Some(_) if is_in_download => return refuse("is a pattern in a remote chart"),
         None if is_in_download => return Ok(vec![Values::InChart(path.to_owned(), is_optional)]),
         Some((folder, pattern)) => {
@@ -181,16 +190,17 @@ fn find_values_files(
         }
         None => find_values_path(installer, source, path).into_iter().collect(),
     };
-    if found.is_empty() && !is_optional {
+    if files.is_empty() && !is_optional {
         return refuse("is not in this repository");
     }
-    Ok(found.into_iter().map(Values::File).collect())
+    Ok(files.into_iter().map(Values::File).collect())
 }
 
-/// Resolves a path of `valueFiles` in this repository.
+/// Resolves a path from Argo CD's `valueFiles` to a file or folder of this repository; `None` if there is none.
 pub(crate) fn find_values_path(installer: &Installer, source: &Layer, path: &str) -> Option<Named> {
     match path.strip_prefix('$').and_then(|path| path.split_once('/')) {
-        // `$values/…` starts at the top of another source, which is usually this repository.
+        // A path such as `$values/…` is relative to the root of another Argo CD source, which is usually this
+        // repository.
         Some((_, path)) => installer.find_path(path),
         None if !source.text("chart").is_empty() => None,
         None if path.starts_with('/') => installer.find_path(path),
@@ -198,7 +208,8 @@ pub(crate) fn find_values_path(installer: &Installer, source: &Layer, path: &str
     }
 }
 
-/// Replaces the variables of Argo CD's build environment. A name that begins another one must come after it.
+/// Replaces the variables of Argo CD's build environment in `text`. If one variable's name is a prefix of another's,
+/// the longer name must come first in `variables`.
 fn expand(text: &str, variables: &[(&str, String)]) -> String {
     let mut text = text.to_owned();
     for (name, value) in variables.iter().filter(|(_, value)| is_written(value)) {
@@ -207,6 +218,6 @@ fn expand(text: &str, variables: &[(&str, String)]) -> String {
     text
 }
 
-fn is_written(name: &str) -> bool {
-    !name.is_empty() && !name.contains("{{")
+fn is_written(text: &str) -> bool {
+    !text.is_empty() && !text.contains("{{")
 }

@@ -25,16 +25,16 @@ const ARGO_GROUP: &str = "argoproj.io";
 pub(crate) struct Deployer {
     pub(crate) owner: ObjectRef,
     pub(crate) location: Location,
-    /// The file that holds the owner.
+    /// The file that contains the Flux Kustomization or Argo CD Application.
     pub(crate) file: Named,
     pub(crate) folder: Named,
-    /// Flux's `spec`, or Argo CD's `kustomize`.
+    /// The Kustomize options: the `spec` of a Flux Kustomization, or the `kustomize` field of an Argo CD source.
     pub(crate) options: Layer,
-    /// The keys from the owner to its options.
+    /// The keys that lead from the root of the Kustomization or Application to `options`.
     pub(crate) keys: Vec<String>,
-    /// The variables of `substituteFrom`.
+    /// The variables from the ConfigMaps and Secrets that Flux's `postBuild.substituteFrom` refers to.
     inherited: Variables,
-    /// The canonical files that those come from.
+    /// The canonical paths of the files that define the ConfigMaps of Flux's `substituteFrom`.
     pub(crate) variable_files: Vec<PathBuf>,
 }
 
@@ -43,15 +43,16 @@ pub(crate) fn is_deployer(name: &ObjectRef) -> bool {
     matches!((name.group(), name.kind.as_str()), (FLUX_GROUP, "Kustomization") | (ARGO_GROUP, "Application"))
 }
 
-/// Returns true if a text may hold a deployer.
+/// Returns true if `text` may contain a Flux Kustomization or an Argo CD Application.
 pub(crate) fn mentions_deployer(text: &str) -> bool {
     text.contains(FLUX_GROUP) && text.contains("sourceRef") || text.contains(ARGO_GROUP) && text.contains("repoURL")
 }
 
-/// Reads the deployers of a set. Their variables may be in any of `sets`.
-pub(crate) fn read_deployers(set: &ManifestSet, sets: &[&ManifestSet], boundary: &Boundary) -> Vec<Deployer> {
+/// Reads the Flux Kustomizations and Argo CD sources in `set` that deploy a folder. The ConfigMaps and Secrets with
+/// their variables are searched for in `all_sets`.
+pub(crate) fn read_deployers(set: &ManifestSet, all_sets: &[&ManifestSet], boundary: &Boundary) -> Vec<Deployer> {
     let mut deployers = Vec::new();
-    let patches_sources = sets
+    let patches_sources = all_sets
         .iter()
         .flat_map(|set| set.of_kind("Kustomization"))
         .any(|parent| json::mentions(&parent["spec"]["patches"], "substituteFrom"));
@@ -67,7 +68,7 @@ pub(crate) fn read_deployers(set: &ManifestSet, sets: &[&ManifestSet], boundary:
             let references = deployer.options.items("postBuild/substituteFrom");
             deployer.inherited.may_inherit = references.is_empty() && patches_sources;
             for reference in references {
-                deployer.inherit(&reference, set, sets);
+                deployer.inherit(&reference, set, all_sets);
             }
             deployers.push(deployer);
         }
@@ -76,16 +77,17 @@ pub(crate) fn read_deployers(set: &ManifestSet, sets: &[&ManifestSet], boundary:
 }
 
 impl Deployer {
-    /// Returns `None` if the source at this path of the object is a chart, or is not in this repository.
-    pub(crate) fn read(document: &Document, set: &ManifestSet, at: &str, boundary: &Boundary) -> Option<Self> {
+    /// Reads the source at `source_path` in a Kustomization or Application; `None` if the source is a chart, or is not
+    /// in this repository.
+    pub(crate) fn read(document: &Document, set: &ManifestSet, source_path: &str, boundary: &Boundary) -> Option<Self> {
         let object = layer_of(document, set.origin());
-        let source = object.below(at)?;
+        let source = object.below(source_path)?;
         let is_flux = document.name.group() == FLUX_GROUP;
         let path = source.text("path");
         if !is_flux && (path.is_empty() || source.below("plugin").or_else(|| source.below("directory")).is_some()) {
             return None;
         }
-        // A patch of a Kustomization names no source.
+        // A Flux Kustomization with neither `path` nor `sourceRef` is only a patch of another Kustomization.
         if is_flux && path.is_empty() && source.below("sourceRef").is_none() {
             return None;
         }
@@ -93,58 +95,68 @@ impl Deployer {
         let file = Named::new(Path::new(&*location.file), boundary)?;
         let folder = Named::new(&folder_of(&file.name), boundary)?.find_in_repository(&path)?;
         let has_kustomization = KUSTOMIZATIONS.iter().any(|name| folder.join(name).is_some());
-        // Every repository has a top, so that path says nothing about which one is meant.
+        // Every repository has a root folder, so a path to the root does not show that this repository is meant.
         let is_top = path.trim_matches(['.', '/']).is_empty() || find_repository(&folder.real) == Some(&*folder.real);
         let is_foreign = is_flux && is_top && !matches!(source.text("sourceRef/name").as_str(), "" | "flux-system");
         if is_foreign || !folder.real.is_dir() || !has_kustomization && (!is_flux || folder.join(CHART).is_some()) {
             return None;
         }
-        let at = if is_flux { at.to_owned() } else { format!("{at}/kustomize") };
-        let mut options = object.below(&at).unwrap_or_else(|| Layer::new(Value::Null.into(), None));
+        let source_path = if is_flux { source_path.to_owned() } else { format!("{source_path}/kustomize") };
+        let mut options = object.below(&source_path).unwrap_or_else(|| Layer::new(Value::Null.into(), None));
         if !is_flux {
             options = apply_source_files(options, &folder, &document.name.name);
         }
-        let keys = at.split('/').map(str::to_owned).collect();
+        let keys = source_path.split('/').map(str::to_owned).collect();
         let (owner, inherited) = (document.name.clone(), Variables::default());
         Some(Self { owner, location, file, folder, options, keys, inherited, variable_files: Vec::new() })
     }
 
-    /// Adds the variables of an entry of `substituteFrom`.
-    fn inherit(&mut self, reference: &Layer, own: &ManifestSet, sets: &[&ManifestSet]) {
+    /// Adds the variables of the ConfigMap or Secret that one entry of Flux's `substituteFrom` refers to.
+    fn inherit(&mut self, reference: &Layer, own_set: &ManifestSet, all_sets: &[&ManifestSet]) {
         let (kind, name) = (reference.text("kind"), reference.text("name"));
-        let mut found = Vec::new();
-        for set in sets {
+        let mut candidates = Vec::new();
+        for set in all_sets {
             for document in set.documents_of_kind(&kind).filter(|document| document.name.name == name) {
                 let namespaces = [&document.name.namespace, &self.owner.namespace];
                 if namespaces[0] == namespaces[1] || namespaces.iter().any(|namespace| namespace.is_empty()) {
-                    // Several clusters may have one repository: the nearest file is this cluster's.
-                    let is_own = std::ptr::eq(*set, own) && own.origin().is_some();
+                    // Several clusters may share one repository, so the file with the nearest path is assumed to be
+                    // this cluster's.
+                    let is_own = std::ptr::eq(*set, own_set) && own_set.origin().is_some();
                     let pairs = document.file.split('/').zip(self.location.file.split('/'));
-                    found.push(((is_own, pairs.take_while(|(one, other)| one == other).count()), document, *set));
+                    candidates.push((
+                        (
+                            is_own,
+                            pairs.take_while(|(left_segment, right_segment)| left_segment == right_segment).count(),
+                        ),
+                        document,
+                        *set,
+                    ));
                 }
             }
         }
-        let nearest = found.iter().map(|(nearness, ..)| *nearness).max();
-        found.retain(|(nearness, ..)| Some(*nearness) == nearest);
-        let Some((_, first, set)) = found.first() else {
+        let nearest = candidates.iter().map(|(nearness, ..)| *nearness).max();
+        candidates.retain(|(nearness, ..)| Some(*nearness) == nearest);
+        let Some((_, first, set)) = candidates.first() else {
             self.inherited.is_open = true;
             return;
         };
-        // A controller fills in an empty one.
+        // An empty ConfigMap or Secret is filled in later by a controller, so it may set any variable.
         self.inherited.is_open |=
             ["data", "stringData"].iter().all(|key| first.value()[key].as_object().is_none_or(Map::is_empty));
-        if kind == "ConfigMap" && found.iter().all(|(_, other, _)| other.value()["data"] == first.value()["data"]) {
+        if kind == "ConfigMap" && candidates.iter().all(|(_, other, _)| other.value()["data"] == first.value()["data"])
+        {
             self.inherited.set_all(&first.value()["data"]);
             let written = layer_of(first, set.origin()).locate(&["data".to_owned()], None);
             self.variable_files.extend(written.and_then(|location| std::fs::canonicalize(&*location.file).ok()));
         } else {
-            for (_, document, _) in &found {
+            for (_, document, _) in &candidates {
                 self.inherited.hide_all(document.value());
             }
         }
     }
 
-    /// Returns true if it was read from this object, and not from a namesake in another file or for another namespace.
+    /// Returns true if this deployer was read from `document`, rather than from an object of the same name in another
+    /// file or namespace.
     pub(crate) fn is_of(&self, document: &Document, set: &ManifestSet) -> bool {
         document.name == self.owner && locate(document, set).file == self.location.file
     }
@@ -153,7 +165,7 @@ impl Deployer {
         self.owner.group() == FLUX_GROUP
     }
 
-    /// Returns the fields that are added to the folder's kustomization.
+    /// Returns the fields that Flux or Argo CD adds to the kustomization of the deployed folder.
     pub(crate) fn fields(&self) -> Map<String, Value> {
         let options = &self.options.value;
         let mut fields = if self.is_flux() { translate_flux(options) } else { translate_argo(options) };
@@ -165,7 +177,7 @@ impl Deployer {
         fields
     }
 
-    /// Returns `None` if nothing is substituted.
+    /// Returns the variables of Flux's `postBuild`; `None` if Flux substitutes no variables.
     pub(crate) fn variables(&self) -> Option<Variables> {
         let mut variables = self.inherited.clone();
         variables.set_all(&self.options.value.get("postBuild").filter(|_| self.is_flux())?["substitute"]);
@@ -173,19 +185,21 @@ impl Deployer {
         if variables.is_empty() && !is_forced { None } else { Some(variables) }
     }
 
-    /// Finds the owner in the text of its file, and returns its index there with its options.
-    pub(crate) fn find_written(&self, text: &str) -> Option<(usize, Value)> {
-        let mut found = Vec::new();
-        for (index, object) in Layer::of_text(text, self.file.label()).iter().enumerate() {
+    /// Finds the Kustomization or Application in the text of its file, and returns its document index and its Kustomize
+    /// options; `None` unless exactly one document matches.
+    pub(crate) fn find_written(&self, file_text: &str) -> Option<(usize, Value)> {
+        let mut occurrences = Vec::new();
+        for (index, object) in Layer::of_text(file_text, self.file.label()).iter().enumerate() {
             let ObjectRef { kind, name, .. } = ObjectRef::of(&object.value);
             if kind == self.owner.kind && name == self.owner.name {
-                found.push((index, find(&object.value, &self.keys).cloned().unwrap_or_default()));
+                occurrences.push((index, find(&object.value, &self.keys).cloned().unwrap_or_default()));
             }
         }
-        found.pop().filter(|_| found.is_empty())
+        occurrences.pop().filter(|_| occurrences.is_empty())
     }
 
-    /// Returns it with the patches and variables of its file's draft. Those that another overlay has changed stay.
+    /// Returns a copy with the patches and variables from the edited version of its file. Values that another overlay
+    /// has changed are kept.
     pub(crate) fn with_drafts(&self, drafts: &Drafts) -> Self {
         let new = drafts.get(&self.file.real).and_then(|text| self.find_written(text));
         let old = new.as_ref().and_then(|_| self.find_written(&self.file.read()?));
@@ -204,16 +218,17 @@ impl Deployer {
     }
 }
 
-/// Locates an object in the file that it was rendered from, or else in its own.
+/// Returns the location of an object in the file that it was rendered from, or else in the file that it was read from.
 pub(crate) fn locate(document: &Document, set: &ManifestSet) -> Location {
     let start = Position { line: document.line, ..Position::START };
     let traced = set.origin().and_then(|origin| layer_of(document, Some(origin)).locate(&["kind".to_owned()], None));
     traced.unwrap_or_else(|| Location { file: document.file.clone(), span: Span::at(start) })
 }
 
-/// Overrides the options of an Application by the files in its folder, as Argo CD does.
-fn apply_source_files(mut options: Layer, folder: &Named, application: &str) -> Layer {
-    for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{application}.yaml")] {
+/// Overrides the Kustomize options of an Application with the `.argocd-source*.yaml` files in its folder, as Argo CD
+/// does.
+fn apply_source_files(mut options: Layer, folder: &Named, application_name: &str) -> Layer {
+    for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{application_name}.yaml")] {
         let file = folder.join_inside(&name).and_then(|file| Layer::of_file(&file).into_iter().next());
         if let Some(overrides) = file.and_then(|file| file.below("kustomize")) {
             let mut merged = Value::clone(&options.value);

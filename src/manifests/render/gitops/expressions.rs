@@ -1,4 +1,4 @@
-//! The expressions in the templates of an ApplicationSet.
+//! Evaluates the `{{ … }}` expressions in the templates of an Argo CD ApplicationSet.
 
 use serde_json::{Map, Value};
 
@@ -6,17 +6,18 @@ use crate::manifests::render::trace::layer::scalar;
 
 pub(crate) type Parameters = Map<String, Value>;
 
-/// Replaces `{{name}}` and `{{ .name }}` by the parameters of one Application. Other expressions stay.
+/// Replaces `{{name}}` and `{{ .name }}` with the parameters of one Application. Other expressions are left unchanged.
 pub(crate) fn fill(template: &Value, parameters: &Parameters) -> Value {
     map_expressions(template, &mut |expression| find_parameter(parameters, name_of(expression)).and_then(scalar))
 }
 
-/// Also evaluates `default` and `dig`. A parameter that is not among these must be known to be absent.
+/// Replaces calls of the template functions `default` and `dig` with their results. The caller must know that a
+/// parameter which is not in `parameters` is really absent.
 pub(crate) fn fill_defaults(template: &Value, parameters: &Parameters) -> Value {
     map_expressions(template, &mut |expression| evaluate(expression, parameters).filter(|value| !value.is_empty()))
 }
 
-/// Returns `None` for any other function.
+/// Evaluates a call of the template function `default` or `dig`; `None` for any other expression.
 fn evaluate(expression: &str, parameters: &Parameters) -> Option<String> {
     let mut expression = expression.to_owned();
     while let Some((before, rest)) = expression.rsplit_once('(') {
@@ -25,9 +26,9 @@ fn evaluate(expression: &str, parameters: &Parameters) -> Option<String> {
         expression = format!("{before}\"{value}\"{after}");
     }
     let look_up = |name: &str| find_parameter(parameters, name).map_or(Some(String::new()), scalar);
-    let read = |word: &str| match word.strip_prefix('.') {
+    let read = |token: &str| match token.strip_prefix('.') {
         Some(name) => look_up(name),
-        None => Some(word.strip_prefix('"')?.strip_suffix('"')?.to_owned()),
+        None => Some(token.strip_prefix('"')?.strip_suffix('"')?.to_owned()),
     };
     let (value, fallback) = match expression.split_whitespace().collect::<Vec<_>>().as_slice() {
         ["default", fallback, value] | [value, "|", "default", fallback] => (read(value)?, read(fallback)?),
@@ -37,7 +38,7 @@ fn evaluate(expression: &str, parameters: &Parameters) -> Option<String> {
     Some(if value.is_empty() { fallback } else { value })
 }
 
-/// Finds a parameter by its whole name, or by the keys that dots separate.
+/// Finds a parameter by its whole name, or else by treating `name` as a dotted path into nested maps.
 pub(crate) fn find_parameter<'a>(parameters: &'a Parameters, name: &str) -> Option<&'a Value> {
     parameters.get(name).or_else(|| {
         let (first, rest) = name.split_once('.')?;
@@ -49,7 +50,7 @@ pub(crate) fn name_of(expression: &str) -> &str {
     expression.trim_start_matches('.')
 }
 
-/// Replaces the expressions in all strings; one stays if `replace` returns `None`.
+/// Replaces each `{{ … }}` expression in all strings of `value`. An expression is kept if `replace` returns `None`.
 pub(crate) fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Option<String>) -> Value {
     match value {
         Value::String(text) => {
@@ -75,7 +76,7 @@ pub(crate) fn map_expressions(value: &Value, replace: &mut dyn FnMut(&str) -> Op
 pub(crate) fn split_expression(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_once("{{")?;
     let rest = rest.trim_start_matches([' ', '-']);
-    // Braces in a quoted text end nothing.
+    // A `}}` inside a quoted string does not end the expression.
     let quote = rest.chars().next().filter(|first| ['`', '"'].contains(first));
     let quoted = quote.and_then(|quote| Some(rest.get(1..)?.find(quote)? + 1)).unwrap_or(0);
     let (expression, after) = rest.split_at(quoted + rest.get(quoted..)?.find("}}")?);
@@ -89,7 +90,7 @@ mod tests {
     use super::evaluate;
 
     #[test]
-    fn a_default_counts_only_for_an_absent_parameter() {
+    fn uses_the_default_only_if_the_parameter_is_absent() {
         let parameters = json!({"name": "blog", "team": {"namespace": "press"}});
         for (expression, expected) in [
             (r#"default .name (dig "namespace" "" .)"#, Some("blog")),

@@ -1,6 +1,7 @@
-//! The fields of Flux's and Argo CD's objects, from their own schemas.
+//! Lists the known fields of Flux's and Argo CD's objects, taken from their own schemas.
 //!
-//! A listed field is applied, changes no rendered object, or is refused where it is read. Any other gets its object named.
+//! Plimsoll applies a listed field, or the field changes no rendered object, or the code that reads the field rejects
+//! it. An object that sets any other field is reported to the user.
 
 use serde_json::Value;
 
@@ -8,10 +9,11 @@ use crate::kubernetes::{ObjectRef, list, text};
 use crate::manifests::render::kustomize::kustomize_options::list_set;
 use crate::rules::Ruleset;
 
-/// Pointers to maps or to lists of maps, each with their fields.
+/// Pairs of a JSON pointer to a map (or to a list of maps) and the space-separated names of that map's known fields.
 type Schema = &'static [(&'static str, &'static str)];
 
-/// `upgrade.preserveValues` is left out: it adds values that only the cluster has.
+/// The known fields of a Flux HelmRelease. `upgrade.preserveValues` is omitted because it adds values that only the
+/// cluster has.
 const HELM_RELEASE: Schema = &[
     (
         "",
@@ -68,7 +70,8 @@ const APPLICATION: Schema = &[
     ("/sourceHydrator", "drySource hydrateTo syncSource"),
 ];
 
-/// `plugin`, `kustomize.kubeVersion` and `kustomize.apiVersions` are left out.
+/// The known fields of an Argo CD source. `plugin`, `kustomize.kubeVersion` and `kustomize.apiVersions` are omitted on
+/// purpose.
 const SOURCE: Schema = &[
     ("", "chart directory helm kustomize name path ref repoURL tagPrefix targetRevision"),
     ("/directory", "disableExtensionFilter exclude include jsonnet recurse"),
@@ -95,7 +98,8 @@ const APPLICATION_SET: Schema = &[
     ("/template", "metadata spec"),
 ];
 
-/// The generators that ask a server give placeholders, whatever their fields are.
+/// The known fields of ApplicationSet generators. A generator that queries a server yields only placeholders, so its
+/// inner fields are not checked.
 const GENERATOR: Schema = &[
     ("", "clusterDecisionResource clusters git list matrix merge plugin pullRequest scmProvider selector"),
     ("/git", "directories files pathParamPrefix repoURL requeueAfterSeconds revision template values"),
@@ -107,7 +111,8 @@ const GENERATOR: Schema = &[
     ("/selector", "matchExpressions matchLabels"),
 ];
 
-/// Lists the paths to the sources of an Application. The hydrator replaces `sources`, which replaces `source`.
+/// Lists the field paths of an Application's sources. `sourceHydrator` takes precedence over `sources`, and `sources`
+/// over `source`.
 pub(crate) fn list_source_paths(application: &Value) -> Vec<String> {
     match list(application, "/spec/sources").len() {
         _ if has_hydrator(application) => vec!["spec/sourceHydrator/drySource".to_owned()],
@@ -120,12 +125,13 @@ pub(crate) fn has_hydrator(application: &Value) -> bool {
     application["spec"]["sourceHydrator"].is_object()
 }
 
-/// Returns true if the name of a plugin says that it only makes or fills in Secrets.
+/// Returns true if the name of a plugin suggests that the plugin only creates or fills in Secrets.
 pub(crate) fn is_secret_plugin(name: &str) -> bool {
-    ["secret", "sops", "vault", "avp"].iter().any(|word| name.to_ascii_lowercase().contains(word))
+    ["secret", "sops", "vault", "avp"].iter().any(|keyword| name.to_ascii_lowercase().contains(keyword))
 }
 
-/// Lists the fields of an object that are set and are not applied, such as `spec.upgrade.preserveValues`.
+/// Lists the fields that a Flux or Argo CD object sets and that Plimsoll's rendering does not apply, such as
+/// `spec.upgrade.preserveValues`.
 pub(crate) fn list_unapplied(object: &Value) -> Vec<String> {
     let name = ObjectRef::of(object);
     let mut fields = Vec::new();
@@ -145,25 +151,25 @@ pub(crate) fn list_unapplied(object: &Value) -> Vec<String> {
     fields
 }
 
-fn add_of_application(fields: &mut Vec<String>, application: &Value) {
-    add_unknown(fields, application, "spec", APPLICATION);
+fn add_of_application(unknown_fields: &mut Vec<String>, application: &Value) {
+    add_unknown(unknown_fields, application, "spec", APPLICATION);
     for path in list_source_paths(application) {
-        add_unknown(fields, application, &path, SOURCE);
+        add_unknown(unknown_fields, application, &path, SOURCE);
         if is_secret_plugin(text(application, &format!("/{path}/plugin/name"))) {
-            fields.retain(|field| *field != format!("{path}/plugin").replace('/', "."));
+            unknown_fields.retain(|field| *field != format!("{path}/plugin").replace('/', "."));
         }
     }
 }
 
-fn add_of_generators(fields: &mut Vec<String>, parent: &Value) {
-    add_unknown(fields, parent, "generators", GENERATOR);
+fn add_of_generators(unknown_fields: &mut Vec<String>, parent: &Value) {
+    add_unknown(unknown_fields, parent, "generators", GENERATOR);
     for generator in list(parent, "/generators").iter().filter_map(Value::as_object).flat_map(|kinds| kinds.values()) {
-        add_of_application(fields, &generator["template"]);
-        add_of_generators(fields, generator);
+        add_of_application(unknown_fields, &generator["template"]);
+        add_of_generators(unknown_fields, generator);
     }
 }
 
-fn add_unknown(fields: &mut Vec<String>, object: &Value, path: &str, schema: Schema) {
+fn add_unknown(unknown_fields: &mut Vec<String>, object: &Value, path: &str, schema: Schema) {
     let Some(top) = object.pointer(&format!("/{path}")) else { return };
     for (pointer, known) in schema {
         let mut maps: Vec<&Value> = as_list(top).iter().collect();
@@ -172,7 +178,7 @@ fn add_unknown(fields: &mut Vec<String>, object: &Value, path: &str, schema: Sch
         }
         for key in maps.into_iter().flat_map(list_set) {
             if !known.split(' ').any(|field| field == key) {
-                fields.push(format!("{path}{pointer}/{key}").replace('/', "."));
+                unknown_fields.push(format!("{path}{pointer}/{key}").replace('/', "."));
             }
         }
     }
@@ -182,7 +188,8 @@ fn as_list(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }
 
-/// Returns the ruleset that has to be named before the releases of an Application fail a run.
+/// Returns the ruleset that the user must name before the releases of an Application can fail a run; `None` if they
+/// always can.
 pub(crate) fn ruleset_of_application(application: &Value) -> Option<Ruleset> {
     if has_hydrator(application) { Some(Ruleset::V0_4) } else { None }
 }

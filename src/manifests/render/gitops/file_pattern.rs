@@ -9,7 +9,7 @@ use regex::Regex;
 use crate::manifests::render::sources::paths::Named;
 
 const WILDCARDS: [char; 4] = ['*', '?', '[', '{'];
-/// Bounds a search: a few links can repeat a folder without end.
+/// The maximum number of directory entries that one search visits. A few symbolic links can repeat a folder endlessly.
 const MAX_ENTRIES: usize = 100_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,40 +18,40 @@ pub(crate) enum Wanted {
     Folders,
 }
 
-/// Splits a pattern into the folder before its first wildcard, and the rest; `None` for a plain path.
+/// Splits a glob pattern into the folder before its first wildcard and the remainder; `None` if it has no wildcard.
 pub(crate) fn split_pattern(path: &str) -> Option<(&str, &str)> {
     let first = path.find(WILDCARDS)?;
     Some(path.split_at(path.get(..first)?.rfind('/').map_or(0, |slash| slash + 1)))
 }
 
-/// Lists the entries below a folder that match, each with its path from there, in lexical order.
+/// Lists the files or folders below `folder` that match a glob pattern, each with its relative path, in lexical order.
 pub(crate) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Vec<(String, Named)> {
     let mut builder = GitignoreBuilder::new(".");
     let _ = builder.add_line(None, &format!("/{pattern}"));
     let Ok(matcher) = builder.build() else { return Vec::new() };
     let depth = if pattern.contains("**") { usize::MAX } else { pattern.matches('/').count() };
-    let (mut found, mut waiting, mut entries) = (Vec::new(), vec![(String::new(), folder.clone())], 0);
-    while let Some((above, folder)) = waiting.pop().filter(|_| entries < MAX_ENTRIES) {
+    let (mut matching, mut pending, mut visited_count) = (Vec::new(), vec![(String::new(), folder.clone())], 0);
+    while let Some((path_prefix, folder)) = pending.pop().filter(|_| visited_count < MAX_ENTRIES) {
         for entry in
             fs::read_dir(&folder.real).into_iter().flatten().flatten().filter(|entry| entry.file_name() != ".git")
         {
-            entries += 1;
-            let path = format!("{above}{}", entry.file_name().to_string_lossy());
-            let Some(below) = folder.join(entry.file_name()) else { continue };
-            let is_folder = below.real.is_dir();
+            visited_count += 1;
+            let path = format!("{path_prefix}{}", entry.file_name().to_string_lossy());
+            let Some(child) = folder.join(entry.file_name()) else { continue };
+            let is_folder = child.real.is_dir();
             if is_folder == (wanted == Wanted::Folders) && matcher.matched(Path::new(&path), is_folder).is_ignore() {
-                found.push((path.clone(), below.clone()));
+                matching.push((path.clone(), child.clone()));
             }
-            if is_folder && above.matches('/').count() < depth && !folder.real.starts_with(&below.real) {
-                waiting.push((format!("{path}/"), below));
+            if is_folder && path_prefix.matches('/').count() < depth && !folder.real.starts_with(&child.real) {
+                pending.push((format!("{path}/"), child));
             }
         }
     }
-    found.sort_by(|(one, _), (other, _)| Path::new(one).cmp(Path::new(other)));
-    found
+    matching.sort_by(|(first, _), (second, _)| Path::new(first).cmp(Path::new(second)));
+    matching
 }
 
-/// Lists the files that `git ls-files` finds for a pattern: its wildcards also match `/`.
+/// Lists the files that `git ls-files` would find for a pattern. In git's patterns, wildcards also match `/`.
 pub(crate) fn find_by_pathspec(folder: &Named, pattern: &str) -> Vec<(String, Named)> {
     let mut expression = regex::escape(pattern);
     for (wildcard, meaning) in [(r"\*", ".*"), (r"\?", "."), (r"\[!", "[^"), (r"\[", "["), (r"\]", "]"), (r"\-", "-")] {

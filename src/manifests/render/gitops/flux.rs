@@ -1,4 +1,5 @@
-//! Reads Flux's HelmRelease, and the HelmChart of k3s, which has the same parts under other names.
+//! Reads the Helm release that a Flux HelmRelease or a k3s HelmChart installs. The two kinds have equivalent fields
+//! under different names.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,8 +15,8 @@ use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::trace::layer::{Layer, find};
 
-/// Stands for a value from a Secret. The rules take it for unknown.
-const PLACEHOLDER: &str = "${FROM_SECRET}";
+/// The text that replaces a Helm value which comes from a Secret. The rules treat this text as an unknown value.
+const SECRET_PLACEHOLDER: &str = "${FROM_SECRET}";
 
 pub(crate) fn read_helm_release(installer: &Installer) -> Release {
     let object = &installer.object;
@@ -23,22 +24,22 @@ pub(crate) fn read_helm_release(installer: &Installer) -> Release {
     let chart = match &reference {
         Some((Ok(source), _)) => format!("{}{}", source.text("spec/url"), source.text("spec/chart")),
         Some((Err(_), reference)) => reference.text("name"),
-        // The first version of the API has no `spec` in `chart`.
+        // In the first version of the HelmRelease API, the fields are directly under `chart`, without an inner `spec`.
         None => ["spec/chart", "name", "path"].map(|key| object.text(&format!("spec/chart/{key}"))).concat(),
     };
     let source = reference.map(|(source, _)| source).transpose();
-    let found = source.and_then(|source| {
+    let chart_and_template = source.and_then(|source| {
         let template = source.and_then(|source| source.below("spec")).or_else(|| object.below("spec/chart/spec"));
         let template = template.or_else(|| object.below("spec/chart"));
         let template = template.ok_or_else(|| Obstacle::Unsupported("it names no chart".to_owned()))?;
         Ok((find_chart(installer, &template)?, template))
     });
-    let invocation = found.clone().and_then(|(chart, template)| plan_release(installer, chart, &template));
+    let invocation = chart_and_template.clone().and_then(|(chart, template)| plan_release(installer, chart, &template));
     Release::new(&chart, object.below("spec/values").as_slice(), invocation)
-        .with_chart(found.ok().map(|(chart, _)| chart))
+        .with_chart(chart_and_template.ok().map(|(chart, _)| chart))
 }
 
-fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> Result<HelmInvocation, Obstacle> {
+fn plan_release(installer: &Installer, chart: ChartSource, chart_spec: &Layer) -> Result<HelmInvocation, Obstacle> {
     let object = &installer.object;
     let (name, target) = (&installer.name.name, object.text("spec/targetNamespace"));
     let release = match object.text("spec/releaseName") {
@@ -48,11 +49,11 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
     };
     let namespace = if target.is_empty() { &installer.name.namespace } else { &target };
     let mut invocation = HelmInvocation::new(chart, &shorten(release), namespace);
-    let is_optional = template.text("ignoreMissingValuesFiles") == "true";
-    for file in template.below("valuesFile").into_iter().chain(template.items("valuesFiles")) {
+    let is_optional = chart_spec.text("ignoreMissingValuesFiles") == "true";
+    for file in chart_spec.below("valuesFile").into_iter().chain(chart_spec.items("valuesFiles")) {
         invocation.replaces_defaults = true;
         let path = file.value.as_str().unwrap_or_default();
-        // In a git repository the path starts at the top.
+        // If the chart comes from a git repository, the path of a values file is relative to the repository's root.
         let local = invocation.local_chart().and_then(|_| installer.find_path(path));
         invocation.values.push(local.map_or_else(|| Values::InChart(path.to_owned(), is_optional), Values::File));
     }
@@ -64,7 +65,7 @@ fn plan_release(installer: &Installer, chart: ChartSource, template: &Layer) -> 
     drop_overridden(&mut invocation.values, first_reference, &object.value["spec"]["values"]);
     invocation.common_metadata = object.below("spec/commonMetadata");
     for renderer in object.items("spec/postRenderers") {
-        // Anything else could name a file to fetch.
+        // Only inline patches are accepted, because any other field of a patch could name a file to fetch.
         let is_inline = renderer.items("kustomize/patches").iter().all(is_inline_patch);
         let is_old = ["patchesStrategicMerge", "patchesJson6902"]
             .iter()
@@ -92,11 +93,11 @@ fn is_inline_patch(patch: &Layer) -> bool {
 
 fn find_referenced(installer: &Installer, reference: &Layer) -> Result<Layer, Obstacle> {
     let (kind, name) = (reference.text("kind"), reference.text("name"));
-    let found = installer.find(&kind, &reference.text("namespace"), &name);
-    found.ok_or_else(|| Obstacle::MissingSource(format!("{kind} {name}")))
+    let object = installer.find(&kind, &reference.text("namespace"), &name);
+    object.ok_or_else(|| Obstacle::MissingSource(format!("{kind} {name}")))
 }
 
-/// Resolves the `spec` of a chart template, a HelmChart or an OCIRepository.
+/// Returns the chart that the `spec` of a Flux chart template, HelmChart or OCIRepository refers to.
 fn find_chart(installer: &Installer, spec: &Layer) -> Result<ChartSource, Obstacle> {
     let Some(reference) = spec.below("sourceRef") else {
         if !spec.text("git").is_empty() {
@@ -129,7 +130,7 @@ fn find_chart(installer: &Installer, spec: &Layer) -> Result<ChartSource, Obstac
     }))
 }
 
-/// Adds one entry of `valuesFrom`. Secrets are never read.
+/// Adds the values of one entry of a HelmRelease's `valuesFrom` to the invocation. Secrets are never read.
 fn add_values_from(invocation: &mut HelmInvocation, installer: &Installer, reference: &Layer) -> Result<(), Obstacle> {
     let (kind, name, target) = (reference.text("kind"), reference.text("name"), reference.text("targetPath"));
     let key = Some(reference.text("valuesKey")).filter(|key| !key.is_empty()).unwrap_or_else(|| "values.yaml".into());
@@ -138,13 +139,14 @@ fn add_values_from(invocation: &mut HelmInvocation, installer: &Installer, refer
     let generated = (is_config_map && config_map.is_none()).then(|| installer.find_generated(&name, &key)).flatten();
     let unwritten = |text: &str| Layer::new(Arc::new(Value::from(text)), None);
     let is_optional = reference.text("optional") == "true";
-    let values = match (config_map.as_ref().and_then(|found| found.below_keys(&["data".to_owned(), key])), generated) {
+    let values = match (config_map.as_ref().and_then(|object| object.below_keys(&["data".to_owned(), key])), generated)
+    {
         (Some(values), _) if target.is_empty() => Values::Inline(values),
         (Some(value), _) => assign(reference, value),
         (None, Some(file)) if target.is_empty() => Values::File(file),
         (None, Some(file)) => assign(reference, unwritten(file.read().unwrap_or_default().trim_end())),
         (None, None) if is_optional && config_map.is_some() => return Ok(()),
-        (None, None) if !target.is_empty() => Values::assignment(&target, unwritten(PLACEHOLDER), true),
+        (None, None) if !target.is_empty() => Values::assignment(&target, unwritten(SECRET_PLACEHOLDER), true),
         (None, None) if is_optional && !is_among_files(installer, &kind, &name) => {
             invocation.caveats.assumptions.push(format!("that the optional {kind} {name} does not exist"));
             return Ok(());
@@ -157,7 +159,8 @@ fn add_values_from(invocation: &mut HelmInvocation, installer: &Installer, refer
     Ok(())
 }
 
-/// Returns true if an object is in a rendering, or in the release's own file. Plain sets keep no Secrets.
+/// Returns true if the object is in a rendering or in the release's own file. That file is read again because the sets
+/// of unrendered manifests keep no Secrets.
 fn is_among_files(installer: &Installer, kind: &str, name: &str) -> bool {
     let file = Named::new(Path::new(&*installer.location.file), installer.boundary);
     let mut objects = file.iter().flat_map(Layer::of_file);
@@ -165,7 +168,8 @@ fn is_among_files(installer: &Installer, kind: &str, name: &str) -> bool {
         || installer.find(kind, "", name).is_some()
 }
 
-/// Makes the assignment of a `targetPath`. Flux takes the quotes off a value, which is then a string.
+/// Returns the `--set` assignment for a `valuesFrom` entry with a `targetPath`. Flux strips the quotes from a quoted
+/// value and treats it as a string.
 fn assign(reference: &Layer, value: Layer) -> Values {
     let target = &reference.text("targetPath");
     let text = value.value.as_str().unwrap_or_default();
@@ -179,15 +183,16 @@ fn assign(reference: &Layer, value: Layer) -> Values {
     }
 }
 
-/// Removes the assignments that later values replace. Helm would let them win over every file.
+/// Removes the `--set` assignments that later values override in Flux. Helm would give them precedence over every file.
 ///
-/// Flux merges the `inline` values before its first assignment and again at the end. That assignment survives if it goes
-/// into a map that no earlier reference has, since Flux then changes the inline values' own map.
-fn drop_overridden(values: &mut Vec<Values>, first_reference: usize, inline: &Value) {
+/// Flux merges `inline_values` before the first assignment and again at the end. The first assignment survives if it
+/// writes into a map that no earlier `valuesFrom` entry has, since Flux then modifies the map of the inline values in
+/// place.
+fn drop_overridden(values: &mut Vec<Values>, first_values_from_index: usize, inline_values: &Value) {
     let Some(first) = values.iter().position(|source| matches!(source, Values::Set(..))) else { return };
-    let earlier: Vec<Layer> = values.iter().take(first).skip(first_reference).flat_map(read_maps).collect();
+    let earlier: Vec<Layer> = values.iter().take(first).skip(first_values_from_index).flat_map(read_maps).collect();
     let is_only_inline = |keys: &[String]| {
-        find(inline, keys).is_some_and(Value::is_object)
+        find(inline_values, keys).is_some_and(Value::is_object)
             && earlier.iter().all(|layer| find(&layer.value, keys).is_none())
     };
     let mut later: Vec<Layer> = Vec::new();
@@ -217,13 +222,16 @@ pub(crate) fn read_k3s_chart(installer: &Installer) -> Release {
     let (chart, repository) = (object.text("spec/chart"), object.text("spec/repo"));
     // A HelmChartConfig of the same name overrides the values.
     let config = installer.find("HelmChartConfig", "", &installer.name.name);
-    let holders = || std::iter::once(object).chain(&config);
-    let values: Vec<Layer> =
-        holders().flat_map(|it| [it.below("spec/valuesContent"), it.below("spec/values")]).flatten().collect();
-    if holders().any(|it| it.below("spec/valuesSecrets").is_some()) || (repository.is_empty() && !chart.contains("://"))
+    let chart_and_config = || std::iter::once(object).chain(&config);
+    let values: Vec<Layer> = chart_and_config()
+        .flat_map(|source| [source.below("spec/valuesContent"), source.below("spec/values")])
+        .flatten()
+        .collect();
+    if chart_and_config().any(|source| source.below("spec/valuesSecrets").is_some())
+        || (repository.is_empty() && !chart.contains("://"))
     {
-        let why = "its chart or values are only in the cluster".to_owned();
-        return Release::new(&chart, &values, Err(Obstacle::Unsupported(why)));
+        let reason = "its chart or values are only in the cluster".to_owned();
+        return Release::new(&chart, &values, Err(Obstacle::Unsupported(reason)));
     }
     let (repository, name) =
         if repository.is_empty() { (chart.clone(), String::new()) } else { (repository, chart.clone()) };

@@ -1,4 +1,5 @@
-//! The ignore annotation on an object that deploys others: a release, an Application or a Flux Kustomization.
+//! Reads Plimsoll's ignore annotation from the objects that deploy other objects: Helm releases, Argo CD Applications
+//! and Flux Kustomizations.
 
 use std::path::{Path, PathBuf};
 
@@ -20,25 +21,26 @@ use crate::yaml::Diagnostic;
 
 pub(crate) const KINDS: [&str; 5] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet", "Kustomization"];
 
-/// The annotations of a project. Those on releases of charts are in their renderings instead.
+/// The ignore annotations on a project's GitOps objects that deploy folders. The annotation of a Helm release is stored
+/// with the release's rendering instead.
 #[derive(Default)]
 pub(crate) struct DeployedIgnores {
-    /// For the folders that annotated objects deploy.
+    /// The ignored rules, each limited to the folders that the annotated object deploys.
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) mistakes: Vec<Diagnostic>,
 }
 
 impl DeployedIgnores {
     pub(crate) fn read<'a>(sets: impl Iterator<Item = &'a ManifestSet>, boundary: &Boundary) -> Self {
-        let mut all = Self::default();
+        let mut ignores = Self::default();
         for set in sets {
             for document in KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
                 if field(document.value(), "/metadata/annotations", IGNORE).is_some() {
-                    all.add(document, &layer_of(document, set.origin()), boundary);
+                    ignores.add(document, &layer_of(document, set.origin()), boundary);
                 }
             }
         }
-        all
+        ignores
     }
 
     fn add(&mut self, document: &Document, object: &Layer, boundary: &Boundary) {
@@ -59,30 +61,30 @@ impl DeployedIgnores {
     }
 }
 
-/// Lists the canonical folders of manifests that an object in `file` deploys.
+/// Lists the canonical paths of the manifest folders that a Flux or Argo CD object in `file` deploys.
 pub(crate) fn list_deployed_folders(
     document: &Document,
     object: &Layer,
     file: &str,
     boundary: &Boundary,
 ) -> Vec<PathBuf> {
-    let Some(beside) = Named::new(&folder_of(Path::new(file)), boundary) else { return Vec::new() };
+    let Some(file_folder) = Named::new(&folder_of(Path::new(file)), boundary) else { return Vec::new() };
     let sources =
         if document.name.group() == FLUX_GROUP { vec!["spec".to_owned()] } else { list_source_paths(&object.value) };
     let mut paths = Vec::new();
-    // Every repository has a top, so that path says nothing about which one is meant.
+    // Every repository has a root folder, so a path to the root does not show that this repository is meant.
     for path in sources
         .iter()
         .map(|source| object.text(&format!("{source}/path")))
-        .filter(|it| !it.trim_matches(['.', '/']).is_empty())
+        .filter(|path| !path.trim_matches(['.', '/']).is_empty())
     {
-        let folder = beside.find_in_repository(&path).filter(|folder| !folder.real.join(CHART).is_file());
+        let folder = file_folder.find_in_repository(&path).filter(|folder| !folder.real.join(CHART).is_file());
         paths.extend(folder.map(|folder| folder.real));
     }
     paths
 }
 
-/// Lists the rules that an object's annotation switches off; none if it gives no reason.
+/// Lists the rules that an object's ignore annotation switches off. The list is empty if the object gives no reason.
 pub(crate) fn read_ignored(object: &Value) -> Vec<Ignored> {
     let reason = engine::read_ignore_reason(object);
     if reason.is_empty() {
@@ -97,8 +99,8 @@ pub(crate) fn read_ignored(object: &Value) -> Vec<Ignored> {
 
 fn list_mistakes(object: &Value) -> Vec<String> {
     let mut mistakes = Vec::new();
-    for word in engine::unknown_words(object) {
-        mistakes.push(format!("names `{word}`, which is not a rule; `plimsoll rules` lists them"));
+    for unknown_rule in engine::unknown_words(object) {
+        mistakes.push(format!("names `{unknown_rule}`, which is not a rule; `plimsoll rules` lists them"));
     }
     if engine::read_ignore_reason(object).is_empty() {
         mistakes.push(format!("has no effect without a reason; give one in {IGNORE_REASON}"));

@@ -1,4 +1,5 @@
-//! Finds the objects that deploy a set or a file: its release, its Flux Kustomizations and its Applications.
+//! Finds the objects that deploy a set of manifests or a file: Helm releases, Flux Kustomizations and Argo CD
+//! Applications.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,19 +20,20 @@ use crate::manifests::render::sources::signs::describes_release;
 use crate::manifests::render::trace::origin::layer_of;
 use crate::manifests::set::ManifestSet;
 
-/// Bounds the chains of one file, since deployers may deploy each other.
+/// The maximum number of deployment chains for one file. A limit is needed because GitOps objects may deploy each
+/// other.
 const MAX_CHAINS: usize = 1024;
 
-/// All objects of a project that deploy others.
+/// All Flux and Argo CD objects of a project that deploy other objects.
 pub(crate) struct Owners<'a> {
     overlays: &'a Overlays,
     releases: &'a [HelmRelease],
     all: Vec<Owner<'a>>,
-    /// The owners of each canonical folder of manifests.
+    /// The objects that deploy each folder of manifests, by the folder's canonical path.
     by_folder: BTreeMap<PathBuf, Vec<Owner<'a>>>,
-    /// The files that the kustomization of each folder reads, where all of them are known.
+    /// The files that the kustomization of each folder reads. A folder is present only if all of those files are known.
     listed: BTreeMap<&'a Path, BTreeSet<&'a Path>>,
-    /// The folders of the kustomizations that read each file, and needed no build.
+    /// For each file, the folders of the kustomizations that read the file and did not need to be built.
     readers: BTreeMap<&'a Path, BTreeSet<&'a Path>>,
 }
 
@@ -39,7 +41,7 @@ pub(crate) struct Owners<'a> {
 pub(crate) struct Owner<'a> {
     pub(crate) document: &'a Document,
     set: &'a ManifestSet,
-    /// True if it is known to deploy a folder of manifests.
+    /// True if the object is known to deploy a folder of manifests.
     pub(crate) has_folder: bool,
 }
 
@@ -120,7 +122,8 @@ impl<'a> Owners<'a> {
         self.releases.iter().map(HelmRelease::describe).collect()
     }
 
-    /// Returns `None` for an overlay, whose charts Helm only renders.
+    /// Returns the Helm release whose rendering is `set`. Returns `None` for a Kustomize overlay, whose charts Helm
+    /// only renders and does not install.
     pub(crate) fn find_release(&self, set: &ManifestSet) -> Option<InstalledRelease> {
         if self.overlays.find(set).is_some() {
             return None;
@@ -128,7 +131,8 @@ impl<'a> Owners<'a> {
         Some(self.releases.iter().find(|release| release.has_made(set))?.describe())
     }
 
-    /// Lists the canonical files of a set's overlay, or else its `Chart.yaml` and values files.
+    /// Lists the canonical paths of the files that `set` was rendered from: the inputs of its overlay, or else its
+    /// `Chart.yaml` and values files.
     pub(crate) fn list_sources(&self, set: &ManifestSet) -> Vec<PathBuf> {
         if let Some(overlay) = self.overlays.find(set) {
             return overlay.list_inputs().map(Path::to_owned).collect();
@@ -138,7 +142,7 @@ impl<'a> Owners<'a> {
         chart.into_iter().chain(release.invocation.inputs()).collect()
     }
 
-    /// Lists the objects that deploy a file of a set. Several clusters may each have one.
+    /// Lists the Flux or Argo CD objects that deploy a file of `set`. There may be several, one for each cluster.
     pub(crate) fn list_for(&self, set: &ManifestSet, file: &str) -> Vec<Owner<'a>> {
         if self.all.is_empty() {
             return Vec::new();
@@ -148,36 +152,37 @@ impl<'a> Owners<'a> {
             return self.all.iter().copied().filter(|owner| Arc::ptr_eq(owner.document.value(), &installer)).collect();
         }
         if let Some(overlay) = self.overlays.find(set) {
-            let mut found = self.list_nearest(&overlay.folder.real, &overlay.file.real).to_vec();
+            let mut deployers = self.list_nearest(&overlay.folder.real, &overlay.file.real).to_vec();
             if let Some(deployer) = &overlay.deployer {
-                found.retain(|owner| owner.document.name.name == deployer.owner.name);
-                if found.len() > 1 {
-                    found.retain(|owner| deployer.is_of(owner.document, owner.set));
+                deployers.retain(|owner| owner.document.name.name == deployer.owner.name);
+                if deployers.len() > 1 {
+                    deployers.retain(|owner| deployer.is_of(owner.document, owner.set));
                 }
             } else {
-                found.retain(|owner| !self.has_own_build(*owner, &overlay.folder.real));
+                deployers.retain(|owner| !self.has_own_build(*owner, &overlay.folder.real));
             }
-            return found;
+            return deployers;
         }
         let file = fs::canonicalize(file).unwrap_or_default();
-        let mut found = Vec::new();
+        let mut deployers = Vec::new();
         for start in self.readers.get(file.as_path()).into_iter().flatten().copied().chain([file.as_path()]) {
             for owner in self.list_nearest(start, &file) {
-                if !found.contains(owner) {
-                    found.push(*owner);
+                if !deployers.contains(owner) {
+                    deployers.push(*owner);
                 }
             }
         }
-        found
+        deployers
     }
 
-    /// Returns true if a folder is built with the options of this owner.
+    /// Returns true if `folder` was built with the Kustomize options of `owner`.
     fn has_own_build(&self, owner: Owner, folder: &Path) -> bool {
         let mut deployers = self.overlays.rendered.iter().filter_map(|(overlay, _)| overlay.deployer.as_ref());
         deployers.any(|deployer| deployer.folder.real == folder && deployer.is_of(owner.document, owner.set))
     }
 
-    /// Lists the owners of the nearest folder from `start` upwards; none if a kustomization on the way leaves the file out.
+    /// Lists the objects that deploy `start` or its nearest deployed ancestor folder. The list is empty if a
+    /// kustomization in between omits `file`.
     fn list_nearest(&self, start: &Path, file: &Path) -> &[Owner<'a>] {
         for folder in start.ancestors().take_while(|folder| !self.leaves_out(folder, file)) {
             if let Some(owners) = self.by_folder.get(folder) {
@@ -191,7 +196,8 @@ impl<'a> Owners<'a> {
         self.listed.get(folder).is_some_and(|files| !files.contains(file))
     }
 
-    /// Returns true for a plain file that nothing deploys, and that the kustomization beside it does not list.
+    /// Returns true for an unrendered file that no GitOps object deploys, and that the kustomization in its folder does
+    /// not list.
     pub(crate) fn is_left_out(&self, set: &ManifestSet, file: &str) -> bool {
         let real = fs::canonicalize(file).unwrap_or_default();
         set.origin().is_none()
@@ -199,39 +205,41 @@ impl<'a> Owners<'a> {
             && self.list_for(set, file).is_empty()
     }
 
-    /// Lists the objects that deploy one of these objects.
+    /// Lists the Flux or Argo CD objects that deploy `owner` itself.
     pub(crate) fn list_above(&self, owner: Owner) -> Vec<Owner<'a>> {
         self.list_for(owner.set, &owner.document.file)
     }
 
-    /// Lists each chain of objects that deploy a file and each other, the nearest first. A file without any has an empty one.
+    /// Lists the chains of GitOps objects that lead to a file. In a chain, the first object deploys the file and each
+    /// later object deploys its predecessor. A file that no object deploys has one empty chain.
     pub(crate) fn list_chains(&self, set: &ManifestSet, file: &str) -> Vec<Vec<Owner<'a>>> {
-        let mut open: Vec<Vec<Owner<'a>>> = vec![Vec::new()];
+        let mut unfinished: Vec<Vec<Owner<'a>>> = vec![Vec::new()];
         let mut chains = Vec::new();
-        while let Some(chain) = open.pop() {
-            let above = chain.last().map_or_else(|| self.list_for(set, file), |last| self.list_above(*last));
-            let is_cycle = above.iter().any(|owner| chain.contains(owner));
-            if above.is_empty() || is_cycle || chains.len() + open.len() > MAX_CHAINS {
+        while let Some(chain) = unfinished.pop() {
+            let deployers = chain.last().map_or_else(|| self.list_for(set, file), |last| self.list_above(*last));
+            let is_cycle = deployers.iter().any(|owner| chain.contains(owner));
+            if deployers.is_empty() || is_cycle || chains.len() + unfinished.len() > MAX_CHAINS {
                 chains.push(chain);
             } else {
-                open.extend(above.iter().rev().map(|owner| [chain.as_slice(), &[*owner]].concat()));
+                unfinished.extend(deployers.iter().rev().map(|owner| [chain.as_slice(), &[*owner]].concat()));
             }
         }
         chains
     }
 
-    /// Gathers the objects that an owner deploys. Those of an overlay that needed no build get this namespace.
-    pub(crate) fn gather(&self, owner: Option<Owner<'a>>, project: &Project, namespace: &str) -> ManifestSet {
+    /// Collects the objects that `owner` deploys. Objects without a namespace, as from an overlay that was not built,
+    /// get `default_namespace`.
+    pub(crate) fn gather(&self, owner: Option<Owner<'a>>, project: &Project, default_namespace: &str) -> ManifestSet {
         let mut documents = Vec::new();
         for set in project.sets() {
-            for of_file in set.documents().chunk_by(|one, other| one.file == other.file) {
-                if owner.is_some_and(|owner| self.list_for(set, &of_file[0].file).contains(&owner)) {
-                    documents.extend_from_slice(of_file);
+            for file_documents in set.documents().chunk_by(|first, second| first.file == second.file) {
+                if owner.is_some_and(|owner| self.list_for(set, &file_documents[0].file).contains(&owner)) {
+                    documents.extend_from_slice(file_documents);
                 }
             }
         }
         for document in documents.iter_mut().filter(|document| document.name.namespace.is_empty()) {
-            namespace.clone_into(&mut document.name.namespace);
+            default_namespace.clone_into(&mut document.name.namespace);
         }
         ManifestSet::of_documents(documents)
     }

@@ -1,5 +1,5 @@
-//! The options of Flux or Argo CD that could not be applied to a folder of this repository, as without Kustomize or in an
-//! ApplicationSet. This finds the objects that they may change.
+//! Finds the objects that may be changed by Kustomize options of Flux or Argo CD which Plimsoll could not apply to a
+//! folder, for example because Kustomize is missing or the options are in an ApplicationSet.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -23,27 +23,27 @@ use crate::policy::{Policies, labels_of};
 use crate::workload::is_to_be_filled_in;
 use crate::yaml::Diagnostic;
 
-/// The last two are those of Flux before `v1`.
+/// The fields that contain Kustomize patches. The last two exist only in Flux's API before `v1`.
 const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 
-/// The objects whose options are applied, each with its canonical folder.
+/// The Flux and Argo CD objects whose Kustomize options were applied, each with the canonical folder that it deploys.
 type Applied = BTreeSet<(ObjectRef, PathBuf)>;
 
-/// The options that are not applied, of all Flux Kustomizations and Argo CD Applications of a run.
+/// The Kustomize options of all Flux Kustomizations and Argo CD Applications that Plimsoll could not apply.
 #[derive(Default)]
 pub(crate) struct Patches(Vec<PatchedFolder>);
 
 struct PatchedFolder {
-    /// The Kustomization or Application.
+    /// The Flux Kustomization or Argo CD Application that deploys the folder.
     owner: Document,
     /// The canonical paths of the folder, its components, and the bases that they use.
     paths: BTreeSet<PathBuf>,
     targets: Vec<Target>,
-    /// The names of its other options, which change no value that a fix depends on.
+    /// The names of the options other than patches and components. These options change no value that a fix depends on.
     others: Vec<String>,
 }
 
-/// The objects that a patch selects. An empty field selects all.
+/// The selector of a Kustomize patch. An empty field matches every object.
 #[derive(Default)]
 struct Target {
     kind: String,
@@ -67,7 +67,7 @@ impl Patches {
         Self(folders)
     }
 
-    /// Returns the workloads and Services of a set that may be patched.
+    /// Returns the workloads and Services in `set` that an unapplied patch may change.
     pub(crate) fn find_changed(&self, set: &ManifestSet, policies: &Policies) -> BTreeSet<DocumentId> {
         let mut changed = BTreeSet::new();
         if self.0.is_empty() {
@@ -96,8 +96,8 @@ impl Patches {
         for set in sets {
             for workload in set.workloads().iter().filter(|workload| workload.is_first()) {
                 for (index, folder) in self.0.iter().enumerate() {
-                    let is_held = || set.find_id(workload, workload.name()).is_some_and(|id| folder.holds(set, id));
-                    if folder.may_change_workload(set, workload) || !folder.others.is_empty() && is_held() {
+                    let is_deployed = || set.find_id(workload, workload.name()).is_some_and(|id| folder.holds(set, id));
+                    if folder.may_change_workload(set, workload) || !folder.others.is_empty() && is_deployed() {
                         changed.entry(index).or_default().push(workload.name().to_string());
                     }
                 }
@@ -110,15 +110,15 @@ impl Patches {
             let owner = &folder.owner.name;
             let patches = (!folder.targets.is_empty()).then(|| "patches or components".to_owned());
             let others = (!folder.others.is_empty()).then(|| format!("options ({})", folder.others.join(", ")));
-            let what = patches.into_iter().chain(others).collect::<Vec<_>>().join(" and ");
-            let message = format!("{owner}: its {what} may change {first}{more}, and are not applied");
+            let unapplied = patches.into_iter().chain(others).collect::<Vec<_>>().join(" and ");
+            let message = format!("{owner}: its {unapplied} may change {first}{more}, and are not applied");
             notes.push(folder.owner.diagnostic(message).with_help("pipe the patched manifests to `plimsoll check -`"));
         }
         notes
     }
 }
 
-/// Reads the folders that an object patches; none if it is of another API group.
+/// Reads the folders that a Flux or Argo CD object patches. The list is empty for an object of another API group.
 fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> Vec<PatchedFolder> {
     let object = Layer::new(document.value().clone(), None);
     let mut folders = Vec::new();
@@ -142,26 +142,26 @@ fn read_folders(document: &Document, applied: &Applied, boundary: &Boundary) -> 
 }
 
 impl PatchedFolder {
-    /// Returns `None` if `fields` hold no option that is left, or the path is not in this repository.
-    fn read(owner: &Document, path: &str, fields: &Layer, applied: &Applied, boundary: &Boundary) -> Option<Self> {
-        let components = fields.items("components");
+    /// Returns `None` if `options` contains no unapplied Kustomize option, or if `path` is not in this repository.
+    fn read(owner: &Document, path: &str, options: &Layer, applied: &Applied, boundary: &Boundary) -> Option<Self> {
+        let components = options.items("components");
         let mut targets: Vec<Target> = components.iter().map(|_| Target::default()).collect();
-        for patch in PATCH_FIELDS.iter().flat_map(|field| fields.items(field)) {
+        for patch in PATCH_FIELDS.iter().flat_map(|field| options.items(field)) {
             targets.extend(Target::of_patch(&patch));
         }
         let is_option = |key: &&str| FLUX_OPTIONS.contains(key) || ARGO_OPTIONS.contains(key);
-        let others = list_set(&fields.value).filter(|key| *key != "components" && !PATCH_FIELDS.contains(key));
+        let others = list_set(&options.value).filter(|key| *key != "components" && !PATCH_FIELDS.contains(key));
         let others: Vec<String> = others.filter(is_option).map(str::to_owned).collect();
         if targets.is_empty() && others.is_empty() {
             return None;
         }
-        // A placeholder may stand for any folder below the written part.
+        // A placeholder in the path may stand for any folder below the literal prefix of the path.
         let known = match path.split_once(['$', '{']) {
             Some((start, _)) => start.rsplit_once('/').map_or("", |(above, _)| above),
             None => path,
         };
         let folder = Named::new(&folder_of(Path::new(&*owner.file)), boundary)?.find_in_repository(known)?;
-        // Every repository has a top, so that path may be another's.
+        // Every repository has a root folder, so a path to the root may refer to another repository.
         let is_top = known.trim_matches(['.', '/']).is_empty();
         if applied.contains(&(owner.name.clone(), folder.real.clone())) || is_top && targets.is_empty() {
             return None;
@@ -189,7 +189,7 @@ impl PatchedFolder {
             && names.into_iter().any(|name| self.selects(set, name, set.find_id(workload, name)))
     }
 
-    /// Returns true if an object, or the base that it was rendered from, is deployed from this folder.
+    /// Returns true if the object `id`, or the Kustomize base that it was rendered from, is deployed from this folder.
     fn holds(&self, set: &ManifestSet, id: DocumentId) -> bool {
         let Some(document) = set.document(id) else { return false };
         let file = match set.origin() {
@@ -200,7 +200,8 @@ impl PatchedFolder {
         real.is_some_and(|real| real.ancestors().any(|path| self.paths.contains(path)))
     }
 
-    /// Kustomize matches the name before and after an overlay's prefix, and a generated ConfigMap's without its hash.
+    /// Returns true if one of the folder's patches may select the object. Kustomize matches a name both before and
+    /// after an overlay adds its prefix, and matches a generated ConfigMap's name without the hash suffix.
     fn selects(&self, set: &ManifestSet, name: &ObjectRef, id: Option<DocumentId>) -> bool {
         let mut names = vec![name.name.as_str()];
         match set.find_base(name) {
@@ -218,7 +219,8 @@ impl PatchedFolder {
 }
 
 impl Target {
-    /// A patch without `target` selects the objects that it names itself.
+    /// Lists the selectors of a Kustomize patch. A patch without `target` selects the objects that its own content
+    /// names.
     fn of_patch(patch: &Layer) -> Vec<Self> {
         if let Some(target) = patch.below("target") {
             let [kind, name, labels] = ["kind", "name", "labelSelector"].map(|key| target.text(key));
@@ -236,7 +238,8 @@ impl Target {
     }
 }
 
-/// Kustomize takes kinds and names for regular expressions that match the whole text.
+/// Returns true if the kind or name `pattern` of a patch target may match `text`. Kustomize treats the pattern as a
+/// regular expression that must match the whole text.
 pub(crate) fn may_match(pattern: &str, text: &str) -> bool {
     if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') && !text.contains('$') {
         return pattern.is_empty() || pattern == text;

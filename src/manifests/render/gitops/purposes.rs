@@ -1,4 +1,5 @@
-//! The purpose annotation on an object that deploys others: a release, an Application or a Flux Kustomization.
+//! Reads Plimsoll's purpose annotation from the objects that deploy other objects: Helm releases, Argo CD Applications
+//! and Flux Kustomizations.
 
 use super::ignores::{KINDS, list_deployed_folders};
 use crate::kubernetes::field;
@@ -9,7 +10,8 @@ use crate::policy::Declaration;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose, PurposeSource};
 use crate::yaml::Diagnostic;
 
-/// Adds the declarations for deployed folders, and returns the mistakes. A chart's release has its own in its rendering.
+/// Adds a purpose declaration for the folders that each annotated GitOps object deploys, and returns the errors for
+/// invalid annotations. The purpose of a Helm release is stored with the release's rendering instead.
 pub(crate) fn add_deployed_purposes(
     declarations: &mut Vec<Declaration>,
     set: &ManifestSet,
@@ -17,10 +19,10 @@ pub(crate) fn add_deployed_purposes(
 ) -> Vec<Diagnostic> {
     let mut mistakes = Vec::new();
     for document in KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
-        let Some(word) = field(document.value(), "/metadata/annotations", PURPOSE) else { continue };
+        let Some(annotation) = field(document.value(), "/metadata/annotations", PURPOSE) else { continue };
         let object = layer_of(document, set.origin());
         let location = object.locate(&["metadata", "annotations", PURPOSE].map(str::to_owned), None);
-        match word.parse::<Purpose>() {
+        match annotation.parse::<Purpose>() {
             Ok(value) => {
                 let file = location.as_ref().map_or(&*document.file, |location| &*location.file);
                 let paths = list_deployed_folders(document, &object, file, boundary);

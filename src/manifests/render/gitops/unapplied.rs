@@ -1,4 +1,4 @@
-//! Names the objects of Flux and Argo CD that deploy a Redis, and have fields that no rendering applies.
+//! Reports the Flux and Argo CD objects that deploy a Redis and set fields which Plimsoll's rendering does not apply.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,18 +16,18 @@ use crate::manifests::render::trace::origin::layer_of;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Diagnostic;
 
-/// The options of Kustomize that may change a server.
+/// The Kustomize options that may change a Redis server.
 const CHANGING_OPTIONS: [&str; 4] = ["patches", "components", "images", "replicas"];
 const HELP: &str = "correct them, or pipe its rendering to `plimsoll check -`";
 
 pub(crate) struct UnappliedDeployer<'a> {
     pub(crate) note: Diagnostic,
     pub(crate) document: &'a Document,
-    /// The canonical folders with a server that it deploys.
+    /// The canonical paths of the deployed folders that contain a Redis server.
     pub(crate) folders: Vec<PathBuf>,
 }
 
-/// Names a release that was rendered without some of its fields.
+/// Returns a note if a release that may run Redis was rendered without some fields of its installing object.
 pub(crate) fn name_release(job: &Job, rendering: &ManifestSet) -> Option<Diagnostic> {
     let fields = list_unapplied(&job.release.installer.as_ref()?.value);
     if fields.is_empty() || (!job.release.sign.is_likely() && rendering.workloads().is_empty()) {
@@ -37,9 +37,10 @@ pub(crate) fn name_release(job: &Job, rendering: &ManifestSet) -> Option<Diagnos
     Some(diagnostic.with_help(HELP).with_location(&job.location.file, job.location.span))
 }
 
-/// Does the same for the objects that deploy folders.
+/// Lists the Flux and Argo CD objects that deploy a folder with Redis and set fields which the rendering does not
+/// apply.
 pub(crate) fn name_deployers<'a>(sets: &[&'a ManifestSet], boundary: &Boundary) -> Vec<UnappliedDeployer<'a>> {
-    let mut named = Vec::new();
+    let mut deployers = Vec::new();
     let mut server_files = None;
     for set in sets {
         for document in
@@ -58,11 +59,11 @@ pub(crate) fn name_deployers<'a>(sets: &[&'a ManifestSet], boundary: &Boundary) 
             if files.iter().any(|file| folders.iter().any(|folder| file.starts_with(folder))) {
                 let note = document.diagnostic(describe(&document.name.to_string(), &fields)).with_help(HELP);
                 folders.retain(|folder| files.iter().any(|file| file.starts_with(folder)));
-                named.push(UnappliedDeployer { note, document, folders });
+                deployers.push(UnappliedDeployer { note, document, folders });
             }
         }
     }
-    named
+    deployers
 }
 
 fn describe(title: &str, fields: &[String]) -> String {
@@ -72,7 +73,8 @@ fn describe(title: &str, fields: &[String]) -> String {
     )
 }
 
-/// Lists the options of an Application that an ApplicationSet or a chart makes. Overlays are built before those exist.
+/// Lists the Kustomize options of an Application that an ApplicationSet or a chart generates. These options are not
+/// applied, because overlays are built before such Applications exist.
 fn list_late_options(document: &Document, set: &ManifestSet) -> Vec<String> {
     let application = match document.value().pointer("/spec/template") {
         Some(template) => template,
@@ -92,7 +94,7 @@ fn list_late_options(document: &Document, set: &ManifestSet) -> Vec<String> {
     fields
 }
 
-/// Returns the top of the repository if a Flux Kustomization deploys all of it.
+/// Returns the root folder of the repository if `document` is a Flux Kustomization that deploys the whole repository.
 fn find_deployed_top(document: &Document) -> Option<PathBuf> {
     let spec = &document.value()["spec"];
     if text(spec, "/sourceRef/name") != "flux-system" || !text(spec, "/path").trim_matches(['.', '/']).is_empty() {
@@ -103,7 +105,7 @@ fn find_deployed_top(document: &Document) -> Option<PathBuf> {
 
 /// Lists the canonical folders that an ApplicationSet may deploy, except charts.
 fn list_generated_folders(document: &Document, boundary: &Boundary) -> Vec<PathBuf> {
-    let Some(beside) = Named::new(&folder_of(Path::new(&*document.file)), boundary) else { return Vec::new() };
+    let Some(file_folder) = Named::new(&folder_of(Path::new(&*document.file)), boundary) else { return Vec::new() };
     let spec = &document.value()["spec"];
     let mut patterns: Vec<&str> = list_source_paths(&spec["template"])
         .iter()
@@ -114,13 +116,13 @@ fn list_generated_folders(document: &Document, boundary: &Boundary) -> Vec<PathB
     let mut folders = Vec::new();
     for pattern in patterns.into_iter().filter(|pattern| !pattern.is_empty()) {
         match split_pattern(pattern) {
-            None => folders.extend(beside.find_in_repository(pattern)),
+            None => folders.extend(file_folder.find_in_repository(pattern)),
             Some(("", rest)) if rest.contains("{{") && !list(spec, "/generators/0/git/directories").is_empty() => {}
-            // A parameter may stand for any folder below the written part.
-            Some((above, rest)) if rest.contains("{{") => folders.extend(beside.find_in_repository(above)),
+            // A template parameter in the path may stand for any folder below the literal prefix of the path.
+            Some((above, rest)) if rest.contains("{{") => folders.extend(file_folder.find_in_repository(above)),
             Some((above, rest)) => {
                 let matching =
-                    beside.find_in_repository(above).map(|above| find_matching(&above, rest, Wanted::Folders));
+                    file_folder.find_in_repository(above).map(|above| find_matching(&above, rest, Wanted::Folders));
                 folders.extend(matching.into_iter().flatten().map(|(_, folder)| folder));
             }
         }

@@ -1,4 +1,4 @@
-//! The variables of a Flux Kustomization's `postBuild`. One that is not known stays a placeholder.
+//! Substitutes the `postBuild` variables of a Flux Kustomization. A variable with an unknown value stays as `${NAME}`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,25 +9,27 @@ use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::trace::layer::{Layer, scalar};
 use crate::workload::UndefinedVariable;
 
-/// The label or annotation that exempts an object, as Kustomize prints it.
-const DISABLED: &str = "kustomize.toolkit.fluxcd.io/substitute: disabled";
-/// Bounds the text: a long value may be used very often.
-const MAX_TEXT: usize = 256 << 20;
+/// The label or annotation that exempts an object from Flux's variable substitution, as Kustomize prints it.
+const SUBSTITUTION_DISABLED: &str = "kustomize.toolkit.fluxcd.io/substitute: disabled";
+/// The maximum size of a rendering after substitution. A long value that is used very often could otherwise exhaust
+/// memory.
+const MAX_EXPANDED_BYTES: usize = 256 << 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Variables {
-    /// `None` for a variable of a Secret.
+    /// The value of each variable by name; `None` if the value comes from a Secret.
     values: BTreeMap<String, Option<String>>,
-    /// True if a source was not found, so that any variable may be set.
+    /// True if a ConfigMap or Secret of `substituteFrom` was not found, so that any variable may be set.
     pub(crate) is_open: bool,
-    /// True if a parent Kustomization may add sources that were not applied here.
+    /// True if a parent Flux Kustomization may patch in `substituteFrom` entries that were not applied here.
     pub(crate) may_inherit: bool,
 }
 
-/// A rendering with its variables filled in.
+/// The output of Kustomize after the substitution of Flux's variables.
 pub(crate) struct Substituted {
     pub(crate) text: String,
-    /// These stay in the text: some versions of Flux empty them, and others refuse the build.
+    /// The variables without a value. They stay in the text, because some versions of Flux replace them with an empty
+    /// string and others fail the build.
     pub(crate) undefined: Vec<UndefinedVariable>,
     pub(crate) has_hidden_variables: bool,
 }
@@ -38,21 +40,21 @@ impl Variables {
         self.values.is_empty() && !self.is_open
     }
 
-    /// Sets the members of a map, over earlier ones.
+    /// Sets one variable for each entry of the map `values`, and overwrites earlier variables of the same name.
     pub(crate) fn set_all(&mut self, values: &Value) {
         for (name, value) in values.as_object().into_iter().flatten() {
             self.values.insert(name.clone(), scalar(value).map(|text| text.replace('\n', "")));
         }
     }
 
-    /// Marks the keys of a Secret as set. Its values are never read.
+    /// Records each key of a Secret as a variable that is set to an unknown value. The Secret's values are never read.
     pub(crate) fn hide_all(&mut self, secret: &Value) {
         for data in ["data", "stringData"].iter().filter_map(|key| secret.get(key)?.as_object()) {
             self.values.extend(data.keys().map(|name| (name.clone(), None)));
         }
     }
 
-    /// Fills in the documents of a rendering.
+    /// Replaces the `${NAME}` variables in every YAML document of a rendering.
     pub(crate) fn substitute(&self, text: &str) -> Result<Substituted, Obstacle> {
         let mut filled = String::with_capacity(text.len());
         let mut undefined = Vec::new();
@@ -60,7 +62,7 @@ impl Variables {
             let start = filled.len();
             let mut names = BTreeSet::new();
             let mut rest = document;
-            let is_disabled = document.lines().any(|line| line.trim() == DISABLED);
+            let is_disabled = document.lines().any(|line| line.trim() == SUBSTITUTION_DISABLED);
             while !is_disabled && let Some((before, after)) = rest.split_once('$') {
                 filled.push_str(before);
                 let expression = after.strip_prefix('{');
@@ -70,11 +72,14 @@ impl Variables {
                 } else {
                     names.extend(expression.and_then(|expression| self.find_undefined(expression)));
                     filled.push('$');
-                    // `$$` is the way to write `$`.
+                    // In Flux's syntax, `$$` is the escape for a literal `$`.
                     rest = after.strip_prefix('$').unwrap_or(after);
                 }
-                if filled.len() > MAX_TEXT {
-                    return Err(Obstacle::Failed(format!("its variables expand to more than {} MiB", MAX_TEXT >> 20)));
+                if filled.len() > MAX_EXPANDED_BYTES {
+                    return Err(Obstacle::Failed(format!(
+                        "its variables expand to more than {} MiB",
+                        MAX_EXPANDED_BYTES >> 20
+                    )));
                 }
             }
             filled.push_str(rest);
@@ -91,7 +96,8 @@ impl Variables {
         Ok(Substituted { text: filled, undefined, has_hidden_variables })
     }
 
-    /// Returns the name at the start of an expression, if it certainly has neither a value nor a default.
+    /// Returns the variable name at the start of `expression`, if that variable certainly has neither a value nor a
+    /// default.
     fn find_undefined<'a>(&self, expression: &'a str) -> Option<&'a str> {
         let (name, rest) = expression.split_at(expression.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
         let has_default = rest.trim_start_matches(':').starts_with(['=', '-', '+', '?']);
@@ -99,13 +105,14 @@ impl Variables {
         if name.is_empty() || has_default || may_be_set { None } else { Some(name) }
     }
 
-    /// Reads `NAME}` or `NAME:=default}`, and returns the value with the text after the brace.
+    /// Parses `NAME}` or `NAME:=default}` at the start of `text`, and returns the variable's value and the text after
+    /// the brace.
     fn expand<'a>(&'a self, text: &'a str) -> Option<(&'a str, &'a str)> {
         let (name, rest) = text.split_at(text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?);
         let (operation, after) = rest.split_at(rest.find(['}', '$', '\n'])?);
         let after = after.strip_prefix('}')?;
-        // Unlike a shell, Flux takes the text after each of these for a default.
-        let default = [":=", ":-", ":?", ":+", "="].iter().find_map(|sign| operation.strip_prefix(sign));
+        // Unlike a shell, Flux treats the text after each of these operators as a default value.
+        let default = [":=", ":-", ":?", ":+", "="].iter().find_map(|operator| operation.strip_prefix(operator));
         let value = match (self.values.get(name), default) {
             (_, None) if !operation.is_empty() => return None,
             (Some(Some(value)), Some(default)) if value.is_empty() => default,
