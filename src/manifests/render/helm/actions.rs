@@ -1,11 +1,13 @@
 //! Masks the actions of a Go template, so that the YAML around them parses. Every byte keeps its position.
 
-/// The start of a masked action that prints a value. The shortest action has more bytes.
+/// The first underscores of a masked Go template action that prints a value. Even the shortest action is longer than
+/// this.
 pub(crate) const MASK: &str = "____";
-/// The first words of actions that print nothing where they stand.
-const CONTROLS: [&str; 7] = ["if", "else", "end", "range", "with", "define", "/*"];
+/// The keywords that begin Go template actions which print no text at their own position.
+const CONTROL_KEYWORDS: [&str; 7] = ["if", "else", "end", "range", "with", "define", "/*"];
 
-/// Replaces each action that prints a value by underscores, and all others by blanks.
+/// Replaces each Go template action (`{{ … }}`) that prints a value with underscores, and every other action with
+/// spaces.
 pub(crate) fn mask_actions(text: &str) -> String {
     let (mut masked, mut rest) = (String::with_capacity(text.len()), text);
     while let Some(start) = rest.find("{{") {
@@ -32,14 +34,14 @@ pub(crate) fn mask_actions(text: &str) -> String {
 
 fn prints_value(action: &str) -> bool {
     let first = action.trim_matches(['{', '}', '-', ' ']).split([' ', '(']).next().unwrap_or_default();
-    !CONTROLS.contains(&first) && !action.contains(":=") && !action.contains("indent ")
+    !CONTROL_KEYWORDS.contains(&first) && !action.contains(":=") && !action.contains("indent ")
 }
 
-/// Returns true if `text` may be what a masked scalar prints.
-pub(crate) fn may_print(masked: &str, text: &str) -> bool {
+/// Returns true if a YAML scalar whose template actions are masked could render as `rendered`.
+pub(crate) fn may_print(masked: &str, rendered: &str) -> bool {
     let pieces: Vec<&str> = masked.split(MASK).collect();
-    let [first, middle @ .., last] = pieces.as_slice() else { return masked == text };
-    let Some(mut rest) = text.strip_prefix(first) else { return false };
+    let [first, middle @ .., last] = pieces.as_slice() else { return masked == rendered };
+    let Some(mut rest) = rendered.strip_prefix(first) else { return false };
     for piece in middle {
         let Some((_, after)) = rest.split_once(piece.trim_start_matches('_')) else { return false };
         rest = after;
@@ -52,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn masked_text_keeps_its_positions() {
+    fn masking_keeps_byte_positions() {
         let text = "{{- if .a }}\nb: {{ .ü }}-c\nd: {{- toYaml . | nindent 2 }}\n{{/* }}\n*/}}\ne: {{";
         let masked = mask_actions(text);
         assert_eq!(masked.len(), text.len());
@@ -61,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mask_stands_for_any_text() {
+    fn masked_action_matches_any_text() {
         assert!(may_print("_______-redis", "shop-redis") && may_print("a/_____/b/______.yaml", "a/x/b/y.yaml"));
         assert!(!may_print("_______-redis", "shop-web") && !may_print("redis", "redis-2"));
     }

@@ -1,23 +1,24 @@
-//! The facts about a cluster that a chart can ask Helm for.
+//! The Kubernetes version and API versions that a chart can read from Helm's `.Capabilities`.
 
 use crate::manifests::render::chart_store::version::parse_version;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Capabilities {
-    /// `None` for the version that Helm was built for.
+    /// The Kubernetes version; `None` selects the version that Helm was built for.
     pub(crate) kube_version: Option<String>,
-    /// In addition to the built-in ones.
+    /// The API versions that the cluster has in addition to Helm's built-in list.
     pub(crate) api_versions: Vec<String>,
 }
 
 impl Capabilities {
-    /// Returns the version of Kubernetes if it is valid, or else what is expected.
+    /// Returns `text` if it is a valid Kubernetes version, or else an error message that describes the expected format.
     pub(crate) fn check_kube_version(text: &str) -> Result<String, String> {
         let valid = parse_version(text).filter(|_| text.contains('.'));
         valid.map(|_| text.to_owned()).ok_or_else(|| "expected a version of Kubernetes, such as 1.32.0".to_owned())
     }
 
-    /// Returns the options of `helm template`. Of two versions of Kubernetes, Helm takes the later one.
+    /// Returns the matching options for `helm template`. If `--kube-version` is passed twice, Helm uses the later
+    /// option.
     pub(in crate::manifests::render) fn arguments(&self) -> Vec<String> {
         let version = self.kube_version.iter().map(|version| format!("--kube-version={version}"));
         version.chain(self.api_versions.iter().map(|api| format!("--api-versions={api}"))).collect()

@@ -19,10 +19,10 @@ use crate::manifests::render::tools::command::Tools;
 use crate::manifests::render::tools::vetted_copy::{ChartFile, ChartFiles, Copier, create};
 use crate::manifests::render::trace::layer::Layer;
 
-/// Bounds a chain of dependencies.
-const MAX_DEPTH: usize = 12;
-/// The entries that decide what a chart renders.
-const INPUTS: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "files"];
+/// The maximum depth to which the dependencies of a chart are followed.
+const MAX_DEPENDENCY_DEPTH: usize = 12;
+/// The files and folders of a chart that determine its rendering.
+const RENDERED_ENTRIES: [&str; 5] = [CHART, "values.yaml", "templates", "charts", "files"];
 
 #[derive(Debug, Clone)]
 pub(crate) enum ChartSource {
@@ -31,7 +31,7 @@ pub(crate) enum ChartSource {
 }
 
 impl ChartSource {
-    /// Returns the chart's folder, after a download if it needs one.
+    /// Returns the chart's folder, and first downloads the chart if necessary.
     pub(crate) fn folder(&self, tools: &Tools) -> Result<Named, Obstacle> {
         match self {
             Self::Local(chart) => Ok(chart.folder.clone()),
@@ -39,9 +39,9 @@ impl ChartSource {
         }
     }
 
-    /// Copies the chart with all its dependencies.
-    pub(crate) fn copy(&self, tools: &Tools, copier: &mut Copier, to: &Path) -> Result<(), Obstacle> {
-        self.read(tools)?.copy(tools, copier, to, MAX_DEPTH)
+    /// Copies the chart and all its dependencies to the folder `destination`.
+    pub(crate) fn copy(&self, tools: &Tools, copier: &mut Copier, destination: &Path) -> Result<(), Obstacle> {
+        self.read(tools)?.copy(tools, copier, destination, MAX_DEPENDENCY_DEPTH)
     }
 
     fn read(&self, tools: &Tools) -> Result<Chart, Obstacle> {
@@ -51,10 +51,11 @@ impl ChartSource {
         }
     }
 
-    /// Makes a local chart share its facts with the `known` one of its folder. Each environment has a release of it.
-    pub(crate) fn share_facts(&mut self, known: &mut BTreeMap<PathBuf, Arc<ChartFacts>>) {
+    /// Makes all local charts of one folder share one entry of `caches`, since each environment has its own release of
+    /// the same chart.
+    pub(crate) fn share_facts(&mut self, caches: &mut BTreeMap<PathBuf, Arc<ChartFacts>>) {
         if let Self::Local(chart) = self {
-            chart.facts = Arc::clone(known.entry(chart.folder.real.clone()).or_default());
+            chart.facts = Arc::clone(caches.entry(chart.folder.real.clone()).or_default());
         }
     }
 
@@ -73,7 +74,7 @@ impl ChartSource {
         if let Self::Remote(chart) = self { Some(chart) } else { None }
     }
 
-    /// Lists the chart if it is remote, or else its remote dependencies.
+    /// Lists the chart itself if it is remote, or else the remote dependencies of the local chart.
     pub(crate) fn list_remote(&self) -> Vec<RemoteChart> {
         match self {
             Self::Remote(chart) => vec![chart.clone()],
@@ -81,25 +82,26 @@ impl ChartSource {
         }
     }
 
-    /// Lists the assumptions about the charts that stand in for this one and for its dependencies.
+    /// Lists one assumption for each chart that was substituted for this chart or for one of its dependencies.
     pub(crate) fn list_assumptions(&self, tools: &Tools) -> Vec<Assumption> {
-        let (mut assumptions, mut seen) = (Vec::new(), BTreeSet::new());
-        // Each with the names of the top chart's dependency that it is a part of.
-        let mut waiting = vec![(self.clone(), Vec::new())];
-        while let Some((source, names)) = waiting.pop() {
+        let (mut assumptions, mut visited) = (Vec::new(), BTreeSet::new());
+        // Each pending chart is paired with the name and aliases of the top chart's dependency that contains it.
+        let mut pending = vec![(self.clone(), Vec::new())];
+        while let Some((source, names)) = pending.pop() {
             let Ok(chart) = source.read(tools) else { continue };
             if let Some(text) = source.remote().and_then(|remote| tools.pull(remote).ok()?.assumption) {
-                // Any template may use the helpers of a library.
+                // Any template may use the helpers of a library chart, so the assumption is not limited to one
+                // dependency.
                 let dependency = if chart.is_library { Vec::new() } else { names.clone() };
                 assumptions.push(Assumption { dependency, ..Assumption::of_stand_in(text) });
             }
-            if !seen.insert(chart.folder.real.clone()) {
+            if !visited.insert(chart.folder.real.clone()) {
                 continue;
             }
             let local = chart.local_dependencies().into_iter().map(|folder| Self::Local(Chart::read(folder)));
-            for below in local.chain(chart.remote_dependencies().cloned().map(Self::Remote)) {
-                let names = if names.is_empty() { chart.list_aliases(below.name()) } else { names.clone() };
-                waiting.push((below, names));
+            for child in local.chain(chart.remote_dependencies().cloned().map(Self::Remote)) {
+                let names = if names.is_empty() { chart.list_aliases(child.name()) } else { names.clone() };
+                pending.push((child, names));
             }
         }
         assumptions
@@ -115,7 +117,7 @@ pub(crate) struct Chart {
     facts: Arc<ChartFacts>,
 }
 
-/// The facts for which many files of a chart are read, each once it is wanted.
+/// The results that require reading many files of a chart. Each result is computed on first use.
 #[derive(Debug, Default)]
 pub(crate) struct ChartFacts {
     sign: OnceLock<Sign>,
@@ -124,7 +126,8 @@ pub(crate) struct ChartFacts {
 }
 
 impl Chart {
-    /// Reads `Chart.yaml`. Helm reports the errors in it.
+    /// Reads the chart's name and dependencies from `Chart.yaml`. Errors in that file are ignored here, because Helm
+    /// reports them.
     pub(crate) fn read(folder: Named) -> Self {
         let first = |name: &str| folder.join(name).and_then(|file| Layer::of_file(&file).into_iter().next());
         let list = |names: [&str; 2]| -> Vec<Layer> {
@@ -143,7 +146,7 @@ impl Chart {
         Self { folder, name, is_library: kind == "library", dependencies, facts: Arc::default() }
     }
 
-    /// Returns `Chart.yaml`, at which findings point that have no better place.
+    /// Returns the chart's `Chart.yaml`. A finding points at this file if it has no more precise location.
     pub(crate) fn file(&self) -> Named {
         self.folder.join(CHART).unwrap_or_else(|| self.folder.clone())
     }
@@ -153,7 +156,8 @@ impl Chart {
         self.dependencies.iter().filter_map(|dependency| self.find_local(dependency).ok()).collect()
     }
 
-    /// Returns true if a dependency that no repository has is absent, or out of reach.
+    /// Returns true if a dependency that can't be downloaded is missing on disk, or is outside the folders that may be
+    /// read.
     pub(crate) fn lacks_local_dependency(&self) -> bool {
         self.dependencies.iter().any(|dependency| {
             let is_local = dependency.repository.is_empty() || dependency.repository.starts_with("file://");
@@ -161,26 +165,27 @@ impl Chart {
         })
     }
 
-    /// Lists its own folder, and those of its `file://` dependencies at any depth.
+    /// Lists the chart's own folder and the folders of its `file://` dependencies at any depth.
     pub(crate) fn list_local_folders(&self) -> Vec<Named> {
-        let (mut folders, mut waiting) = (vec![self.folder.clone()], self.local_dependencies());
-        while let Some(folder) = waiting.pop() {
+        let (mut folders, mut pending) = (vec![self.folder.clone()], self.local_dependencies());
+        while let Some(folder) = pending.pop() {
             if folders.iter().all(|known| known.real != folder.real) {
-                waiting.extend(Self::read(folder.clone()).local_dependencies());
+                pending.extend(Self::read(folder.clone()).local_dependencies());
                 folders.push(folder);
             }
         }
         folders
     }
 
-    /// Returns the dependencies that are in a repository, and not in `charts/`.
+    /// Returns the dependencies that come from a chart repository and have no copy in `charts/`.
     pub(crate) fn remote_dependencies(&self) -> impl Iterator<Item = &RemoteChart> {
         self.dependencies.iter().filter(|RemoteChart { name, repository, .. }| {
             !repository.is_empty() && !repository.starts_with("file://") && !self.has_vendored(name)
         })
     }
 
-    /// Returns true if its templates may make releases, as Argo CD's app of apps does.
+    /// Returns true if the chart's templates may render Argo CD Applications or Flux HelmReleases, as an "app of apps"
+    /// chart does.
     pub(crate) fn may_install(&self) -> bool {
         let templates = ChartFiles::list(&self.folder, &["templates"]).files;
         let mut texts = templates.iter().filter_map(|template| template.file.read());
@@ -189,10 +194,10 @@ impl Chart {
         })
     }
 
-    /// Lists the name of a dependency, and its aliases.
+    /// Lists the name of one of the chart's dependencies together with its aliases.
     fn list_aliases(&self, name: &str) -> Vec<String> {
-        let own = list_dependencies(self).into_iter().filter(|dependency| dependency.text("name") == name);
-        own.map(|dependency| dependency.text("alias")).chain([name.to_owned()]).collect()
+        let declarations = list_dependencies(self).into_iter().filter(|dependency| dependency.text("name") == name);
+        declarations.map(|dependency| dependency.text("alias")).chain([name.to_owned()]).collect()
     }
 
     fn find_local(&self, dependency: &RemoteChart) -> Result<Named, NotFound> {
@@ -201,77 +206,91 @@ impl Chart {
         Ok(folder)
     }
 
-    /// Guesses whether the chart holds Redis.
+    /// Returns the strength of the evidence that the chart runs Redis. The result is cached.
     pub(crate) fn sign(&self) -> Sign {
         *self.facts.sign.get_or_init(|| self.read_sign())
     }
 
     fn read_sign(&self) -> Sign {
         let names = self.dependencies.iter().map(|dependency| &dependency.name).chain([&self.name]);
-        let mut sign = names.map(|name| Sign::of_name(name)).max().unwrap_or_default();
+        let mut evidence = names.map(|name| Sign::of_name(name)).max().unwrap_or_default();
         // A dependency may bundle Redis, and a broken Chart.yaml hides the name.
         if !self.dependencies.is_empty() {
-            sign = sign.max(Sign::Faint);
+            evidence = evidence.max(Sign::Faint);
         } else if self.name.is_empty() {
-            sign = Sign::of_text(&self.file().read().unwrap_or_default());
+            evidence = Sign::of_text(&self.file().read().unwrap_or_default());
         }
         for folder in self.local_dependencies().iter().chain([&self.folder]) {
-            let listed = ChartFiles::list(folder, &INPUTS);
-            // A part that may not be read may hold anything.
+            let listed = ChartFiles::list(folder, &RENDERED_ENTRIES);
+            // A file that Plimsoll may not read could define a Redis server.
             if listed.refusal.is_some() {
                 return Sign::Server;
             }
             let libraries = list_libraries(&listed.files);
             for file in &listed.files {
-                // A library such as Bitnami's `common` has helpers for Redis, whoever uses it.
-                let own = sign_of_file(file);
-                let is_helper = own == Sign::Mention && libraries.iter().any(|library| file.path.starts_with(library));
-                sign = sign.max(if is_helper { Sign::Faint } else { own });
+                // A library chart such as Bitnami's `common` has Redis helpers even if the chart that uses it runs no
+                // Redis.
+                let file_evidence = sign_of_file(file);
+                let is_helper =
+                    file_evidence == Sign::Mention && libraries.iter().any(|library| file.path.starts_with(library));
+                evidence = evidence.max(if is_helper { Sign::Faint } else { file_evidence });
             }
         }
-        sign
+        evidence
     }
 
-    fn copy(&self, tools: &Tools, copier: &mut Copier, to: &Path, depth: usize) -> Result<(), Obstacle> {
+    fn copy(
+        &self,
+        tools: &Tools,
+        copier: &mut Copier,
+        destination: &Path,
+        remaining_depth: usize,
+    ) -> Result<(), Obstacle> {
         let mut pulled = Vec::new();
         for (index, dependency) in self.dependencies.iter().enumerate() {
             let RemoteChart { name, repository, .. } = dependency;
             if self.has_vendored(name) {
                 continue;
             }
-            let to = to.join(format!("charts/dependency-{index}"));
+            let destination = destination.join(format!("charts/dependency-{index}"));
             match self.find_local(dependency) {
-                Ok(_) if depth == 0 => return Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
-                Ok(folder) => Self::read(folder).copy(tools, copier, &to, depth - 1)?,
+                Ok(_) if remaining_depth == 0 => {
+                    return Err(Obstacle::Failed("its dependencies form a cycle".to_owned()));
+                }
+                Ok(folder) => Self::read(folder).copy(tools, copier, &destination, remaining_depth - 1)?,
                 Err(NotFound::Outside) => return Err(Obstacle::Outside(format!("the dependency {name}"))),
                 Err(NotFound::Absent) if repository.is_empty() || repository.starts_with("file://") => {
                     return Err(Obstacle::Failed(format!("the dependency {name} does not exist")));
                 }
-                Err(NotFound::Absent) => pulled.push((dependency, copy_remote(dependency, tools, copier, &to, depth)?)),
+                Err(NotFound::Absent) => {
+                    pulled.push((dependency, copy_remote(dependency, tools, copier, &destination, remaining_depth)?))
+                }
             }
         }
-        copier.copy_chart(&self.folder, to)?;
-        self.pin_versions(&pulled, to)
+        copier.copy_chart(&self.folder, destination)?;
+        self.pin_versions(&pulled, destination)
     }
 
-    /// Makes the copy ask for the versions that it got. Helm gives its alias only to a dependency in the wanted range.
-    fn pin_versions(&self, pulled: &[(&RemoteChart, String)], to: &Path) -> Result<(), Obstacle> {
+    /// Rewrites the dependency versions in the copied chart to the versions that were pulled. Helm applies an alias
+    /// only to a dependency whose version is in the requested range.
+    fn pin_versions(&self, pulled: &[(&RemoteChart, String)], destination: &Path) -> Result<(), Obstacle> {
         for name in [CHART, "requirements.yaml"].into_iter().filter(|_| !pulled.is_empty()) {
             let Some(file) = self.folder.join(name).and_then(|file| Layer::of_file(&file).pop()) else { continue };
             let mut fields = (*file.value).clone();
-            for written in fields.get_mut("dependencies").and_then(Value::as_array_mut).into_iter().flatten() {
-                let named = || pulled.iter().filter(|(chart, _)| written["name"] == chart.name);
-                let found = named().find(|(chart, _)| written["version"] == chart.version).or_else(|| named().next());
-                if let Some((_, version)) = found {
-                    written["version"] = version.as_str().into();
+            for dependency in fields.get_mut("dependencies").and_then(Value::as_array_mut).into_iter().flatten() {
+                let named = || pulled.iter().filter(|(chart, _)| dependency["name"] == chart.name);
+                let pulled_chart =
+                    named().find(|(chart, _)| dependency["version"] == chart.version).or_else(|| named().next());
+                if let Some((_, version)) = pulled_chart {
+                    dependency["version"] = version.as_str().into();
                 }
             }
-            fs::write(to.join(name), fields.to_string())?;
+            fs::write(destination.join(name), fields.to_string())?;
         }
         Ok(())
     }
 
-    /// Returns true if `charts/` holds a chart of this name, as a folder or an archive.
+    /// Returns true if the chart's `charts/` folder contains a chart named `name`, as a folder or an archive.
     fn has_vendored(&self, name: &str) -> bool {
         self.facts.vendored.get_or_init(|| self.list_vendored()).contains(name)
     }
@@ -291,8 +310,10 @@ impl Chart {
     }
 }
 
-fn is_archive_of(file: &str, name: &str) -> bool {
-    let Some(version) = file.strip_prefix(name).and_then(|rest| rest.strip_suffix(".tgz")) else { return false };
+fn is_archive_of(file_name: &str, chart_name: &str) -> bool {
+    let Some(version) = file_name.strip_prefix(chart_name).and_then(|rest| rest.strip_suffix(".tgz")) else {
+        return false;
+    };
     version.is_empty() || version.trim_start_matches(['-', 'v']).starts_with(|c: char| c.is_ascii_digit())
 }
 
@@ -301,25 +322,28 @@ pub(crate) fn list_dependencies(chart: &Chart) -> Vec<Layer> {
     files.iter().flatten().flat_map(Layer::of_file).flat_map(|file| file.items("dependencies")).collect()
 }
 
-/// Copies a dependency, or an empty chart in its place, and returns the version of the copy.
+/// Copies a remote dependency, or writes an empty chart if the dependency is unavailable, and returns the version of
+/// the copy.
 fn copy_remote(
     dependency: &RemoteChart,
     tools: &Tools,
     copier: &mut Copier,
-    to: &Path,
-    depth: usize,
+    destination: &Path,
+    remaining_depth: usize,
 ) -> Result<String, Obstacle> {
     match tools.pull(dependency) {
-        Ok(_) if depth == 0 => Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
-        Ok(pulled) => Chart::read(pulled.folder).copy(tools, copier, to, depth - 1).map(|()| pulled.version),
-        Err(obstacle @ Obstacle::Download(_)) if copier.may_leave_out => {
+        Ok(_) if remaining_depth == 0 => Err(Obstacle::Failed("its dependencies form a cycle".to_owned())),
+        Ok(pulled) => {
+            Chart::read(pulled.folder).copy(tools, copier, destination, remaining_depth - 1).map(|()| pulled.version)
+        }
+        Err(error @ Obstacle::Download(_)) if copier.may_leave_out => {
             for (name, text) in LeftOut::make_empty_chart(&dependency.name, &dependency.title()) {
-                create(&to.join(name))?.write_all(text.as_bytes())?;
+                create(&destination.join(name))?.write_all(text.as_bytes())?;
             }
-            copier.left_out.push(obstacle);
+            copier.left_out.push(error);
             Ok("0.0.0".to_owned())
         }
-        Err(obstacle) => Err(obstacle),
+        Err(error) => Err(error),
     }
 }
 

@@ -1,4 +1,5 @@
-//! Chooses the values for the charts that no release installs: those that the user names, or else the chart's environments.
+//! Chooses the values for the charts that no release installs: the values that the user passes, or else the values
+//! files that look like the chart's environments.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -18,18 +19,19 @@ pub(crate) struct ChartJobs<'a> {
 }
 
 impl ChartJobs<'_> {
-    /// Lists the jobs of a chart that makes no releases.
-    pub(crate) fn list_with_environments(&self, chart: &Chart, pairs: &Pairs) -> Vec<Job> {
-        let typed = &self.options.typed;
-        let has_values = !typed.files.is_empty()
-            || !typed.set.is_empty()
+    /// Lists the Helm jobs for a chart that renders no GitOps releases: one for each guessed environment, unless the
+    /// user or a release supplies values.
+    pub(crate) fn list_with_environments(&self, chart: &Chart, values_files_by_chart: &Pairs) -> Vec<Job> {
+        let command_line = &self.options.typed;
+        let has_values = !command_line.files.is_empty()
+            || !command_line.set.is_empty()
             || self.installed.contains(&chart.folder.real)
             || self.options.charts.iter().any(|(folder, _)| *folder == chart.folder.real);
-        let outside = pairs.get(&chart.folder.real).map_or(&[] as &[Named], Vec::as_slice);
-        if !has_values && !chart.is_library && (!outside.is_empty() || !self.is_stored(chart)) {
-            let environments = Environment::list_plain(chart, outside, !self.options.follows_deployments());
+        let external_files = values_files_by_chart.get(&chart.folder.real).map_or(&[] as &[Named], Vec::as_slice);
+        if !has_values && !chart.is_library && (!external_files.is_empty() || !self.is_stored(chart)) {
+            let environments = Environment::list_plain(chart, external_files, !self.options.follows_deployments());
             if !environments.is_empty() {
-                let (release, namespace) = (typed.release.clone(), typed.namespace.clone());
+                let (release, namespace) = (command_line.release.clone(), command_line.namespace.clone());
                 let values = ChartValues { release, namespace, ..ChartValues::default() };
                 return self.make_job(chart, values).in_environments(environments);
             }
@@ -37,7 +39,8 @@ impl ChartJobs<'_> {
         self.list(std::slice::from_ref(chart))
     }
 
-    /// Lists the jobs with the values that the user names, or else with the defaults.
+    /// Lists the Helm jobs that render `charts` with the values that the user passes, or else with their default
+    /// values.
     pub(crate) fn list(&self, charts: &[Chart]) -> Vec<Job> {
         let mut jobs = Vec::new();
         for chart in charts.iter().filter(|chart| !chart.is_library) {
@@ -64,23 +67,25 @@ impl ChartJobs<'_> {
         self.options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder))
     }
 
-    /// Lists the sets of values that a chart is rendered with. `--values` replaces the settings; `--set` adds to them.
+    /// Lists the sets of values to render a chart with. `--values` replaces the values from plimsoll.toml, and `--set`
+    /// adds to them.
     fn list_values(&self, chart: &Chart) -> Vec<ChartValues> {
-        let typed = &self.options.typed;
-        let written = self.options.charts.iter().filter(|(folder, _)| *folder == chart.folder.real);
-        let mut all: Vec<ChartValues> = written.map(|(_, values)| values.clone()).collect();
-        if all.is_empty() && self.is_stored(chart) {
-            return all;
+        let command_line = &self.options.typed;
+        let configured = self.options.charts.iter().filter(|(folder, _)| *folder == chart.folder.real);
+        let mut value_sets: Vec<ChartValues> = configured.map(|(_, values)| values.clone()).collect();
+        if value_sets.is_empty() && self.is_stored(chart) {
+            return value_sets;
         }
         let is_installed = self.installed.contains(&chart.folder.real);
-        if !typed.files.is_empty() || (all.is_empty() && (!is_installed || !typed.set.is_empty())) {
-            all = vec![ChartValues { files: typed.files.clone(), ..ChartValues::default() }];
+        if !command_line.files.is_empty() || (value_sets.is_empty() && (!is_installed || !command_line.set.is_empty()))
+        {
+            value_sets = vec![ChartValues { files: command_line.files.clone(), ..ChartValues::default() }];
         }
-        for values in &mut all {
-            values.set.extend(typed.set.iter().cloned());
-            values.release = typed.release.clone().or(values.release.take());
-            values.namespace = typed.namespace.clone().or(values.namespace.take());
+        for values in &mut value_sets {
+            values.set.extend(command_line.set.iter().cloned());
+            values.release = command_line.release.clone().or(values.release.take());
+            values.namespace = command_line.namespace.clone().or(values.namespace.take());
         }
-        all
+        value_sets
     }
 }

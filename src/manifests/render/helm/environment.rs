@@ -1,4 +1,5 @@
-//! The environments of a chart: the values files beside it, if nothing says which ones are deployed.
+//! Guesses the environments of a chart, such as production and staging, from the values files beside it. The guess is
+//! used if no release or setting names the deployed files.
 
 use std::collections::BTreeSet;
 
@@ -11,19 +12,21 @@ use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::trace::layer::Layer;
 
-const PATTERNS: [&str; 3] = [
+const APP_OF_APPS_PATTERNS: [&str; 3] = [
     "*values*.{yaml,yml}",
     "{values,env,envs,environments,clusters}/*.{yaml,yml}",
     "{values,env,envs,environments,clusters}/*/values.{yaml,yml}",
 ];
 
-/// Words in the names of files that every environment gets first.
-const SHARED: [&str; 6] = ["base", "common", "default", "defaults", "global", "shared"];
+/// Words in the name of a values file which mean that every environment applies this file first.
+const COMMON_FILE_WORDS: [&str; 6] = ["base", "common", "default", "defaults", "global", "shared"];
 
-/// Words in the names of files that are no environment.
-const OTHERS: [&str; 9] = ["ci", "enc", "example", "lint", "sample", "schema", "secret", "secrets", "sops"];
-/// The same, for a chart that makes no releases.
-const SAMPLES: [&str; 8] = ["dist", "docs", "e2e", "examples", "samples", "template", "tests", "tpl"];
+/// Words in the name of a values file which mean that the file describes no environment.
+const NON_ENVIRONMENT_WORDS: [&str; 9] =
+    ["ci", "enc", "example", "lint", "sample", "schema", "secret", "secrets", "sops"];
+/// Further words in a file's name which mean that the file describes no environment. They don't apply to an "app of
+/// apps" chart.
+const SAMPLE_WORDS: [&str; 8] = ["dist", "docs", "e2e", "examples", "samples", "template", "tests", "tpl"];
 const PRODUCTION: [&str; 4] = ["live", "prd", "prod", "production"];
 const STAGES: [&str; 19] = [
     "acc",
@@ -46,10 +49,11 @@ const STAGES: [&str; 19] = [
     "stg",
     "uat",
 ];
-/// Words that name an environment only beside a file of a stage.
-const PLACES: [&str; 10] = ["ap", "asia", "dr", "east", "eu", "test", "testing", "uk", "us", "west"];
-/// Words in the paths of values files that name no application.
-const NEUTRAL: [&str; 25] = [
+/// Words that name an environment only if another values file is named after a deployment stage, such as `prod`.
+const AMBIGUOUS_ENVIRONMENT_WORDS: [&str; 10] =
+    ["ap", "asia", "dr", "east", "eu", "test", "testing", "uk", "us", "west"];
+/// Words that are common in the paths of values files and identify no particular application.
+const GENERIC_WORDS: [&str; 25] = [
     "apps",
     "cache",
     "chart",
@@ -76,73 +80,75 @@ const NEUTRAL: [&str; 25] = [
     "yaml",
     "yml",
 ];
-const PLAIN_PATTERNS: [&str; 3] = [
+const ORDINARY_CHART_PATTERNS: [&str; 3] = [
     "*.{yaml,yml}",
     "{values,env,envs,environments,clusters,overrides}/*.{yaml,yml}",
     "{values,env,envs,environments,clusters,overrides}/*/values.{yaml,yml}",
 ];
 
-/// A guess at the values that a chart is deployed with.
+/// A guess at the values files that a chart is deployed with in one environment.
 #[derive(Clone)]
 pub(crate) struct Environment {
     pub(crate) chart: Named,
-    /// Empty for the chart's defaults.
+    /// The values files in the order in which Helm applies them; empty for the chart's default values.
     pub(crate) files: Vec<Named>,
     pub(crate) kind: ChartKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ChartKind {
-    /// It makes releases of Argo CD or Flux.
+    /// The chart renders Argo CD Applications or Flux HelmReleases.
     Installer,
     Own,
-    /// It is somebody else's, so its defaults are not deployed beside the user's values.
+    /// The chart is a copy of a third party's chart, so it is deployed only with the user's values and never with its
+    /// defaults alone.
     Copy,
 }
 
 impl Environment {
-    /// Lists the environments of a chart of Applications. Its defaults are one if `keeps_defaults`, or if they may be
-    /// deployed as they are.
+    /// Lists the environments of an "app of apps" chart. The chart's default values count as an environment if
+    /// `keeps_defaults` is true, or if they may be deployed unchanged.
     pub(crate) fn list(chart: &Chart, keeps_defaults: bool) -> Vec<Self> {
-        let mut files = find_files(chart, &PATTERNS);
+        let mut files = find_files(chart, &APP_OF_APPS_PATTERNS);
         let shared: Vec<Named> =
-            files.extract_if(.., |(path, _)| has_word(path, &SHARED)).map(|(_, file)| file).collect();
+            files.extract_if(.., |(path, _)| has_word(path, &COMMON_FILE_WORDS)).map(|(_, file)| file).collect();
         let new = |files| Self { chart: chart.folder.clone(), files, kind: ChartKind::Installer };
-        let mut all = Vec::new();
+        let mut environments = Vec::new();
         if keeps_defaults || !replace_defaults(chart, &files) {
-            all.push(new(Vec::new()));
+            environments.push(new(Vec::new()));
         }
         for (_, file) in files {
-            all.push(new([shared.clone(), vec![file]].concat()));
+            environments.push(new([shared.clone(), vec![file]].concat()));
         }
-        all
+        environments
     }
 
-    /// Does the same for any other chart, with the files that plainly are its environments; empty if there is none.
-    /// `outside` holds the values that were paired with it.
-    pub(crate) fn list_plain(chart: &Chart, outside: &[Named], keeps_defaults: bool) -> Vec<Self> {
-        let is_copy = !outside.is_empty() && (is_copy(chart) || (!keeps_defaults && is_server(&chart.name)));
+    /// Lists the environments of a chart that renders no GitOps releases, from the values files that clearly describe
+    /// an environment. `external_files` are the values files outside the chart that were paired with it.
+    pub(crate) fn list_plain(chart: &Chart, external_files: &[Named], keeps_defaults: bool) -> Vec<Self> {
+        let is_copy = !external_files.is_empty() && (is_copy(chart) || (!keeps_defaults && is_server(&chart.name)));
         let kind = if is_copy { ChartKind::Copy } else { ChartKind::Own };
         let mut candidates = if is_copy { Vec::new() } else { find_plain_files(chart) };
-        candidates.extend(outside.iter().map(|file| (chart.folder.path_to(file), file.clone())));
+        candidates.extend(external_files.iter().map(|file| (chart.folder.path_to(file), file.clone())));
         candidates.sort_by_key(|(path, _)| (path.len(), path.clone()));
         let mut files = candidates.clone();
         files.retain(|(path, _)| !candidates.iter().any(|(other, _)| is_shared_by(path, other)));
-        files.sort_by(|(one, _), (other, _)| one.cmp(other));
+        files.sort_by(|(first, _), (second, _)| first.cmp(second));
         let new = |files| Self { chart: chart.folder.clone(), files, kind };
-        let mut all = Vec::new();
+        let mut environments = Vec::new();
         if !files.is_empty() && !is_copy && (keeps_defaults || !replace_defaults(chart, &files)) {
-            all.push(new(Vec::new()));
+            environments.push(new(Vec::new()));
         }
         for (path, file) in files {
             let shared = candidates.iter().filter(|(other, _)| is_shared_by(other, &path));
             let stages = candidates.iter().filter(|(other, _)| is_stage_of(other, &path));
-            all.push(new(shared.chain(stages).map(|(_, file)| file.clone()).chain([file]).collect()));
+            environments.push(new(shared.chain(stages).map(|(_, file)| file.clone()).chain([file]).collect()));
         }
-        all
+        environments
     }
 
-    /// Says what is assumed, in a note on its last file.
+    /// Returns a note that states which values files the chart is assumed to be deployed with. The note is shown on the
+    /// last file.
     pub(crate) fn describe(&self) -> Option<String> {
         let (_, shared) = self.files.split_last().filter(|_| self.kind != ChartKind::Installer)?;
         let names: Vec<_> = shared.iter().map(Named::label).collect();
@@ -153,7 +159,7 @@ impl Environment {
         ))
     }
 
-    /// Returns the settings that replace the guess, as advice.
+    /// Returns the advice to replace the guessed environment with a `[[chart]]` entry in plimsoll.toml.
     pub(crate) fn advise(&self) -> String {
         let files = self.files.iter().map(Named::label).chain(["FILE".into()]);
         format!("name the values of each environment: {}", ChartEntry::new(&self.chart.label(), files).advise())
@@ -163,27 +169,27 @@ impl Environment {
 fn find_files(chart: &Chart, patterns: &[&str]) -> Vec<(String, Named)> {
     let mut files: Vec<(String, Named)> =
         patterns.iter().flat_map(|pattern| find_matching(&chart.folder, pattern, Wanted::Files)).collect();
-    files.retain(|(path, _)| path != "values.yaml" && !has_word(path, &OTHERS));
+    files.retain(|(path, _)| path != "values.yaml" && !has_word(path, &NON_ENVIRONMENT_WORDS));
     files
 }
 
-/// Lists the environments in a chart's folder, and the files that they share.
+/// Lists the values files in a chart's folder that describe an environment, and the files that all environments share.
 fn find_plain_files(chart: &Chart) -> Vec<(String, Named)> {
-    let mut files = find_files(chart, &PLAIN_PATTERNS);
+    let mut files = find_files(chart, &ORDINARY_CHART_PATTERNS);
     files.retain(|(path, _)| {
         !is_sample(path) && (path.contains('/') || path.contains("values") || split_words(path).all(is_usual_word))
     });
     files.retain(|(_, file)| !file.read().unwrap_or_default().lines().any(|line| line.starts_with("apiVersion:")));
     let has_stage = files.iter().any(|(path, _)| names_stage(path));
-    // Files such as `values/redis.yaml` and `values/ingress.yaml` are the parts of one environment.
+    // Files such as `values/redis.yaml` and `values/ingress.yaml` together configure a single environment.
     let are_parts = !has_stage && files.len() > 1 && !share_a_key(&files);
     files.retain(|(path, _)| {
         (path.contains('/') && !are_parts)
             || names_stage(path)
-            || has_word(path, &SHARED)
-            || (has_stage && has_word(path, &PLACES))
+            || has_word(path, &COMMON_FILE_WORDS)
+            || (has_stage && has_word(path, &AMBIGUOUS_ENVIRONMENT_WORDS))
     });
-    if files.iter().all(|(path, _)| has_word(path, &SHARED)) { Vec::new() } else { files }
+    if files.iter().all(|(path, _)| has_word(path, &COMMON_FILE_WORDS)) { Vec::new() } else { files }
 }
 
 fn share_a_key(files: &[(String, Named)]) -> bool {
@@ -192,26 +198,32 @@ fn share_a_key(files: &[(String, Named)]) -> bool {
     layers.iter().filter_map(|layer| layer.value.as_object()).flatten().any(|(key, _)| !seen.insert(key))
 }
 
-/// Returns true if one file is applied before another, as `values-common.yaml` or `redis.yaml` before `redis-prod.yaml`.
-pub(crate) fn is_shared_by(path: &str, other: &str) -> bool {
-    let mut own = split_words(path).filter(|word| !SHARED.contains(word) && !["values", "yaml", "yml"].contains(word));
-    let is_wider =
-        if has_word(path, &SHARED) { !has_word(other, &SHARED) } else { !names_stage(path) && names_stage(other) };
-    is_wider && own.all(|word| has_word(other, &[word]))
+/// Returns true if the values file `base_path` is applied before `environment_path`, as `values-common.yaml` or
+/// `redis.yaml` is before `redis-prod.yaml`.
+pub(crate) fn is_shared_by(base_path: &str, environment_path: &str) -> bool {
+    let mut specific_words = split_words(base_path)
+        .filter(|word| !COMMON_FILE_WORDS.contains(word) && !["values", "yaml", "yml"].contains(word));
+    let is_wider = if has_word(base_path, &COMMON_FILE_WORDS) {
+        !has_word(environment_path, &COMMON_FILE_WORDS)
+    } else {
+        !names_stage(base_path) && names_stage(environment_path)
+    };
+    is_wider && specific_words.all(|word| has_word(environment_path, &[word]))
 }
 
-/// Returns true if another file is for a part of this one's stage, as `values-prod-eu.yaml` is of `values-prod.yaml`.
-fn is_stage_of(path: &str, other: &str) -> bool {
-    let added: Vec<&str> = split_words(other).filter(|word| !has_word(path, &[word])).collect();
-    names_stage(path)
-        && !is_shared(path)
-        && split_words(path).all(|word| has_word(other, &[word]))
-        && added.iter().any(|word| !NEUTRAL.contains(word))
+/// Returns true if `variant_path` refines the deployment stage of `stage_path`, as `values-prod-eu.yaml` refines
+/// `values-prod.yaml`.
+fn is_stage_of(stage_path: &str, variant_path: &str) -> bool {
+    let added: Vec<&str> = split_words(variant_path).filter(|word| !has_word(stage_path, &[word])).collect();
+    names_stage(stage_path)
+        && !is_shared(stage_path)
+        && split_words(stage_path).all(|word| has_word(variant_path, &[word]))
+        && added.iter().any(|word| !GENERIC_WORDS.contains(word))
         && !added.iter().any(|word| names_stage(word) || ["non", "pre"].contains(word))
 }
 
 pub(crate) fn is_shared(path: &str) -> bool {
-    has_word(path, &SHARED)
+    has_word(path, &COMMON_FILE_WORDS)
 }
 
 pub(crate) fn split_words(path: &str) -> impl Iterator<Item = &str> {
@@ -223,10 +235,10 @@ fn has_word(path: &str, words: &[&str]) -> bool {
 }
 
 pub(crate) fn is_sample(path: &str) -> bool {
-    has_word(path, &OTHERS) || has_word(path, &SAMPLES)
+    has_word(path, &NON_ENVIRONMENT_WORDS) || has_word(path, &SAMPLE_WORDS)
 }
 
-/// Returns true if a path has a word such as `prod`, `staging2` or `euprod`.
+/// Returns true if a path contains the name of a deployment stage, such as `prod`, `staging2` or `euprod`.
 pub(crate) fn names_stage(path: &str) -> bool {
     let mut words = split_words(path).map(|word| word.trim_end_matches(char::is_numeric));
     words.any(|word| STAGES.contains(&word) || PRODUCTION.contains(&word) || word.ends_with("prod"))
@@ -236,15 +248,19 @@ pub(crate) fn names_stage(path: &str) -> bool {
 pub(crate) fn is_usual_word(word: &str) -> bool {
     names_stage(word)
         || word.chars().all(char::is_numeric)
-        || [NEUTRAL.as_slice(), &SHARED, &PLACES].iter().any(|words| words.contains(&word))
+        || [GENERIC_WORDS.as_slice(), &COMMON_FILE_WORDS, &AMBIGUOUS_ENVIRONMENT_WORDS]
+            .iter()
+            .any(|words| words.contains(&word))
 }
 
-/// Returns true if the defaults of a chart seem not to be deployed beside these environments.
+/// Returns true if the chart seems to be deployed only with these values files, and never with its default values
+/// alone.
 fn replace_defaults(chart: &Chart, files: &[(String, Named)]) -> bool {
     files.iter().any(|(path, _)| has_word(path, &PRODUCTION)) || fill_blank(chart, files)
 }
 
-/// Returns true if all files set a text that the chart's defaults leave blank, such as the name of the environment.
+/// Returns true if all `files` set a top-level value that the chart's defaults leave blank, such as the name of the
+/// environment.
 fn fill_blank(chart: &Chart, files: &[(String, Named)]) -> bool {
     let defaults = read_defaults(chart);
     let layers: Vec<Layer> = files.iter().flat_map(|(_, file)| Layer::of_file(file)).collect();
@@ -260,7 +276,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_region_builds_on_its_own_stage_only() {
+    fn regional_file_extends_only_the_file_of_its_own_stage() {
         assert!(is_stage_of("values-prod.yaml", "values-prod-eu.yaml"));
         for other in ["values-prod.yaml", "values-dev-eu.yaml", "values-pre-prod.yaml", "envs/prod/values.yaml"] {
             assert!(!is_stage_of("values-prod.yaml", other), "{other}");
@@ -268,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_shared_only_with_the_environments_that_its_name_covers() {
+    fn common_file_applies_only_to_environments_that_match_its_name() {
         assert!(is_shared_by("values-common.yaml", "envs/oslo.yaml"));
         assert!(is_shared_by("./../redis.yaml", "./../redis-prod.yaml"));
         assert!(is_shared_by("values-prod-common.yaml", "values-prod-eu.yaml"));

@@ -1,4 +1,5 @@
-//! The guessed environments of a project's charts, as the entries of plimsoll.toml that give the same renderings.
+//! Converts the guessed environments of a project's charts into the `[[chart]]` entries of plimsoll.toml that give the
+//! same renderings.
 
 use super::environment::ChartKind;
 use super::job::CHART_TITLE;
@@ -7,7 +8,8 @@ use crate::manifests::render::project::Project;
 use crate::manifests::render::sources::paths::Named;
 
 impl Project {
-    /// Lists all environments of each chart that runs Redis in one of them.
+    /// Lists a `[[chart]]` entry for every environment of each chart that runs Redis in at least one guessed
+    /// environment.
     pub(crate) fn list_guessed_entries(&self) -> Vec<ChartEntry> {
         let mut charts = Vec::new();
         for set in &self.renderings {

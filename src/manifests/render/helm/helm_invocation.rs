@@ -23,18 +23,19 @@ use crate::manifests::render::trace::origin::Origin;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
-/// Helm's limit.
+/// The maximum length that Helm allows for a release name.
 pub(crate) const MAX_RELEASE_NAME: usize = 53;
 
-/// One source of values.
+/// One source of Helm values: a file, inline YAML or a `--set` assignment.
 #[derive(Clone)]
 pub(crate) enum Values {
     File(Named),
-    /// A file relative to the chart, and whether it may be absent.
+    /// The path of a values file relative to the chart, and a flag that is true if the file is optional.
     InChart(String, bool),
-    /// A map, or a string of YAML.
+    /// Values written inside an object, as a map or as a string of YAML.
     Inline(Layer),
-    /// The argument of `--set`, or of `--set-string` if true, and where its value is written.
+    /// A `key=value` assignment, a flag that selects `--set-string` instead of `--set`, and the YAML that the value
+    /// comes from.
     Set(String, bool, Layer),
 }
 
@@ -43,26 +44,28 @@ pub(crate) struct HelmInvocation {
     pub(crate) chart: ChartSource,
     pub(crate) release: String,
     pub(crate) namespace: String,
-    /// A later one overrides an earlier one.
+    /// The sources of the Helm values. A later source overrides an earlier source.
     pub(crate) values: Vec<Values>,
-    /// Flux's post-renderers: each is the `patches` and `images` of a kustomization.
+    /// Flux's post-renderers. Each entry contains the `patches` and `images` of a kustomization.
     pub(crate) post_renderers: Vec<Layer>,
-    /// Flux's labels and annotations for every object.
+    /// The labels and annotations that Flux adds to every rendered object.
     pub(crate) common_metadata: Option<Layer>,
-    /// True if the values files take the place of the chart's `values.yaml`, as Flux's do.
+    /// True if the values files replace the chart's `values.yaml`, as Flux's `valuesFiles` do.
     pub(crate) replaces_defaults: bool,
     pub(crate) capabilities: Capabilities,
-    /// The placeholders in the values, each with the name of the parameter that it stands for.
+    /// Maps each placeholder in the values to the name of the unknown Argo CD parameter that it replaces.
     pub(crate) placeholders: BTreeMap<String, String>,
-    /// The place of findings that have no better one, if it is not the release.
+    /// The location for findings that can't be traced to a more precise line; `None` to use the location of the
+    /// release.
     pub(crate) anchor: Option<Location>,
-    /// The Application that asks for it. That of an ApplicationSet is filled in.
+    /// The Argo CD Application that installs the release. For an ApplicationSet, this is its template with the
+    /// parameters substituted.
     pub(crate) application: Option<Arc<Value>>,
-    /// Those that are known before rendering.
+    /// The notes and assumptions about the rendering that are known before Helm runs.
     pub(crate) caveats: Caveats,
-    /// Texts that take the place of the chart's files, by canonical path.
+    /// Edited file contents that replace the chart's files on disk, by canonical path.
     pub(crate) edited: BTreeMap<PathBuf, Arc<str>>,
-    /// True if it is rendered as far as it can be without the values of its pipeline.
+    /// True if the chart is rendered as far as possible when values that the user's CI pipeline passes are missing.
     pub(crate) may_lack_values: bool,
 }
 
@@ -91,22 +94,22 @@ impl HelmInvocation {
         self.chart.local()
     }
 
-    /// Guesses from the user's own chart and values files whether the rendering holds Redis.
+    /// Estimates from the user's own chart and values files how likely the rendering is to contain Redis.
     pub(crate) fn sign(&self) -> Sign {
-        let mut sign = self.local_chart().map(Chart::sign).unwrap_or_default();
+        let mut evidence = self.local_chart().map(Chart::sign).unwrap_or_default();
         for layer in self.list_layers() {
-            sign = sign.max(Sign::of_values(&layer.value));
-            // A generic chart may take its image under any key.
-            sign = sign.max(match Sign::of_text(&layer.value.to_string()) {
-                of_text if self.local_chart().is_some() => of_text.min(Sign::Mention),
+            evidence = evidence.max(Sign::of_values(&layer.value));
+            // A general-purpose chart may accept its image under any key, so the whole text of the values is searched.
+            evidence = evidence.max(match Sign::of_text(&layer.value.to_string()) {
+                text_evidence if self.local_chart().is_some() => text_evidence.min(Sign::Mention),
                 Sign::Server => Sign::Faint,
                 _ => Sign::Absent,
             });
         }
-        sign
+        evidence
     }
 
-    /// Reads the user's values, each source as a whole map.
+    /// Reads the user's Helm values as one YAML map for each source.
     pub(crate) fn list_layers(&self) -> Vec<Layer> {
         let mut layers = Vec::new();
         for values in &self.values {
@@ -124,7 +127,7 @@ impl HelmInvocation {
         layers
     }
 
-    /// Returns the user's values as one text, to be searched.
+    /// Returns all the user's Helm values and post-renderers as one string, for text searches.
     pub(crate) fn read_values(&self) -> String {
         let mut texts = Vec::new();
         for values in &self.values {
@@ -162,14 +165,15 @@ impl HelmInvocation {
         inputs
     }
 
-    /// Returns a text that is equal for two invocations only if they render the same.
+    /// Returns a key that is equal for two invocations only if both produce the same rendering.
     pub(crate) fn identify(&self) -> String {
         self.identify_below(Path::new(""))
     }
 
-    /// Does the same with paths that start at the top of a checkout.
-    pub(crate) fn identify_below(&self, top: &Path) -> String {
-        let name = |place: &Named| place.real.strip_prefix(top).unwrap_or(&place.real).display().to_string();
+    /// Returns the cache key with paths relative to `checkout_root`, so that invocations from two checkouts can be
+    /// compared.
+    pub(crate) fn identify_below(&self, checkout_root: &Path) -> String {
+        let name = |file: &Named| file.real.strip_prefix(checkout_root).unwrap_or(&file.real).display().to_string();
         let mut parts = vec![self.release.clone(), self.namespace.clone(), self.replaces_defaults.to_string()];
         parts.push(match &self.chart {
             ChartSource::Local(chart) => name(&chart.folder),
@@ -186,13 +190,14 @@ impl HelmInvocation {
         Value::from(parts).to_string()
     }
 
-    /// Lists the ways in which its rendering may differ from the cluster's.
+    /// Lists the reasons why `rendering` may differ from the objects that are deployed in the cluster.
     pub(crate) fn list_caveats(&self, tools: &Tools, rendering: &str) -> Caveats {
         let mut caveats = self.caveats.clone();
         caveats.stand_ins.extend(self.chart.list_assumptions(tools));
         MissingValues::read(rendering).unwrap_or_default().add_to(&mut caveats);
-        // A chart may have tested the others, or computed with them. It only encodes a password.
-        let is_secret = |name: &str| ["PASS", "SECRET", "TOKEN"].iter().any(|word| name.contains(word));
+        // A placeholder that is absent from the output may still have been used in a condition or a calculation.
+        // Passwords are exempt, because charts only encode them.
+        let is_secret = |name: &str| ["PASS", "SECRET", "TOKEN"].iter().any(|keyword| name.contains(keyword));
         let hidden = self.placeholders.iter().filter(|(name, _)| !rendering.contains(*name) && !is_secret(name));
         let names: Vec<&str> = hidden.map(|(_, parameter)| parameter.as_str()).collect();
         if !names.is_empty() {
@@ -201,15 +206,15 @@ impl HelmInvocation {
         caveats
     }
 
-    /// Renders the chart. Dependencies that must be downloaded are left out, and the text names them.
+    /// Renders the chart. Dependencies that would need a download are omitted, and comments in the output name them.
     pub(crate) fn render(&self, tools: &Tools) -> Result<String, Obstacle> {
         let temporary = tools.new_folder()?;
         let (scratch, copy) = (temporary.path(), temporary.path().join("chart"));
         let mut copier = Copier::default();
         copier.edited.clone_from(&self.edited);
-        // Kustomize drops the comments that name them.
+        // Dependencies can't be omitted with post-renderers, because Kustomize drops the comments that name them.
         copier.may_leave_out = self.post_renderers.is_empty();
-        // A post-renderer may patch a schema.
+        // Schemas are kept if there are post-renderers, because a post-renderer may patch a schema.
         copier.drops_schemas = self.post_renderers.is_empty();
         self.chart.copy(tools, &mut copier, &copy)?;
         let folder = self.chart.folder(tools)?;
@@ -243,9 +248,8 @@ impl HelmInvocation {
         } else {
             tools.helm_template(&arguments)
         };
-        let mut text = rendered.map_err(|obstacle| {
-            self.explain(tools, self.name_files(obstacle, scratch, &folder), copier.left_out.first())
-        })?;
+        let mut text = rendered
+            .map_err(|error| self.explain(tools, self.name_files(error, scratch, &folder), copier.left_out.first()))?;
         for renderer in &self.post_renderers {
             let mut kustomization = json!({"resources": ["rendered.yaml"]});
             for field in ["patches", "images"] {
@@ -263,9 +267,9 @@ impl HelmInvocation {
         Ok(text + missing.to_comment().as_str())
     }
 
-    /// Reads its rendering.
-    pub(crate) fn read(&self, text: &str, origin: Origin) -> ManifestSet {
-        let mut set = ManifestSet::of_rendering(text, origin, Some(&self.namespace));
+    /// Parses the output of Helm into a set of manifests, and adds Flux's common labels and annotations.
+    pub(crate) fn read(&self, rendering: &str, origin: Origin) -> ManifestSet {
+        let mut set = ManifestSet::of_rendering(rendering, origin, Some(&self.namespace));
         let Some(common) = &self.common_metadata else { return set };
         let mut metadata = common.value.as_object().cloned().unwrap_or_default();
         metadata.retain(|key, value| (key == "labels" || key == "annotations") && value.is_object());
@@ -280,11 +284,14 @@ impl HelmInvocation {
         set
     }
 
-    /// Blames an error of Helm on the part that was not the real one, if there is such a part.
-    fn explain(&self, tools: &Tools, obstacle: Obstacle, left_out: Option<&Obstacle>) -> Obstacle {
-        let Obstacle::Failed(error) = &obstacle else { return obstacle };
-        if let Some(left_out) = left_out.filter(|_| !error.contains(CHART_REFUSES) && !error.contains("kubeVersion")) {
-            return left_out.clone();
+    /// Attributes a Helm error to an omitted dependency, a substituted chart or a placeholder value, if the rendering
+    /// used one of these.
+    fn explain(&self, tools: &Tools, render_error: Obstacle, omitted_dependency: Option<&Obstacle>) -> Obstacle {
+        let Obstacle::Failed(error) = &render_error else { return render_error };
+        if let Some(omitted_dependency) =
+            omitted_dependency.filter(|_| !error.contains(CHART_REFUSES) && !error.contains("kubeVersion"))
+        {
+            return omitted_dependency.clone();
         }
         if let Some(assumption) = self.chart.list_assumptions(tools).first() {
             return Obstacle::Download(format!("assuming {assumption} failed ({error}), so that chart"));
@@ -294,26 +301,28 @@ impl HelmInvocation {
                 "its template is filled in by Argo CD, and placeholders fail: {error}"
             ));
         }
-        obstacle
+        render_error
     }
 
-    /// Replaces the names of temporary copies in an error.
-    fn name_files(&self, mut obstacle: Obstacle, scratch: &Path, chart: &Named) -> Obstacle {
+    /// Replaces the paths of temporary copies in an error with the names of the user's files.
+    fn name_files(&self, mut error: Obstacle, temporary_folder: &Path, chart_folder: &Named) -> Obstacle {
         for (index, values) in self.values.iter().enumerate() {
             let name = match values {
                 Values::File(file) => file.label().to_string(),
                 Values::InChart(path, _) => path.clone(),
                 Values::Inline(_) | Values::Set(..) => "the inline values".to_owned(),
             };
-            obstacle = obstacle.rename(&scratch.join(format!("values-{index}.yaml")), &name);
+            error = error.rename(&temporary_folder.join(format!("values-{index}.yaml")), &name);
         }
-        obstacle.rename(&scratch.join("chart"), &chart.label())
+        error.rename(&temporary_folder.join("chart"), &chart_folder.label())
     }
 
-    /// Reads the inputs that findings may point at.
-    pub(crate) fn origin(&self, anchor: Location) -> Origin {
+    /// Reads the chart's files and values into an `Origin`, which traces findings in the rendering back to the user's
+    /// files.
+    pub(crate) fn origin(&self, release_location: Location) -> Origin {
         let chart = self.local_chart().map(|chart| chart.folder.clone());
-        let mut origin = Origin { chart, has_one_chart: true, ..Origin::new(self.anchor.clone().unwrap_or(anchor)) };
+        let mut origin =
+            Origin { chart, has_one_chart: true, ..Origin::new(self.anchor.clone().unwrap_or(release_location)) };
         for dependency in self.local_chart().into_iter().flat_map(Chart::local_dependencies).map(Chart::read) {
             origin.dependencies.insert(dependency.name, dependency.folder);
         }
@@ -338,18 +347,19 @@ impl HelmInvocation {
 }
 
 impl Values {
-    /// Makes the value of `--set` on the command line.
+    /// Parses the `key=value` argument of a `--set` option on the command line.
     pub(crate) fn of_flag(assignment: &str) -> Self {
         let (path, value) = assignment.split_once('=').unwrap_or((assignment, ""));
         Self::Set(assignment.to_owned(), false, Layer::new(Value::from(value).into(), None).assigned_to(path, '.'))
     }
 
-    /// Makes an assignment of the scalar in `value`.
-    pub(crate) fn assignment(path: &str, value: Layer, is_string: bool) -> Self {
+    /// Returns a `--set` assignment of the scalar in `value` to `key_path`, or a `--set-string` assignment if
+    /// `is_string` is true.
+    pub(crate) fn assignment(key_path: &str, value: Layer, is_string: bool) -> Self {
         let text = scalar(&value.value).unwrap_or_default();
-        // Braces are Helm's list; any other comma would start the next assignment.
+        // Helm reads `{a,b}` as a list. Any other comma must be escaped, or it would start the next assignment.
         let text = if text.starts_with('{') && text.ends_with('}') { text } else { text.replace(',', "\\,") };
-        Self::Set(format!("{path}={text}"), is_string, value.assigned_to(path, '.'))
+        Self::Set(format!("{key_path}={text}"), is_string, value.assigned_to(key_path, '.'))
     }
 }
 
@@ -361,7 +371,7 @@ fn unreadable(file: &str) -> Obstacle {
     Obstacle::Failed(format!("the values file {file} is missing, or lies outside the repository"))
 }
 
-/// Makes a valid release name of any name.
+/// Converts any name into a valid Helm release name.
 fn to_release_name(name: &str) -> String {
     let letters = name.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' });
     let name: String = letters.take(MAX_RELEASE_NAME).collect();

@@ -1,4 +1,5 @@
-//! Reads the releases of helmfile that are plain YAML. The survey names the others, since Plimsoll does not run helmfile.
+//! Reads the releases in a helmfile that are written as literal YAML. Plimsoll does not run helmfile, so the `survey`
+//! module only reports the other releases as not rendered.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -14,11 +15,11 @@ use crate::manifests::render::gitops::release::Release;
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::trace::layer::{Layer, scalar};
 
-/// The endings of helmfiles.
+/// The file extensions that a helmfile may have.
 pub(crate) const ENDINGS: [&str; 3] = ["yaml", "yml", "gotmpl"];
-/// The keys of a release that decide its objects, and are read.
+/// The keys of a helmfile release that affect its rendered objects and that Plimsoll supports.
 const READ_KEYS: [&str; 8] = ["chart", "inherit", "installed", "name", "namespace", "set", "values", "version"];
-/// The keys of a release that change none of its objects. Any other key may.
+/// The keys of a helmfile release that affect none of its rendered objects. Any unknown key is assumed to affect them.
 const NEUTRAL_KEYS: [&str; 22] = [
     "atomic",
     "cleanupOnFail",
@@ -43,10 +44,10 @@ const NEUTRAL_KEYS: [&str; 22] = [
     "wait",
     "waitForJobs",
 ];
-/// Begins a value that helmfile fetches from a store of secrets.
-const REFERENCE: &str = "ref+";
+/// The prefix of a value that helmfile fetches from a secret store.
+const SECRET_REFERENCE_PREFIX: &str = "ref+";
 
-/// The releases that were read.
+/// The helmfile releases that were turned into Helm jobs, each as the path of its helmfile and its JSON text.
 #[derive(Default)]
 pub(crate) struct PlainReleases(BTreeSet<(PathBuf, String)>);
 
@@ -57,16 +58,16 @@ struct Helmfile {
 }
 
 impl PlainReleases {
-    /// Makes a job of each plain release in those of the files that are helmfiles.
+    /// Returns a Helm job for each literal release in the helmfiles among `paths`, and records those releases.
     pub(crate) fn read<'a>(&mut self, paths: impl Iterator<Item = &'a PathBuf>, boundary: &Boundary) -> Vec<Job> {
         let mut jobs = Vec::new();
         for path in paths.filter(|path| has_ending(path, &ENDINGS)) {
             let Some(helmfile) = Named::new(path, boundary).and_then(|file| Helmfile::open(file, boundary)) else {
                 continue;
             };
-            for written in helmfile.documents.iter().flat_map(|document| document.items("releases")) {
-                if let Some(job) = helmfile.read_release(&written) {
-                    self.0.insert((helmfile.file.real.clone(), written.value.to_string()));
+            for release_entry in helmfile.documents.iter().flat_map(|document| document.items("releases")) {
+                if let Some(job) = helmfile.read_release(&release_entry) {
+                    self.0.insert((helmfile.file.real.clone(), release_entry.value.to_string()));
                     jobs.push(job);
                 }
             }
@@ -80,7 +81,8 @@ impl PlainReleases {
 }
 
 impl Helmfile {
-    /// Returns `None` for another file, and for a helmfile whose every release may get more than is written.
+    /// Returns `None` if the file is no helmfile, or if templating or `helmDefaults` may add inputs to all of its
+    /// releases.
     fn open(file: Named, boundary: &Boundary) -> Option<Self> {
         let text = file.read().filter(|text| has_releases(text) && !prints_lines(text))?;
         let documents = Layer::of_text(&mask_actions(&text), file.label());
@@ -92,15 +94,16 @@ impl Helmfile {
         if adds_inputs { None } else { Some(Self { file, folder, documents }) }
     }
 
-    /// Returns `None` unless the release is installed, and the file says all that Helm gets.
-    fn read_release(&self, written: &Layer) -> Option<Job> {
-        let parts = list_parts(written, &self.documents);
-        let is_whole = parts.len() == written.items("inherit").len() + 1 && parts.iter().all(is_plain);
+    /// Returns the Helm job for a helmfile release; `None` unless the release is installed and the helmfile states all
+    /// inputs of Helm literally.
+    fn read_release(&self, release_entry: &Layer) -> Option<Job> {
+        let parts = list_parts(release_entry, &self.documents);
+        let is_whole = parts.len() == release_entry.items("inherit").len() + 1 && parts.iter().all(is_plain);
         let (name, address) = (find_text(&parts, "name"), find_text(&parts, "chart"));
         if !is_whole || name.is_empty() || !matches!(find_text(&parts, "installed").as_str(), "" | "true") {
             return None;
         }
-        // The file's own namespace overrides those of its releases.
+        // A top-level `namespace` in the helmfile overrides the namespaces of its releases.
         let namespace = [find_text(&self.documents, "namespace"), find_text(&parts, "namespace")]
             .into_iter()
             .find(|namespace| !namespace.is_empty())
@@ -118,8 +121,8 @@ impl Helmfile {
             invocation.values.push(Values::assignment(&set.text("name"), value, false));
         }
         let mut release = Release::new(&address, &[], Ok(invocation));
-        release.installer = Some(written.clone());
-        let location = written.locate(&[], None).unwrap_or_else(|| self.file.start());
+        release.installer = Some(release_entry.clone());
+        let location = release_entry.locate(&[], None).unwrap_or_else(|| self.file.start());
         Some(Job::new(format!("the helmfile release {name}"), location, release, None))
     }
 
@@ -134,7 +137,8 @@ impl Helmfile {
         if repository.is_none()
             && let Some(folder) = self.folder.join(address)
         {
-            // helmfile makes a chart of a folder of manifests.
+            // helmfile turns a folder of plain manifests into a chart by itself, so only a folder with `Chart.yaml` is
+            // accepted.
             return folder.join(CHART).is_some().then(|| ChartSource::Local(Chart::read(folder)));
         }
         if name.is_empty() || alias.is_empty() || alias.contains(['.', ':']) {
@@ -150,13 +154,14 @@ impl Helmfile {
         }))
     }
 
-    /// Returns `None` for a file that is missing, a pattern or a template.
-    fn read_values(&self, written: Layer) -> Option<Values> {
-        let Some(path) = written.value.as_str() else { return Some(Values::Inline(written)) };
+    /// Reads one entry of a helmfile release's `values`; `None` if it names a missing file, a glob pattern or a
+    /// template.
+    fn read_values(&self, entry: Layer) -> Option<Values> {
+        let Some(path) = entry.value.as_str() else { return Some(Values::Inline(entry)) };
         let file = self.folder.join(path)?;
         let text = file.read()?;
         let is_template = has_ending(&file.name, &["gotmpl"]) && text.contains("{{");
-        (!is_template && !text.contains(REFERENCE)).then_some(Values::File(file))
+        (!is_template && !text.contains(SECRET_REFERENCE_PREFIX)).then_some(Values::File(file))
     }
 }
 
@@ -164,12 +169,12 @@ pub(crate) fn has_releases(text: &str) -> bool {
     text.lines().any(|line| line.starts_with("releases:"))
 }
 
-/// Returns true if an action may add or hide whole lines, which the masked text does not show.
+/// Returns true if a Go template action may add or hide whole lines, which can't be seen after the actions are masked.
 pub(crate) fn prints_lines(text: &str) -> bool {
     text.lines().any(|line| line.trim_start_matches([' ', '-']).starts_with("{{") || line.contains("toYaml"))
 }
 
-/// Lists a release, then the templates that it inherits from.
+/// Lists a helmfile release, followed by the release templates that it inherits from.
 pub(crate) fn list_parts(release: &Layer, documents: &[Layer]) -> Vec<Layer> {
     let mut parts = vec![release.clone()];
     for inherited in release.items("inherit") {
@@ -179,25 +184,29 @@ pub(crate) fn list_parts(release: &Layer, documents: &[Layer]) -> Vec<Layer> {
     parts
 }
 
-pub(crate) fn find_text(parts: &[Layer], key: &str) -> String {
-    parts.iter().map(|part| part.text(key)).find(|text| !text.is_empty()).unwrap_or_default()
+pub(crate) fn find_text(release_and_templates: &[Layer], key: &str) -> String {
+    release_and_templates.iter().map(|layer| layer.text(key)).find(|text| !text.is_empty()).unwrap_or_default()
 }
 
-/// Returns true if a release or one of its templates has only known keys, and nothing to fill in.
-fn is_plain(part: &Layer) -> bool {
-    let Some(fields) = part.value.as_object() else { return false };
-    let is_inherited_whole = part.items("inherit").iter().all(|inherited| inherited.below("except").is_none());
+/// Returns true if a helmfile release or release template has only known keys, and no template actions or secret
+/// references.
+fn is_plain(release: &Layer) -> bool {
+    let Some(fields) = release.value.as_object() else { return false };
+    let is_inherited_whole = release.items("inherit").iter().all(|inherited| inherited.below("except").is_none());
     is_inherited_whole
         && fields.iter().all(|(key, value)| {
             let text = value.to_string();
             NEUTRAL_KEYS.contains(&key.as_str())
-                || (READ_KEYS.contains(&key.as_str()) && !text.contains(MASK) && !text.contains(REFERENCE))
+                || (READ_KEYS.contains(&key.as_str())
+                    && !text.contains(MASK)
+                    && !text.contains(SECRET_REFERENCE_PREFIX))
         })
 }
 
-/// Returns `None` if several parts have the list, since their order is not followed.
-fn list_items(parts: &[Layer], key: &str) -> Option<Vec<Layer>> {
-    let mut lists = parts.iter().map(|part| part.items(key)).filter(|items| !items.is_empty());
+/// Returns the list under `key`; `None` if several layers define that list, since helmfile's merge order is not
+/// modelled.
+fn list_items(release_and_templates: &[Layer], key: &str) -> Option<Vec<Layer>> {
+    let mut lists = release_and_templates.iter().map(|layer| layer.items(key)).filter(|items| !items.is_empty());
     let first = lists.next().unwrap_or_default();
     lists.next().is_none().then_some(first)
 }

@@ -1,4 +1,4 @@
-//! A chart to render, for a release or on its own.
+//! A Helm job: one chart to render, either for a release or on its own.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -23,7 +23,7 @@ use crate::rules::Ruleset;
 use crate::workload::UndefinedVariable;
 use crate::yaml::{Diagnostic, Location};
 
-/// The title of a job that no release asks for.
+/// The title of a job that renders a chart which no release installs.
 pub(crate) const CHART_TITLE: &str = "the chart";
 
 pub(crate) const INSTALLERS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
@@ -32,9 +32,10 @@ pub(crate) struct Job {
     pub(crate) title: String,
     pub(crate) location: Location,
     pub(crate) release: Release,
-    /// The guess that it follows from.
+    /// The guessed environment that this job renders, or whose rendering declared this job's release.
     pub(crate) environment: Option<Environment>,
-    /// True if it follows from the defaults of a chart of Applications, and an environment has the same release.
+    /// True if the release comes from the default values of an "app of apps" chart, and an environment declares the
+    /// same release.
     pub(crate) is_replaced: bool,
     pub(crate) trail: Trail,
 }
@@ -48,7 +49,7 @@ impl Job {
         Self::new(CHART_TITLE.to_owned(), chart.file().start(), Release::new("", &[], Ok(invocation)), None)
     }
 
-    /// Makes a job for each environment of a chart of Applications that has no values.
+    /// Returns a job for each guessed environment of an "app of apps" chart that was given no values.
     pub(crate) fn list_environments(&self, keeps_defaults: bool) -> Vec<Self> {
         let chart = self.release.chart.as_ref().and_then(ChartSource::local);
         self.in_environments(chart.map(|chart| Environment::list(chart, keeps_defaults)).unwrap_or_default())
@@ -71,29 +72,31 @@ impl Job {
         jobs
     }
 
-    /// Returns true for a guessed environment of the user's own chart.
+    /// Returns true if the job renders the user's own chart with the values files of a guessed environment.
     pub(crate) fn is_guess(&self) -> bool {
         self.environment.as_ref().is_some_and(|guess| guess.kind == ChartKind::Own && !guess.files.is_empty())
     }
 
-    /// Returns the job of the same chart without values.
+    /// Returns a job that renders the same local chart with only its default values.
     pub(crate) fn with_defaults(&self) -> Option<Self> {
         let HelmInvocation { chart, release, namespace, .. } = self.release.invocation.as_ref().ok()?;
         let job = Self::of_chart(chart.local()?, HelmInvocation::new(chart.clone(), release, namespace));
         Some(Self { trail: self.trail.clone(), ..job })
     }
 
-    /// Lists the canonical files by which the settings may name a chart that no release installs.
+    /// Lists the canonical paths by which plimsoll.toml may refer to a chart that no release installs: its `Chart.yaml`
+    /// and its last values file.
     pub(crate) fn list_other_names(&self) -> Vec<PathBuf> {
         let (Ok(invocation), None) = (&self.release.invocation, &self.release.installer) else { return Vec::new() };
         let chart = invocation.local_chart().map(Chart::file);
         chart.iter().chain(invocation.list_files().last()).map(|file| file.real.clone()).collect()
     }
 
-    /// Returns the entry of plimsoll.toml that sets the value for which Helm has failed. The user fills it in.
-    pub(crate) fn draft_entry(&self, obstacle: &Obstacle) -> Option<ChartEntry> {
+    /// Returns a `[[chart]]` entry for plimsoll.toml that sets the values whose absence made Helm fail. The user fills
+    /// in the values.
+    pub(crate) fn draft_entry(&self, render_error: &Obstacle) -> Option<ChartEntry> {
         let (Obstacle::Failed(error), Ok(invocation), None) =
-            (obstacle, &self.release.invocation, &self.release.installer)
+            (render_error, &self.release.invocation, &self.release.installer)
         else {
             return None;
         };
@@ -103,7 +106,7 @@ impl Job {
         (!set.is_empty()).then_some(ChartEntry { set, ..entry })
     }
 
-    /// Says that a chart of Applications has made nothing.
+    /// Returns a note that an "app of apps" chart rendered no release; `None` for any other kind of job.
     pub(crate) fn note_empty(&self) -> Option<Diagnostic> {
         if self.title != CHART_TITLE || self.environment.as_ref()?.kind != ChartKind::Installer {
             return None;
@@ -112,7 +115,8 @@ impl Job {
         Some(note.with_help(self.environment.as_ref()?.advise()))
     }
 
-    /// Returns true if it follows from a chart's defaults, and `other` is the same release in an environment.
+    /// Returns true if this job comes from a chart's default values, and `other` is the same release in a guessed
+    /// environment.
     pub(crate) fn is_replaced_by(&self, other: &Self) -> bool {
         let (Some(own), Some(others)) = (&self.environment, &other.environment) else { return false };
         if !own.files.is_empty() || others.files.is_empty() {
@@ -124,7 +128,7 @@ impl Job {
     }
 }
 
-/// Keeps one of the releases that are the same in several environments.
+/// Keeps only the first job of a release that is identical in several environments.
 pub(crate) fn drop_repeats(jobs: &mut Vec<Job>) {
     let mut indices = BTreeMap::new();
     for job in std::mem::take(jobs) {
@@ -135,7 +139,8 @@ pub(crate) fn drop_repeats(jobs: &mut Vec<Job>) {
             _ => jobs.len(),
         };
         match jobs.get_mut(index) {
-            // The first may follow from the defaults, but an environment deploys it too.
+            // The first job may come from the chart's default values, but the duplicate shows that an environment
+            // deploys it too.
             Some(first) => {
                 first.environment = job.environment;
                 first.trail.is_changed |= job.trail.is_changed;
@@ -147,8 +152,8 @@ pub(crate) fn drop_repeats(jobs: &mut Vec<Job>) {
 
 pub(crate) fn mark_replaced(jobs: &mut [Job]) {
     let is_replaced = |job: &Job| jobs.iter().any(|other| job.is_replaced_by(other) && !other.is_guess());
-    let marks: Vec<bool> = jobs.iter().map(is_replaced).collect();
-    for (job, is_replaced) in jobs.iter_mut().zip(marks) {
+    let flags: Vec<bool> = jobs.iter().map(is_replaced).collect();
+    for (job, is_replaced) in jobs.iter_mut().zip(flags) {
         job.is_replaced = is_replaced;
     }
 }
@@ -157,9 +162,9 @@ pub(crate) fn list_remote_charts(job: &Job) -> Vec<RemoteChart> {
     job.release.chart.as_ref().map(ChartSource::list_remote).unwrap_or_default()
 }
 
-/// Adds to an error of Helm the option that mends it.
-pub(crate) fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
-    let Obstacle::Failed(error) = &obstacle else { return obstacle };
+/// Appends to a Helm error the advice on which option would resolve it.
+pub(crate) fn advise(render_error: Obstacle, job: &Job) -> Obstacle {
+    let Obstacle::Failed(error) = &render_error else { return render_error };
     let advice = if error.contains("requires kubeVersion") {
         "name your cluster's version with --kube-version"
     } else if job
@@ -168,7 +173,7 @@ pub(crate) fn advise(obstacle: Obstacle, job: &Job) -> Obstacle {
         .is_some_and(|guess| guess.kind == ChartKind::Installer || !guess.files.is_empty())
         || (!error.contains(CHART_REFUSES) && !error.contains("nil pointer evaluating"))
     {
-        return obstacle;
+        return render_error;
     } else if job.title == CHART_TITLE {
         "give it values with --set KEY=VALUE, --values FILE or [[chart]] in plimsoll.toml, and APIs with --api-versions"
     } else {
@@ -189,17 +194,19 @@ pub(crate) fn is_external(job: &Job) -> bool {
     job.release.invocation.as_ref().ok().and_then(HelmInvocation::local_chart).is_none()
 }
 
-/// Reads the charts that an object installs; none if it is of another API group.
+/// Returns a Helm job for each chart that a Flux, Argo CD or k3s object installs. The list is empty for any other
+/// object.
 pub(crate) fn read_releases(
     document: &Document,
     set: &ManifestSet,
     sets: &[&ManifestSet],
     boundary: &Boundary,
-    unbuilt: &[Named],
+    unbuilt_kustomizations: &[Named],
 ) -> Vec<Job> {
     let object = layer_of(document, set.origin());
     let location = locate(document, set);
-    let installer = Installer { name: &document.name, object, location, sets, boundary, unbuilt };
+    let installer =
+        Installer { name: &document.name, object, location, sets, boundary, unbuilt: unbuilt_kustomizations };
     let releases = match (document.name.group(), document.name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
         ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_chart(&installer)],
@@ -216,7 +223,8 @@ pub(crate) fn read_releases(
         for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }
-        // One template makes the releases of many charts, and would be the place of all their findings.
+        // One template may render the releases of many charts. Their findings point at each chart, or all would point
+        // at that template.
         if is_templated && let Ok(invocation) = &mut release.invocation {
             invocation.anchor = invocation.local_chart().map(|chart| chart.file().start());
         }

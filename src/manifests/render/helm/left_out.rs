@@ -1,13 +1,14 @@
-//! Dependencies that must be downloaded. An empty chart takes the place of each, so that the rest is rendered.
+//! Handles chart dependencies that would need a download. An empty chart replaces each of them, so that Helm can render
+//! the rest.
 
 use serde_json::{Value, json};
 
 use crate::manifests::render::sources::signs::Sign;
 
-/// Begins the comment that an empty chart prints in place of a missing dependency.
-const LEFT_OUT: &str = "# plimsoll left out: ";
+/// The prefix of the comment that an empty chart prints in place of a missing dependency.
+const OMITTED_COMMENT_PREFIX: &str = "# plimsoll left out: ";
 
-/// A dependency that is turned on, and was not at hand.
+/// A chart dependency that the values enable, but that was not available locally.
 pub(crate) struct LeftOut {
     /// The chart's name and version.
     pub(crate) title: String,
@@ -15,24 +16,25 @@ pub(crate) struct LeftOut {
 }
 
 impl LeftOut {
-    /// Returns the files of an empty chart. Helm decides whether it is turned on, and merges its values.
+    /// Returns the paths and contents of an empty chart that replaces a dependency. Helm still evaluates whether the
+    /// dependency is enabled, and merges its values.
     pub(crate) fn make_empty_chart(name: &str, title: &str) -> [(&'static str, String); 2] {
         let chart = json!({"apiVersion": "v2", "name": name, "version": "0.0.0", "description": title});
-        let template = format!("{LEFT_OUT}{{{{ toJson (list .Chart.Description .Values) }}}}\n");
+        let template = format!("{OMITTED_COMMENT_PREFIX}{{{{ toJson (list .Chart.Description .Values) }}}}\n");
         [("Chart.yaml", chart.to_string()), ("templates/left-out.yaml", template)]
     }
 
-    /// Lists those of a rendering, the likeliest to hold Redis first.
+    /// Lists the dependencies that were omitted from a rendering. The dependency most likely to run Redis comes first.
     pub(crate) fn list(rendering: &str) -> Vec<Self> {
-        let mut all = Vec::new();
-        for comment in rendering.lines().filter_map(|line| line.strip_prefix(LEFT_OUT)) {
+        let mut dependencies = Vec::new();
+        for comment in rendering.lines().filter_map(|line| line.strip_prefix(OMITTED_COMMENT_PREFIX)) {
             let Ok((title, mut values)) = serde_json::from_str::<(String, Value)>(comment) else { continue };
             if let Some(fields) = values.as_object_mut() {
                 fields.remove("global");
             }
-            all.push(Self { sign: Sign::of_name(&title).max(Sign::of_values(&values)), title });
+            dependencies.push(Self { sign: Sign::of_name(&title).max(Sign::of_values(&values)), title });
         }
-        all.sort_by_key(|one| std::cmp::Reverse(one.sign));
-        all
+        dependencies.sort_by_key(|dependency| std::cmp::Reverse(dependency.sign));
+        dependencies
     }
 }

@@ -16,10 +16,11 @@ use crate::manifests::render::tools::vetted_copy::ChartFiles;
 use crate::manifests::render::trace::layer::Layer;
 use crate::workload::Chart as PublicChart;
 
-/// Top keys of other tools' files: Compose, CI, Spring, helm-unittest, API descriptions, Prometheus, Ansible and Skaffold.
+/// Top-level keys that identify the files of other tools: Compose, CI, Spring, helm-unittest, API descriptions,
+/// Prometheus, Ansible and Skaffold.
 const FOREIGN_KEYS: [&str; 10] =
     ["services", "jobs", "stages", "steps", "spring", "suite", "openapi", "groups", "hosts", "apiVersion"];
-/// Top keys of the values of Redis charts.
+/// Top-level keys that are typical of the values of Redis charts.
 const CHART_KEYS: [&str; 16] = [
     "architecture",
     "auth",
@@ -38,23 +39,24 @@ const CHART_KEYS: [&str; 16] = [
     "slave",
     "usePassword",
 ];
-/// A larger file holds data.
+/// The maximum size of a values file. A larger YAML file is assumed to contain data rather than Helm values.
 const MAX_BYTES: usize = 1 << 18;
 
 /// Values files, by the canonical folder of their chart.
 pub(crate) type Pairs = BTreeMap<PathBuf, Vec<Named>>;
 
-/// A values file that may run Redis, and has no chart.
+/// A Helm values file that may configure a Redis, and that matches no chart in the repository.
 pub(crate) struct UnpairedValues {
     pub(crate) file: String,
-    /// The public charts that its keys fit best.
+    /// The well-known public charts that best match the keys of the file.
     pub(crate) charts: Vec<&'static PublicChart>,
 }
 
-/// `paths` are the files that hold no manifests, and `used` the canonical ones that releases read.
+/// Assigns each values file outside a chart to the chart that it fits best. `paths` are the files without manifests,
+/// and `used_by_releases` the canonical paths of the files that releases already read.
 pub(crate) fn pair_with_charts(
     paths: &[PathBuf],
-    used: &BTreeSet<PathBuf>,
+    used_by_releases: &BTreeSet<PathBuf>,
     charts: &[Chart],
     boundary: &Boundary,
 ) -> Pairs {
@@ -64,7 +66,9 @@ pub(crate) fn pair_with_charts(
     }
     let mut tool_texts = String::new();
     for path in paths.iter().filter(|path| path.extension().is_some_and(|ending| ending != "json")) {
-        let Some(file) = Named::new(path, boundary).filter(|file| !used.contains(&file.real)) else { continue };
+        let Some(file) = Named::new(path, boundary).filter(|file| !used_by_releases.contains(&file.real)) else {
+            continue;
+        };
         if file.real.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
             continue;
         }
@@ -81,12 +85,12 @@ pub(crate) fn pair_with_charts(
         }
     }
     pairs.retain(|_, files| !files.is_empty());
-    // helmfile and Terraform add values that are not known here.
+    // A chart that helmfile or Terraform mentions is dropped, because those tools add values that are unknown here.
     pairs.retain(|folder, _| !tool_texts.contains(&*folder.file_name().unwrap_or_default().to_string_lossy()));
     pairs
 }
 
-/// Drops files such as `common/shop.yaml` that no environment builds on.
+/// Drops the values files, such as `common/shop.yaml`, that neither describe an environment nor are shared by one.
 fn drop_unshared(files: &mut Vec<Named>, chart: &Chart) {
     let name = |file: &Named| chart.folder.path_to(file).to_ascii_lowercase();
     let paths: Vec<String> = files.iter().map(name).collect();
@@ -96,7 +100,8 @@ fn drop_unshared(files: &mut Vec<Named>, chart: &Chart) {
     });
 }
 
-/// Finds the one chart that fits a file best: by its keys, then by its name, then by its place.
+/// Finds the chart that fits a values file best, ranked by keys, then by name, then by distance; `None` if two charts
+/// tie.
 fn find_chart<'a>(file: &Named, text: &str, charts: &'a [Chart]) -> Option<&'a Chart> {
     if text.len() > MAX_BYTES || !file.name.extension().is_some_and(|ending| ending == "yaml" || ending == "yml") {
         return None;
@@ -111,7 +116,7 @@ fn find_chart<'a>(file: &Named, text: &str, charts: &'a [Chart]) -> Option<&'a C
         if is_sample(&path) || !(is_server_pair || is_named_for(&path, chart)) {
             continue;
         }
-        // Values often keep a key of an older version.
+        // Up to a quarter of the keys may be unknown, because values files often keep keys from an older chart version.
         let unknown = count_unknown_keys(chart, &values);
         if unknown * 4 <= keys {
             ranked.push(((unknown, !path.contains(&chart.name), path.matches("..").count()), chart));
@@ -124,14 +129,17 @@ fn find_chart<'a>(file: &Named, text: &str, charts: &'a [Chart]) -> Option<&'a C
     }
 }
 
-/// Returns true if a path from a chart speaks of values, a stage or a shared file, and names nothing but that chart.
-fn is_named_for(path: &str, chart: &Chart) -> bool {
+/// Returns true if a file's path relative to the chart mentions values, a deployment stage or a common file, and names
+/// no application other than the chart.
+fn is_named_for(relative_path: &str, chart: &Chart) -> bool {
     let names = format!("{}/{}", chart.name, chart.folder.real.file_name().unwrap_or_default().display());
-    (path.contains("values") || names_stage(path) || is_shared(path))
-        && split_words(path).all(|word| is_usual_word(word) || split_words(&names).any(|own| own == word))
+    (relative_path.contains("values") || names_stage(relative_path) || is_shared(relative_path))
+        && split_words(relative_path)
+            .all(|word| is_usual_word(word) || split_words(&names).any(|chart_word| chart_word == word))
 }
 
-/// Counts the top keys that neither the defaults of a chart, its dependencies nor its templates have.
+/// Counts the top-level keys of `values` that appear in neither the chart's defaults, its dependencies nor its
+/// templates.
 pub(crate) fn count_unknown_keys(chart: &Chart, values: &Value) -> usize {
     let mut keys: Vec<&String> = values.as_object().into_iter().flat_map(|map| map.keys()).collect();
     keys.retain(|key| *key != "global");
@@ -148,18 +156,18 @@ pub(crate) fn count_unknown_keys(chart: &Chart, values: &Value) -> usize {
     keys.len()
 }
 
-/// Returns true for a manifest, or the file of another tool.
+/// Returns true if the YAML is a Kubernetes manifest or another tool's configuration, rather than Helm values.
 pub(crate) fn is_foreign(values: &Value) -> bool {
     FOREIGN_KEYS.iter().chain(&["kind"]).any(|key| values.get(key).is_some())
 }
 
-/// Lists the stem of a file's name, then the two folders above it, in lower case.
+/// Lists the stem of a file's name, then the names of its two parent folders, all in lower case.
 pub(crate) fn list_names(path: &Path) -> Vec<String> {
     let path = path.with_extension("");
     path.iter().rev().take(3).map(|name| name.to_string_lossy().to_ascii_lowercase()).collect()
 }
 
-pub(crate) fn is_of_server_chart(values: &Value, names: &[String], text: &str) -> bool {
+pub(crate) fn is_of_server_chart(values: &Value, path_names: &[String], text: &str) -> bool {
     if PublicChart::has_sure_keys(values) {
         return true;
     }
@@ -169,9 +177,10 @@ pub(crate) fn is_of_server_chart(values: &Value, names: &[String], text: &str) -
     let sets_maxmemory = text.lines().any(|line| line.split('#').next().is_some_and(|line| line.contains("maxmemory")));
     let has_sentinel = values.pointer("/sentinel/enabled").is_some() && values.get("replica").is_some();
     let has_master = values.get("architecture").is_some() && values.get("master").is_some();
-    // `redis/exporter-values.yaml` is no server's, and `redis/web-values.yaml` may not be.
+    // A Redis-like path is not enough: `redis/exporter-values.yaml` configures no server, and `redis/web-values.yaml`
+    // may not.
     let has_other_image =
         values.pointer("/image/repository").and_then(Value::as_str).is_some_and(|image| !is_server(image));
-    let is_named = !has_other_image && is_server(&names.iter().take(2).cloned().collect::<Vec<_>>().join("/"));
+    let is_named = !has_other_image && is_server(&path_names.iter().take(2).cloned().collect::<Vec<_>>().join("/"));
     sets_maxmemory || has_sentinel || has_master || is_named
 }

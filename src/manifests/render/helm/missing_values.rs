@@ -1,5 +1,6 @@
-//! Renders a chart without the values that its pipeline passes, or without a dependency. A template that fails and has
-//! nothing to do with Redis is left out. In a server's template, passwords and the values of other objects get a placeholder.
+//! Renders a chart that lacks a dependency or the values which the user's CI pipeline passes. A failing template that
+//! is unrelated to Redis is omitted. In a template with a Redis server, missing passwords and the missing values of
+//! other objects are replaced with a placeholder.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -15,28 +16,29 @@ use crate::manifests::render::obstacle::{CHART_REFUSES, Obstacle};
 use crate::manifests::render::sources::signs::{Sign, is_server};
 use crate::manifests::render::tools::command::Tools;
 
-/// Bounds the runs of Helm, which names one failure at a time.
+/// The maximum number of Helm runs for one chart. Helm reports only one failure in each run.
 const MAX_RUNS: usize = 32;
-/// Begins the comment with which a rendering says what it lacks.
-const COMMENT: &str = "# plimsoll lacked values: ";
+/// The prefix of the comment at the end of a rendering that records which values and templates were missing.
+const COMMENT_PREFIX: &str = "# plimsoll lacked values: ";
 const PLACEHOLDER: &str = "placeholder-for-a-value-of-the-pipeline";
-/// Matches `CHART/templates/FILE:LINE`, also of a subchart.
-const PLACE: &str = r#"[^\s"(/]+/((?:charts/[^\s/]+/)*templates/[^\s:")]+)(?::(\d+))?"#;
+/// A regular expression for `CHART/templates/FILE:LINE` in a Helm error. It also matches the templates of subcharts.
+const TEMPLATE_LOCATION_PATTERN: &str = r#"[^\s"(/]+/((?:charts/[^\s/]+/)*templates/[^\s:")]+)(?::(\d+))?"#;
 
-/// The changes that made a chart render.
+/// The omitted templates and placeholder values that Helm needed to render a chart with missing values.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct MissingValues {
     /// Helm's last error.
     pub(crate) error: String,
-    /// The paths in the chart of the files that are left out.
+    /// The paths of the omitted template files, relative to the chart.
     pub(crate) files: Vec<String>,
-    /// The keys that got a placeholder.
+    /// The keys of the Helm values that were set to a placeholder.
     pub(super) keys: Vec<String>,
-    /// True if a dependency is not at hand. A template may then fail for its helpers or its defaults.
+    /// True if a dependency is not available locally. A template may then fail because it needs the dependency's
+    /// helpers or default values.
     pub(crate) lacks_dependency: bool,
 }
 
-/// A template that an error names.
+/// A chart template that an error message of Helm refers to.
 struct FailedTemplate {
     path: String,
     text: String,
@@ -44,27 +46,36 @@ struct FailedTemplate {
 }
 
 impl MissingValues {
-    /// Runs Helm until it succeeds, and edits the temporary `copy` of the chart for that.
-    pub(crate) fn render(&mut self, tools: &Tools, copy: &Path, arguments: &[OsString]) -> Result<String, Obstacle> {
+    /// Runs Helm repeatedly until it succeeds. After each failure, empties a template in the temporary `chart_copy` or
+    /// adds placeholder values.
+    pub(crate) fn render(
+        &mut self,
+        tools: &Tools,
+        chart_copy: &Path,
+        arguments: &[OsString],
+    ) -> Result<String, Obstacle> {
         for _ in 0..MAX_RUNS {
             let placeholders = self.keys.iter().map(|key| OsString::from(format!("--set-string={key}={PLACEHOLDER}")));
-            let all: Vec<OsString> = placeholders.chain(arguments.iter().cloned()).collect();
-            self.error = match tools.helm_template(&all) {
+            let all_arguments: Vec<OsString> = placeholders.chain(arguments.iter().cloned()).collect();
+            self.error = match tools.helm_template(&all_arguments) {
                 Err(Obstacle::Failed(error)) => error,
                 result => return result,
             };
-            if let Some(path) = find_unrelated(&self.error, copy).filter(|path| !self.files.contains(path)) {
-                // Another template may include it, for a checksum.
-                fs::write(copy.join(&path), "# left out\n")?;
+            if let Some(path) = find_unrelated(&self.error, chart_copy).filter(|path| !self.files.contains(path)) {
+                // The file is emptied rather than deleted, because another template may include it to compute a
+                // checksum.
+                fs::write(chart_copy.join(&path), "# left out\n")?;
                 self.files.push(path);
                 continue;
             }
-            // A placeholder would hide that the real dependency gives the value.
+            // No placeholder is added here, since it would hide that the missing dependency supplies the value.
             if self.lacks_dependency && !self.error.contains(CHART_REFUSES) {
                 break;
             }
-            let mut keys = list_keys(&self.error, copy);
-            keys.retain(|key| !self.keys.contains(key) && (is_password(key) || is_beside_server(&self.error, copy)));
+            let mut keys = list_keys(&self.error, chart_copy);
+            keys.retain(|key| {
+                !self.keys.contains(key) && (is_password(key) || is_beside_server(&self.error, chart_copy))
+            });
             if keys.is_empty() {
                 break;
             }
@@ -73,14 +84,14 @@ impl MissingValues {
         Err(Obstacle::Failed(self.error.clone()))
     }
 
-    /// Returns the comment for the end of a rendering; empty if nothing was missing.
+    /// Returns the comment that records these workarounds at the end of a rendering; empty if Helm needed none.
     pub(crate) fn to_comment(&self) -> String {
         let json = serde_json::to_string(self).ok().filter(|_| !self.error.is_empty());
-        json.map(|json| format!("\n{COMMENT}{json}\n")).unwrap_or_default()
+        json.map(|json| format!("\n{COMMENT_PREFIX}{json}\n")).unwrap_or_default()
     }
 
     pub(crate) fn read(rendering: &str) -> Option<Self> {
-        serde_json::from_str(rendering.lines().next_back()?.strip_prefix(COMMENT)?).ok()
+        serde_json::from_str(rendering.lines().next_back()?.strip_prefix(COMMENT_PREFIX)?).ok()
     }
 
     pub(crate) fn add_to(&self, caveats: &mut Caveats) {
@@ -97,11 +108,14 @@ impl MissingValues {
     }
 }
 
-/// Lists the keys of the values that an error of Helm may miss: those in the failing line, and the passwords that it names.
-pub(crate) fn list_keys(error: &str, chart: &Path) -> Vec<String> {
-    let innermost = list_templates(error, chart).into_iter().rfind(|it| it.line.is_some());
-    // A subchart has other keys than its release.
-    let Some(template) = innermost.filter(|it| it.path.starts_with("templates/")) else { return Vec::new() };
+/// Lists the value keys whose absence may have caused a Helm error: the keys in the failing template line, and the
+/// password keys in the message.
+pub(crate) fn list_keys(error: &str, chart_folder: &Path) -> Vec<String> {
+    let innermost = list_templates(error, chart_folder).into_iter().rfind(|template| template.line.is_some());
+    // Only the top chart's templates count, because a subchart's value keys differ from the keys that the user sets.
+    let Some(template) = innermost.filter(|template| template.path.starts_with("templates/")) else {
+        return Vec::new();
+    };
     let line = template.line.and_then(|line| template.text.lines().nth(line.checked_sub(1)?)).unwrap_or_default();
     let mut keys: BTreeSet<String> = list_value_keys(line).iter().map(|keys| keys.join(".")).collect();
     let words = error.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter));
@@ -110,9 +124,10 @@ pub(crate) fn list_keys(error: &str, chart: &Path) -> Vec<String> {
     keys.into_iter().collect()
 }
 
-/// Returns true if Helm fails in a document that has nothing to do with a server, or only in encoding a value.
-fn is_beside_server(error: &str, chart: &Path) -> bool {
-    let Some(template) = list_templates(error, chart).into_iter().next() else { return false };
+/// Returns true if Helm failed in a YAML document that is unrelated to Redis, or failed only while encoding a value as
+/// base64.
+fn is_beside_server(error: &str, chart_folder: &Path) -> bool {
+    let Some(template) = list_templates(error, chart_folder).into_iter().next() else { return false };
     let mut lines = 0;
     let document = template.text.split("\n---").find(|document| {
         lines += document.matches('\n').count() + 1;
@@ -126,14 +141,16 @@ fn is_password(key: &str) -> bool {
     ["password", "pass", "token"].iter().any(|end| last.ends_with(end))
 }
 
-/// Finds the file to leave out for an error, unless it may define a part of a server.
-fn find_unrelated(error: &str, chart: &Path) -> Option<String> {
-    let template = list_templates(error, chart).into_iter().rfind(|template| !template.path.contains("/_"))?;
+/// Returns the path of the failing template so that it can be omitted; `None` if the template may define part of a
+/// Redis server.
+fn find_unrelated(error: &str, chart_folder: &Path) -> Option<String> {
+    let template = list_templates(error, chart_folder).into_iter().rfind(|template| !template.path.contains("/_"))?;
     let is_notes = template.path.ends_with("/NOTES.txt");
     (is_notes || !may_define_server(&template.path, &template.text)).then_some(template.path)
 }
 
-/// Returns true if a template may hold a server, an object that is named after one, or a claim.
+/// Returns true if a template may define a Redis server, an object that is named after Redis, or a
+/// PersistentVolumeClaim.
 fn may_define_server(path: &str, text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     is_server(&path.to_ascii_lowercase())
@@ -144,15 +161,17 @@ fn may_define_server(path: &str, text: &str) -> bool {
         })
 }
 
-/// Lists the templates that an error names, the outermost first.
-fn list_templates(error: &str, chart: &Path) -> Vec<FailedTemplate> {
+/// Lists the templates that a Helm error refers to, starting with the outermost template.
+fn list_templates(error: &str, chart_folder: &Path) -> Vec<FailedTemplate> {
     let mut templates = Vec::new();
-    let Ok(place) = Regex::new(PLACE) else { return templates };
-    for found in place.captures_iter(error) {
-        // A chart's own message may name any path.
-        let Some(path) = found.get(1).map(|path| path.as_str()).filter(|path| !path.contains("..")) else { continue };
-        let Ok(text) = fs::read_to_string(chart.join(path)) else { continue };
-        let line = found.get(2).and_then(|line| line.as_str().parse().ok());
+    let Ok(pattern) = Regex::new(TEMPLATE_LOCATION_PATTERN) else { return templates };
+    for captures in pattern.captures_iter(error) {
+        // Paths with `..` are rejected, because a chart's own error message can contain any path.
+        let Some(path) = captures.get(1).map(|path| path.as_str()).filter(|path| !path.contains("..")) else {
+            continue;
+        };
+        let Ok(text) = fs::read_to_string(chart_folder.join(path)) else { continue };
+        let line = captures.get(2).and_then(|line| line.as_str().parse().ok());
         templates.push(FailedTemplate { path: path.to_owned(), text, line });
     }
     templates
@@ -163,7 +182,7 @@ mod tests {
     use super::may_define_server;
 
     #[test]
-    fn only_a_client_or_a_stranger_may_be_left_out() {
+    fn distinguishes_redis_templates_from_clients_and_unrelated_templates() {
         for (path, text, expected) in [
             ("templates/web.yaml", "kind: Deployment\nenv:\n  - name: REDIS_HOST\n    value: redis", false),
             ("templates/secrets.yaml", "kind: Secret\ndata:\n  redis-password: x", false),

@@ -4,18 +4,19 @@ use super::chart::Chart;
 use crate::manifests::render::trace::layer::Layer;
 use crate::workload;
 
-/// The names of folders that hold copies of other people's code.
+/// The names of folders that usually contain copies of third-party code.
 pub(crate) const VENDOR_FOLDERS: [&str; 5] = ["vendor", "vendored", "third_party", "third-party", "upstream"];
-/// Parts of the addresses in the charts of operators and of Dragonfly, which the table of charts lacks.
+/// Substrings of the URLs in the charts of Redis operators and Dragonfly, whose publishers are not in the table of
+/// known charts.
 const OTHER_PUBLISHERS: [&str; 3] = ["dragonflydb", "opstree", "ot-container-kit"];
 
-/// Returns true if a chart of the repository is somebody else's.
+/// Returns true if a chart in the repository is a copy of a third party's chart.
 pub(crate) fn is_copy(chart: &Chart) -> bool {
     if chart.folder.name.iter().any(|folder| VENDOR_FOLDERS.iter().any(|vendor| folder == *vendor)) {
         return true;
     }
     let Some(fields) = Layer::of_file(&chart.file()).pop() else { return false };
-    // A wrapper may name the home of the chart that it wraps.
+    // A user's wrapper chart is no copy, even if it repeats the home URL of the chart that it wraps.
     let is_wrapper = chart.folder.join("templates").is_none()
         || fields.items("dependencies").iter().any(|dependency| chart.name.contains(&dependency.text("name")));
     let addresses = ["home", "sources", "maintainers"].map(|key| fields.value[key].to_string()).concat();

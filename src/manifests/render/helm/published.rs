@@ -1,4 +1,4 @@
-//! Renders a release of the repository's own published chart from that chart's folder.
+//! Renders a release from a local chart folder if the release installs the published version of that same chart.
 
 use super::chart::{Chart, ChartSource, list_dependencies};
 use super::helm_invocation::HelmInvocation;
@@ -13,7 +13,8 @@ use crate::manifests::render::sources::bundled::is_public_name;
 use crate::manifests::render::trace::layer::Layer;
 use crate::rules::Ruleset;
 
-/// Gives a release the repository's only chart of its name, unless the published one is at hand or can be downloaded.
+/// Replaces a release's remote chart with the repository's only chart of that name, unless the published chart is
+/// available locally or can be downloaded.
 pub(crate) fn use_own_chart(release: &mut Release, charts: &[Chart], options: &RenderOptions) {
     let (Ok(invocation), Some(ChartSource::Remote(remote))) = (&mut release.invocation, &release.chart) else { return };
     let namesakes: Vec<&Chart> = charts.iter().filter(|chart| chart.name == remote.chart_name()).collect();
@@ -24,7 +25,8 @@ pub(crate) fn use_own_chart(release: &mut Release, charts: &[Chart], options: &R
     if is_available || !is_source_of(chart, &fields, remote, invocation) {
         return;
     }
-    // The words stay the same while both versions rise together, so that such a change can be compared.
+    // The message omits the version if both versions are equal, so that it stays comparable across a commit that raises
+    // both.
     let title = if fields.text("version") == remote.version { chart.name.clone() } else { remote.title() };
     let text = format!("that chart {title} renders like its source in this repository");
     invocation.caveats.stand_ins.push(Assumption::of_stand_in(text));
@@ -33,12 +35,16 @@ pub(crate) fn use_own_chart(release: &mut Release, charts: &[Chart], options: &R
     release.since = release.since.max(Some(Ruleset::V0_4));
 }
 
-/// Tells the source of a published chart from a wrapper of it, and from a chart that only has its name.
-fn is_source_of(chart: &Chart, fields: &Layer, remote: &RemoteChart, invocation: &HelmInvocation) -> bool {
-    if chart.is_library || is_copy(chart) || list_dependencies(chart).iter().any(|it| it.text("name") == chart.name) {
+/// Returns true if `chart` is the source of the published chart `remote`, rather than a wrapper of it or an unrelated
+/// chart of the same name.
+fn is_source_of(chart: &Chart, chart_yaml: &Layer, remote: &RemoteChart, invocation: &HelmInvocation) -> bool {
+    if chart.is_library
+        || is_copy(chart)
+        || list_dependencies(chart).iter().any(|dependency| dependency.text("name") == chart.name)
+    {
         return false;
     }
-    if remote.is_from(&list_publishers(fields)) {
+    if remote.is_from(&list_publishers(chart_yaml)) {
         return true;
     }
     !is_public_name(&chart.name)

@@ -1,4 +1,5 @@
-//! Finds the keys of Secrets that differ between two renderings. Their values are compared and never kept.
+//! Finds the keys of Secrets whose values differ between two renderings of one chart. The values are compared and never
+//! stored.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +17,8 @@ use crate::workload::SecretKey;
 
 const REFERENCES: [&str; 3] = ["/secretKeyRef/name", "/secretRef/name", "/secret/secretName"];
 
-/// Returns true if a second rendering is worth its time. Unlike Argo CD, Helm and Flux let a chart look up its Secret.
+/// Returns true if Argo CD deploys a workload that reads a rendered Secret, so that a second rendering is worth its
+/// cost. Helm and Flux are exempt because they let a chart look up its existing Secret.
 pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> bool {
     let secrets: Vec<&str> = set.documents_of_kind("Secret").map(|secret| secret.name.name.as_str()).collect();
     text(deployer, "/apiVersion").starts_with("argoproj.io/")
@@ -24,36 +26,39 @@ pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> b
         && set.workloads().iter().any(|workload| reads_secret(workload.object(), &secrets))
 }
 
-/// Returns true if a variable or a volume in a part of a workload comes from one of these Secrets.
-fn reads_secret(part: &Value, secrets: &[&str]) -> bool {
-    match part {
+/// Returns true if an environment variable or a volume anywhere in `value` refers to one of the Secrets in
+/// `secret_names`.
+fn reads_secret(value: &Value, secret_names: &[&str]) -> bool {
+    match value {
         Value::Object(fields) => {
-            REFERENCES.iter().any(|at| secrets.contains(&text(part, at)))
-                || fields.values().any(|field| reads_secret(field, secrets))
+            REFERENCES.iter().any(|pointer| secret_names.contains(&text(value, pointer)))
+                || fields.values().any(|field| reads_secret(field, secret_names))
         }
-        Value::Array(items) => items.iter().any(|item| reads_secret(item, secrets)),
+        Value::Array(items) => items.iter().any(|item| reads_secret(item, secret_names)),
         _ => false,
     }
 }
 
-/// Lists the keys that a sync of an Application or ApplicationSet replaces.
-pub(crate) fn list_random_keys(application: &Value, first: &str, second: &str) -> Vec<SecretKey> {
+/// Lists the Secret keys that differ between two renderings, and that each sync of the Argo CD Application or
+/// ApplicationSet therefore replaces.
+pub(crate) fn list_random_keys(application: &Value, first_rendering: &str, second_rendering: &str) -> Vec<SecretKey> {
     let spec = application.pointer("/spec/template/spec").unwrap_or(&application["spec"]);
-    let second = read_secrets(second);
-    let mut secrets = read_secrets(first);
+    let second = read_secrets(second_rendering);
+    let mut secrets = read_secrets(first_rendering);
     secrets.retain(|key, value| second.get(key) != Some(value) && !is_kept(spec, key));
     secrets.into_keys().collect()
 }
 
-/// Does the same for the overlays with `helmCharts` that an Application deploys.
+/// Builds each overlay with `helmCharts` that an Argo CD Application deploys a second time, and records the Secret keys
+/// that differ.
 pub(crate) fn add_random_keys_of_overlays(
     built: &mut [Built],
-    plain: &ManifestSet,
+    plain_manifests: &ManifestSet,
     tools: &Tools,
     options: &RenderOptions,
 ) {
     let mut applications = BTreeMap::new();
-    for set in built.iter().filter_map(|built| built.result.as_ref().ok()).chain([plain]) {
+    for set in built.iter().filter_map(|built| built.result.as_ref().ok()).chain([plain_manifests]) {
         for document in set.documents_of_kind("Application") {
             let application = layer_of(document, set.origin());
             for folder in list_deployed_folders(document, &application, &document.file, &options.boundary) {
@@ -93,12 +98,14 @@ fn read_secrets(rendering: &str) -> BTreeMap<SecretKey, Value> {
     values
 }
 
-/// Without the sync option, `ignoreDifferences` only hides the change until the next sync.
-fn is_kept(spec: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
-    let is_respected =
-        list(spec, "/syncPolicy/syncOptions").iter().any(|option| option == "RespectIgnoreDifferences=true");
+/// Returns true if Argo CD keeps the live value of a Secret key. Without the sync option `RespectIgnoreDifferences`,
+/// `ignoreDifferences` only hides the change until the next sync.
+fn is_kept(application_spec: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
+    let is_respected = list(application_spec, "/syncPolicy/syncOptions")
+        .iter()
+        .any(|option| option == "RespectIgnoreDifferences=true");
     is_respected
-        && list(spec, "/ignoreDifferences").iter().any(|entry| {
+        && list(application_spec, "/ignoreDifferences").iter().any(|entry| {
             let name = text(entry, "/name");
             let mut pointers = list(entry, "/jsonPointers").iter().filter_map(Value::as_str);
             let may_cover_key = pointers

@@ -10,12 +10,13 @@ use crate::manifests::set::ManifestSet;
 use crate::manifests::subchart::list_subcharts;
 use crate::workload::{ReleaseValues, RenderingFacts};
 
-/// The names that users take for that of a server's dependency.
+/// The keys under which users commonly write the values for a Redis subchart.
 const SERVER_CHARTS: [&str; 7] =
     ["redis", "valkey", "keydb", "redis-cluster", "valkey-cluster", "redis-ha", "redisCluster"];
 
 impl ManifestSet {
-    /// Returns the facts of the rendering for one of its workloads.
+    /// Returns the facts about this rendering that the rules need for `workload`, including the Helm values of its
+    /// release.
     pub(in crate::manifests) fn describe_rendering(&self, workload: &Document) -> RenderingFacts {
         RenderingFacts { values: self.read_release_values(workload), ..self.facts.clone() }
     }
@@ -27,11 +28,12 @@ impl ManifestSet {
         let archive = format!("{label}.tgz");
         let subcharts = match &template {
             Some(template) => list_subcharts(template),
-            // A post-renderer drops the comments that name templates.
+            // The template is unknown after a post-renderer, which drops Helm's `# Source:` comments.
             None if name_chart(&archive) == origin.chart_name => Vec::new(),
             None => vec![name_chart(&archive)],
         };
-        // The defaults of a server's own chart are nobody's wish.
+        // If the top chart is the Redis chart itself, its default values are skipped, because the user did not choose
+        // them.
         let values = if subcharts.is_empty() { origin.merge_given_values()? } else { origin.merge_values()? };
         Some(ReleaseValues {
             prefix: to_prefix(&subcharts),
@@ -41,7 +43,8 @@ impl ManifestSet {
         })
     }
 
-    /// Lists the prefixes beside and above a subchart's that are named like a server, and make no workload.
+    /// Lists the value prefixes, such as `redis.`, that are named like a Redis chart but configure no workload. Only
+    /// the siblings of the workload's subchart and of its parents are checked.
     fn list_stray_prefixes(&self, values: &Value, subcharts: &[&str]) -> Vec<String> {
         let mut prefixes = Vec::new();
         for depth in 0..subcharts.len().max(1) {
@@ -56,7 +59,7 @@ impl ManifestSet {
                 }
             }
         }
-        // In a chart that only wraps the server's, the values at the top are the server's too.
+        // If the chart only wraps the Redis chart, the user also means the top-level values for Redis.
         let mut templates = self.candidates().filter_map(Document::find_template);
         if !subcharts.is_empty() && templates.all(|template| list_subcharts(&template) == subcharts) {
             prefixes.push(String::new());
@@ -65,7 +68,8 @@ impl ManifestSet {
     }
 }
 
-/// Returns true if a workload is from the subchart `name` of `parents`, or is their own and is named so.
+/// Returns true if a workload comes from the subchart `name` below the chart path `parents`, or comes from that parent
+/// chart and has `name` in its own or its template's name.
 fn is_made_by(workload: &Document, parents: &[&str], name: &str) -> bool {
     let template = workload.find_template().unwrap_or_default();
     match list_subcharts(&template).strip_prefix(parents) {

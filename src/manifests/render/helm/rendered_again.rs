@@ -26,35 +26,37 @@ use crate::yaml::Location;
 
 const DEFAULTS: &str = "values.yaml";
 
-/// A chart with its values, whether it was rendered or not.
+/// A Helm chart with the values of one release. The release may or may not have been rendered.
 pub(crate) struct HelmRelease {
     pub(crate) title: String,
-    /// The object that installs it, or its `Chart.yaml`.
+    /// The location of the object that installs the release, or else of the chart's `Chart.yaml`.
     pub(crate) anchor: Location,
-    /// True if nothing in the repository says that it is deployed.
+    /// True if the release is only a guess: no file in the repository declares that it is deployed.
     pub(crate) is_assumed: bool,
     pub(in crate::manifests::render) invocation: HelmInvocation,
     installer: Option<Layer>,
-    /// Set for one of an overlay's `helmCharts`.
+    /// The entry in a Kustomize overlay's `helmCharts`, if the release comes from such an entry.
     pub(in crate::manifests::render) in_overlay: Option<OverlayChart>,
-    /// False if only its chart is known.
+    /// False if only the release's chart is known, and its values are not.
     has_values: bool,
-    /// That of its rendering.
+    /// The origin of the release's rendering, which also identifies that rendering; `None` if the release was not
+    /// rendered.
     origin: Option<Arc<Origin>>,
 }
 
-/// The facts by which a deployer tells one release from another.
+/// The name, chart and installing objects that identify a Helm release.
 #[derive(Clone)]
 pub(crate) struct InstalledRelease {
     pub(crate) name: String,
     pub(crate) chart: String,
     pub(crate) installer: Option<Arc<Value>>,
-    /// Its Application, which an ApplicationSet may have generated.
+    /// The release's Argo CD Application, which an ApplicationSet may have generated.
     pub(crate) application: Option<Arc<Value>>,
 }
 
 impl HelmRelease {
-    /// Returns the entry of plimsoll.toml that sets the values without which the release was judged.
+    /// Returns a `[[chart]]` entry for plimsoll.toml that sets the values which were missing when the release was
+    /// judged.
     fn draft_entry(&self, tools: &Tools, error: &str) -> Option<ChartEntry> {
         if self.installer.is_some() || !self.invocation.may_lack_values {
             return None;
@@ -70,12 +72,12 @@ impl HelmRelease {
         (!set.is_empty()).then_some(ChartEntry { set, ..entry })
     }
 
-    /// Returns `None` if not even the chart is known.
+    /// Returns `None` if the release has neither a Helm invocation nor a known chart.
     pub(in crate::manifests::render) fn new(
         title: &str,
-        anchor: &Location,
+        location: &Location,
         release: &Release,
-        set: Option<&ManifestSet>,
+        rendering: Option<&ManifestSet>,
     ) -> Option<Self> {
         let invocation = release
             .invocation
@@ -85,21 +87,21 @@ impl HelmRelease {
             .or_else(|| Some(HelmInvocation::new(release.chart.clone()?, "", "")))?;
         Some(Self {
             installer: release.installer.clone(),
-            origin: set.and_then(ManifestSet::origin).cloned(),
-            ..Self::unrendered(title.to_owned(), anchor.clone(), invocation, release.invocation.is_ok())
+            origin: rendering.and_then(ManifestSet::origin).cloned(),
+            ..Self::unrendered(title.to_owned(), location.clone(), invocation, release.invocation.is_ok())
         })
     }
 
-    /// Makes a release that is rendered only to prove an edit, such as one of helmfile or Terraform.
+    /// Creates a release that is rendered only to verify an edit of `fix`, such as a release of helmfile or Terraform.
     pub(in crate::manifests::render) fn unrendered(
         title: String,
-        anchor: Location,
+        location: Location,
         invocation: HelmInvocation,
         has_values: bool,
     ) -> Self {
         Self {
             title,
-            anchor,
+            anchor: location,
             is_assumed: false,
             invocation,
             installer: None,
@@ -112,14 +114,15 @@ impl HelmRelease {
     pub(in crate::manifests::render) fn of_overlay(
         chart: OverlayChart,
         invocation: HelmInvocation,
-        set: Option<&ManifestSet>,
+        rendering: Option<&ManifestSet>,
     ) -> Self {
         let title = format!("chart {}", invocation.chart.name());
         let release = Self::unrendered(title, chart.overlay.anchor.clone(), invocation, true);
-        Self { in_overlay: Some(chart), origin: set.and_then(ManifestSet::origin).cloned(), ..release }
+        Self { in_overlay: Some(chart), origin: rendering.and_then(ManifestSet::origin).cloned(), ..release }
     }
 
-    /// Locates the object that installs it. The anchor may be a Kustomize patch of that object.
+    /// Returns the location of the `spec` of the object that installs the release. `self.location` may instead point at
+    /// a Kustomize patch of that object.
     pub(crate) fn locate_base(&self) -> Location {
         let spec = self.installer.as_ref().and_then(|object| object.locate(&["spec".to_owned()], None));
         spec.unwrap_or_else(|| self.anchor.clone())
@@ -138,22 +141,27 @@ impl HelmRelease {
         self.origin.as_ref().zip(set.origin()).is_some_and(|(own, other)| Arc::ptr_eq(own, other))
     }
 
-    /// Returns true if a file is one of its values files, or a part of its chart. `real` is canonical.
-    pub(crate) fn reads(&self, real: &Path) -> bool {
+    /// Returns true if the file is one of the release's values files, or is part of its chart.
+    pub(crate) fn reads(&self, canonical_path: &Path) -> bool {
         let chart = self.invocation.local_chart();
-        let folders = chart.into_iter().flat_map(|it| it.local_dependencies().into_iter().chain([it.folder.clone()]));
-        let mut inside = folders.filter_map(|folder| real.strip_prefix(folder.real).ok());
+        let folders =
+            chart.into_iter().flat_map(|local| local.local_dependencies().into_iter().chain([local.folder.clone()]));
+        let mut inside = folders.filter_map(|folder| canonical_path.strip_prefix(folder.real).ok());
         inside.any(is_part_of_chart)
-            || self.in_overlay.as_ref().is_some_and(|chart| chart.kustomization.real == real)
-            || self.invocation.values.iter().any(|it| self.find_file(it).is_some_and(|it| it.real == real))
+            || self.in_overlay.as_ref().is_some_and(|chart| chart.kustomization.real == canonical_path)
+            || self
+                .invocation
+                .values
+                .iter()
+                .any(|input| self.find_file(input).is_some_and(|file| file.real == canonical_path))
     }
 
-    /// Returns the name of a remote chart as the release writes it.
+    /// Returns the name of the release's chart as the manifest writes it; `None` for a local chart.
     pub(crate) fn remote_name(&self) -> Option<&str> {
         self.invocation.chart.remote().map(|chart| chart.name.as_str())
     }
 
-    /// Returns the user's file that values are in.
+    /// Returns the user's file that contains `values`; `None` for inline values and `--set` assignments.
     fn find_file(&self, values: &Values) -> Option<Named> {
         match values {
             Values::File(file) => Some(file.clone()),
@@ -171,10 +179,13 @@ impl HelmRelease {
     }
 }
 
-/// Other YAML files in a chart's folder are values or manifests.
+/// Returns true if a path inside a chart's folder belongs to the chart itself. Other YAML files there are extra values
+/// files or manifests.
 fn is_part_of_chart(path: &Path) -> bool {
     let is_yaml = path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml");
-    !is_yaml || path == Path::new(DEFAULTS) || ["templates", "files", "charts"].iter().any(|it| path.starts_with(it))
+    !is_yaml
+        || path == Path::new(DEFAULTS)
+        || ["templates", "files", "charts"].iter().any(|folder| path.starts_with(folder))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -182,18 +193,19 @@ pub(crate) enum ValuesKind {
     /// The chart's `values.yaml`.
     Defaults,
     File,
-    /// Values in an object, with their number in [`ReleaseEdits::inline`].
+    /// Values written inside the installing object. The number is their key in [`ReleaseEdits::inline`].
     Inline(usize),
     Set,
 }
 
-/// Values that Helm is given together.
+/// One source of a release's Helm values, such as a values file, inline values or a `--set` assignment.
 pub(crate) struct ValuesSource {
     pub(crate) kind: ValuesKind,
     pub(crate) value: Value,
-    /// The user's file that holds them under `keys`, unless they are in an object.
+    /// The user's file that contains the values under `keys`; `None` if the values are in the installing object.
     pub(crate) file: Option<Arc<str>>,
-    /// The keys to them in their object; empty for those that the release's object could have, and has not.
+    /// The path of keys to the values in their document; empty for inline values that the installing object does not
+    /// have yet.
     pub(crate) keys: Vec<String>,
     layer: Option<Layer>,
 }
@@ -203,9 +215,9 @@ impl ValuesSource {
         Self { kind, value, file: None, keys: Vec::new(), layer: None }
     }
 
-    fn of_file(kind: ValuesKind, file: &Named, is_users: bool) -> Self {
+    fn of_file(kind: ValuesKind, file: &Named, is_user_file: bool) -> Self {
         let value = Layer::of_file(file).pop().map(|layer| Value::clone(&layer.value));
-        Self { file: is_users.then(|| file.label()), ..Self::new(kind, value.unwrap_or_default()) }
+        Self { file: is_user_file.then(|| file.label()), ..Self::new(kind, value.unwrap_or_default()) }
     }
 
     fn of_kustomization(chart: &OverlayChart, value: Value) -> Self {
@@ -216,7 +228,7 @@ impl ValuesSource {
         }
     }
 
-    /// Locates a value that is written in an object.
+    /// Returns the location of the value at `keys`, if the values are written inside the installing object.
     pub(crate) fn locate(&self, keys: &[String]) -> Option<Location> {
         let layer = self.layer.as_ref()?;
         layer.locate(if layer.value.is_string() { &[] } else { keys }, None)
@@ -228,16 +240,17 @@ impl ValuesSource {
 pub(crate) struct ChartFolder(Named);
 
 impl ChartFolder {
-    /// Returns the name by which a file of the chart is read.
+    /// Returns the file name under which Plimsoll reads the file at `path` in the chart; `None` if the file does not
+    /// exist.
     pub(crate) fn find(&self, path: &str) -> Option<Arc<str>> {
         Some(self.0.join_inside(path)?.label())
     }
 }
 
-/// A release with edited sources.
+/// The edits to the files and inline values of one release, with which `fix` renders the release again.
 pub(crate) struct ReleaseEdits<'a> {
     pub(crate) release: usize,
-    /// Texts by the canonical paths of their files.
+    /// The edited contents of files, by canonical path.
     pub(crate) files: &'a BTreeMap<PathBuf, Arc<str>>,
     pub(crate) inline: BTreeMap<usize, Value>,
 }
@@ -245,7 +258,7 @@ pub(crate) struct ReleaseEdits<'a> {
 pub(crate) struct HelmReleases {
     pub(in crate::manifests::render) tools: Tools,
     pub(in crate::manifests::render) all: Vec<HelmRelease>,
-    /// The canonical folders of `--charts`.
+    /// The canonical paths of the folders that the user passed with `--charts`.
     pub(in crate::manifests::render) vendored: Vec<PathBuf>,
 }
 
@@ -258,23 +271,26 @@ impl HelmReleases {
         release.invocation.chart.folder(&self.tools).ok().map(ChartFolder)
     }
 
-    /// Returns true for a chart in the repository that does not look like a copy of somebody else's.
+    /// Returns true if the release's chart is in the repository and does not look like a copy of a third party's chart.
     pub(crate) fn has_own_chart(&self, release: &HelmRelease) -> bool {
         let Some(chart) = release.invocation.local_chart() else { return false };
         let Named { name, real, .. } = &chart.folder;
-        let is_subchart = real.parent().is_some_and(|it| it.ends_with("charts") && it.with_file_name(CHART).is_file());
+        let is_subchart =
+            real.parent().is_some_and(|parent| parent.ends_with("charts") && parent.with_file_name(CHART).is_file());
         let is_in_vendor_folder = name.iter().any(|folder| VENDOR_FOLDERS.iter().any(|vendor| folder == *vendor));
         let is_stored = self.vendored.iter().any(|folder| real.starts_with(folder));
         let is_download = release.in_overlay.as_ref().is_some_and(|chart| chart.has_repository);
         !(is_subchart || is_download || is_in_vendor_folder || is_stored || chart.name == "app-template")
     }
 
-    /// Adds the ways in which a script may deploy the repository's charts: with each values file that lies beside a chart
-    /// and that no release names, and with the defaults if the run gave other values.
+    /// Adds the releases that a script might install from the repository's charts: one for each values file beside a
+    /// chart that no release uses, and one with the default values if this run used other values.
     pub(crate) fn add_assumed(&mut self) {
-        let (mut assumed, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut assumed, mut visited) = (Vec::new(), BTreeSet::new());
         for release in &self.all {
-            let Some(chart) = release.invocation.local_chart().filter(|it| seen.insert(it.folder.real.clone())) else {
+            let Some(chart) =
+                release.invocation.local_chart().filter(|local| visited.insert(local.folder.real.clone()))
+            else {
                 continue;
             };
             for file in list_values_files(&chart.folder) {
@@ -289,7 +305,7 @@ impl HelmReleases {
         self.all.extend(assumed);
     }
 
-    /// Lists the values of a release. A later source overrides an earlier one.
+    /// Lists the sources of a release's Helm values. A later source overrides an earlier source.
     pub(crate) fn list_values(&self, release: &HelmRelease) -> Vec<ValuesSource> {
         let (invocation, is_local) = (&release.invocation, release.invocation.local_chart().is_some());
         let folder = self.find_chart(release).map(|folder| folder.0);
@@ -299,7 +315,7 @@ impl HelmReleases {
             sources.push(ValuesSource::of_file(ValuesKind::Defaults, file, is_local));
         }
         for (index, values) in invocation.values.iter().enumerate() {
-            let (file, is_users) = match values {
+            let (file, is_user_file) = match values {
                 Values::File(file) => (Some(file.clone()), true),
                 Values::InChart(path, _) => (folder.as_ref().and_then(|folder| folder.join_inside(path)), is_local),
                 Values::Inline(layer) => {
@@ -314,7 +330,8 @@ impl HelmReleases {
                     continue;
                 }
                 Values::Set(_, _, layer) => {
-                    let value = layer.target.iter().rev().fold(Value::clone(&layer.value), |it, key| json!({key: it}));
+                    let value =
+                        layer.target.iter().rev().fold(Value::clone(&layer.value), |nested, key| json!({key: nested}));
                     sources.push(ValuesSource::new(ValuesKind::Set, value));
                     continue;
                 }
@@ -322,7 +339,7 @@ impl HelmReleases {
             let Some(file) = file else { continue };
             let is_defaults = defaults.as_ref().is_some_and(|defaults| defaults.real == file.real);
             let kind = if is_defaults { ValuesKind::Defaults } else { ValuesKind::File };
-            sources.push(ValuesSource::of_file(kind, &file, is_users));
+            sources.push(ValuesSource::of_file(kind, &file, is_user_file));
         }
         if let Some(chart) = &release.in_overlay {
             if sources.iter().all(|source| source.kind == ValuesKind::Defaults) {
@@ -335,19 +352,22 @@ impl HelmReleases {
         sources
     }
 
-    /// Renders releases side by side. Helm runs each time, so that two renderings of one release show its random values.
+    /// Renders the edited releases in parallel. The results are not cached, so that two renderings of one release
+    /// reveal its random values.
     pub(crate) fn render(&self, jobs: &[ReleaseEdits]) -> Vec<Result<ManifestSet, String>> {
         map_in_batches(jobs, 1, |edits| -> Result<ManifestSet, String> {
-            let release = self.all.get(edits.release).filter(|it| it.has_values).ok_or("its values are not known")?;
+            let release =
+                self.all.get(edits.release).filter(|release| release.has_values).ok_or("its values are not known")?;
             let anchor = release.anchor.clone();
             if let Some(chart) = &release.in_overlay {
-                let own = edits.files.iter().filter(|(file, _)| release.reads(file));
-                let drafts = own.map(|(file, text)| (file.clone(), text.to_string())).collect();
+                let release_files = edits.files.iter().filter(|(file, _)| release.reads(file));
+                let drafts = release_files.map(|(file, text)| (file.clone(), text.to_string())).collect();
                 let origin = Origin { anchor: anchor.clone(), ..release.invocation.origin(anchor) };
                 return chart.render(&self.tools, drafts, origin).map_err(explain);
             }
             let mut invocation = HelmInvocation { edited: edits.files.clone(), ..release.invocation.clone() };
-            // An edit may change a template that is left out, so only a whole rendering proves it.
+            // An edit may change a template that would be omitted for missing values, so only a complete rendering can
+            // verify the edit.
             invocation.may_lack_values &= edits.files.is_empty() && edits.inline.is_empty();
             let inline = |value: Value| Values::Inline(Layer::new(Arc::new(value), None));
             for (index, values) in invocation.values.iter_mut().enumerate() {
@@ -358,8 +378,8 @@ impl HelmReleases {
                 }
             }
             invocation.values.extend(edits.inline.get(&release.invocation.values.len()).cloned().map(inline));
-            let text = invocation.render(&self.tools).map_err(|obstacle| {
-                let error = explain(obstacle);
+            let text = invocation.render(&self.tools).map_err(|render_error| {
+                let error = explain(render_error);
                 match release.draft_entry(&self.tools, &error) {
                     Some(entry) => format!(
                         "{error}. An edit needs a stand-in for what your pipeline passes: {}, or add that `set` to the entry \
@@ -380,9 +400,9 @@ impl HelmReleases {
     }
 }
 
-pub(in crate::manifests::render) fn explain(obstacle: Obstacle) -> String {
-    match obstacle {
-        Obstacle::Failed(why) | Obstacle::Unsupported(why) => why,
+pub(in crate::manifests::render) fn explain(error: Obstacle) -> String {
+    match error {
+        Obstacle::Failed(message) | Obstacle::Unsupported(message) => message,
         _ => "an input is missing".to_owned(),
     }
 }
@@ -399,6 +419,6 @@ fn list_values_files(chart: &Named) -> Vec<Named> {
         file.real.is_file()
             && path.is_ok_and(|path| !is_part_of_chart(path) && path.to_string_lossy().contains("values"))
     });
-    files.sort_by(|one, other| one.real.cmp(&other.real));
+    files.sort_by(|first, second| first.real.cmp(&second.real));
     files
 }

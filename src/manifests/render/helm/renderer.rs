@@ -1,4 +1,4 @@
-//! Renders jobs with Helm, and collects their sets, their releases and the reasons for those that fail.
+//! Renders Helm jobs, and collects the resulting manifests, the releases, and the errors of the jobs that fail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -35,14 +35,14 @@ pub(crate) struct Renderer<'a> {
     pub(crate) tools: Tools,
     pub(crate) renderings: Vec<(ManifestSet, Trail)>,
     pub(crate) unrendered: Vec<Unrendered>,
-    /// The releases that are rendered without some of their fields.
+    /// The notes on releases that were rendered without some fields of their Flux or Argo CD object.
     pub(crate) unapplied: Vec<(Diagnostic, Trail)>,
     pub(crate) releases: Vec<HelmRelease>,
     /// The folders of the charts with a release that can't be rendered.
     pub(crate) failed: BTreeSet<PathBuf>,
-    /// The jobs that could add nothing but a client. They wait until all servers are known.
+    /// The jobs that run no Redis server but may run a Redis client. They are deferred until all servers are known.
     spared: Vec<(Job, Unrelated)>,
-    /// The output of Helm for each invocation so far.
+    /// The cached output of Helm, by the cache key of each invocation.
     texts: BTreeMap<String, Result<String, Obstacle>>,
 }
 
@@ -62,13 +62,14 @@ impl<'a> Renderer<'a> {
     }
 
     pub(crate) fn render(&mut self, mut jobs: Vec<Job>) {
-        let mut facts = BTreeMap::new();
+        let mut scan_caches = BTreeMap::new();
         for job in &mut jobs {
             let invoked = job.release.invocation.iter_mut().map(|invocation| &mut invocation.chart);
             for chart in invoked.chain(&mut job.release.chart) {
-                chart.share_facts(&mut facts);
+                chart.share_facts(&mut scan_caches);
             }
-            // Defaults that fail beside environments are not deployed.
+            // Default values get no workarounds: if they fail and the chart has environments, they are assumed not to
+            // be deployed.
             let is_deployed = job.environment.as_ref().is_none_or(|guess| !guess.files.is_empty()) && !job.is_replaced;
             if job.release.weigh().is_likely()
                 && is_deployed
@@ -86,14 +87,15 @@ impl<'a> Renderer<'a> {
         self.render_weighed(jobs);
     }
 
-    /// Renders the spared jobs if they may hold a client of a server, and else settles them without Helm.
-    pub(crate) fn finish_spared(&mut self, plain: &ManifestSet) {
+    /// Renders the deferred jobs if they may contain a client of a known Redis server. Otherwise completes them without
+    /// running Helm.
+    pub(crate) fn finish_spared(&mut self, plain_manifests: &ManifestSet) {
         let sets = self.renderings.iter().map(|(set, _)| set);
-        let may_be_clients = !self.spared.is_empty() && sets.chain([plain]).any(may_have_unmarked_client);
+        let may_be_clients = !self.spared.is_empty() && sets.chain([plain_manifests]).any(may_have_unmarked_client);
         let mut jobs = Vec::new();
-        for (mut job, unrelated) in std::mem::take(&mut self.spared) {
+        for (mut job, redis_free_chart) in std::mem::take(&mut self.spared) {
             if !may_be_clients {
-                self.settle(&mut job, unrelated);
+                self.settle(&mut job, redis_free_chart);
             }
             jobs.push(job);
         }
@@ -114,48 +116,52 @@ impl<'a> Renderer<'a> {
         self.render_defaults_of_failed(&jobs);
     }
 
-    /// Keeps Helm from the jobs that are suspect only because their charts have dependencies.
+    /// Avoids running Helm for the jobs whose only evidence of Redis is that their charts have dependencies. Returns
+    /// the jobs that are not deferred.
     fn spare_unrelated(&mut self, jobs: Vec<Job>) -> Vec<Job> {
         let (mut charts, mut kept) = (UnrelatedCharts::default(), Vec::new());
         for mut job in jobs {
-            let unrelated = match &job.release.invocation {
+            let redis_free_chart = match &job.release.invocation {
                 Ok(invocation) if job.release.sign == Sign::Faint && !self.options.is_off => {
                     charts.find(invocation, &self.tools)
                 }
                 _ => None,
             };
-            match unrelated {
-                Some(unrelated) if unrelated.is_always_incomplete => {
-                    self.settle(&mut job, unrelated);
+            match redis_free_chart {
+                Some(redis_free_chart) if redis_free_chart.is_always_incomplete => {
+                    self.settle(&mut job, redis_free_chart);
                     kept.push(job);
                 }
-                // With changed files, the servers that they don't reach stay unknown.
-                Some(unrelated) if self.options.changed.is_none() => self.spared.push((job, unrelated)),
+                // A job is not deferred if only changed files are checked, because the servers in unchanged files then
+                // stay unknown.
+                Some(redis_free_chart) if self.options.changed.is_none() => self.spared.push((job, redis_free_chart)),
                 _ => kept.push(job),
             }
         }
         kept
     }
 
-    /// Gives a job the result that its rendering would have.
-    fn settle(&mut self, job: &mut Job, unrelated: Unrelated) {
-        if let (Ok(invocation), Some(missing)) = (&job.release.invocation, unrelated.missing) {
+    /// Records the result that Helm would give for a chart without Redis: an error for its missing dependency, or else
+    /// no evidence of Redis.
+    fn settle(&mut self, job: &mut Job, redis_free_chart: Unrelated) {
+        if let (Ok(invocation), Some(missing)) = (&job.release.invocation, redis_free_chart.missing) {
             self.texts.insert(invocation.identify(), Err(missing));
         } else {
             job.release.sign = Sign::Absent;
         }
     }
 
-    /// `is_replaced` says that the job follows from a chart's defaults, and an environment has the same release.
+    /// Stores the rendering or the error of a job. `is_replaced` is true if the job comes from a chart's default
+    /// values, and an environment has the same release.
     fn add_result(&mut self, job: &Job, result: Result<ManifestSet, Obstacle>, is_replaced: bool) {
-        // Defaults that can't be rendered are not deployed.
+        // Default values that fail to render are assumed not to be deployed, so the failure is not reported.
         if is_replaced && matches!(result, Err(Obstacle::Failed(_) | Obstacle::Unsupported(_))) {
             return;
         }
         self.releases.extend(HelmRelease::new(&job.title, &job.location, &job.release, result.as_ref().ok()));
         let mut set = match result {
             Ok(set) => set,
-            Err(obstacle) => return self.add_unrendered(job, job.release.sign, obstacle),
+            Err(error) => return self.add_unrendered(job, job.release.sign, error),
         };
         if set.objects == 0 && !is_replaced {
             set.notes.extend(job.note_empty());
@@ -163,23 +169,23 @@ impl<'a> Renderer<'a> {
         self.unapplied.extend(name_release(job, &set).map(|note| (note, job.trail.clone())));
         set.mark_reached(|_| job.trail.is_changed);
         if let Some(assumption) = find_empty_stand_in(&set) {
-            let what = format!("assuming {assumption} gives no Redis, so that chart");
-            self.add_unrendered(job, Sign::Implied, Obstacle::Download(what));
+            let subject = format!("assuming {assumption} gives no Redis, so that chart");
+            self.add_unrendered(job, Sign::Implied, Obstacle::Download(subject));
         }
         self.renderings.push((set, job.trail.clone()));
-        // The rest is judged, but a dependency that was left out may be a Redis too.
-        let left_out = self.text_of(job).map(|text| LeftOut::list(text)).unwrap_or_default();
-        if let Some(first) = left_out.first().filter(|first| first.sign == Sign::Server) {
+        // The rendered objects are judged, but an omitted dependency may be a Redis too and must be reported.
+        let omitted = self.text_of(job).map(|text| LeftOut::list(text)).unwrap_or_default();
+        if let Some(first) = omitted.first().filter(|first| first.sign == Sign::Server) {
             self.add_unrendered(job, first.sign, Obstacle::Download(format!("chart {}", first.title)));
         }
     }
 
-    fn add_unrendered(&mut self, job: &Job, sign: Sign, obstacle: Obstacle) {
+    fn add_unrendered(&mut self, job: &Job, evidence: Sign, error: Obstacle) {
         if job.release.installer.is_some() {
             self.failed.extend(folder_of_job(job).cloned());
         }
-        let entry = job.draft_entry(&obstacle).map(|entry| format!("give it the missing value: {}", entry.advise()));
-        let obstacle = if entry.is_some() { obstacle } else { advise(obstacle, job) };
+        let entry = job.draft_entry(&error).map(|entry| format!("give it the missing value: {}", entry.advise()));
+        let error = if entry.is_some() { error } else { advise(error, job) };
         let has_chart = match &job.release.invocation {
             _ if self.options.is_off => false,
             Ok(invocation) => invocation.chart.folder(&self.tools).is_ok(),
@@ -190,28 +196,28 @@ impl<'a> Renderer<'a> {
             since: job.release.since,
             advice: entry.or_else(|| job.environment.as_ref().map(Environment::advise)),
             is_external: self.options.is_off || is_external(job),
-            is_client: sign == Sign::Mention && job.release.is_client(),
-            ..Unrendered::new(&job.title, job.location.clone(), sign, obstacle, job.trail.clone())
+            is_client: evidence == Sign::Mention && job.release.is_client(),
+            ..Unrendered::new(&job.title, job.location.clone(), evidence, error, job.trail.clone())
         });
     }
 
-    /// Names a job that is not rendered, if its chart depends on one with a server that is not at hand.
+    /// Reports a job that is not rendered, if its chart depends on a Redis chart that is not available locally.
     pub(crate) fn name_missing_dependency(&mut self, job: &Job) {
         let (Ok(invocation), false) = (&job.release.invocation, self.tools.allows_download) else { return };
         for remote in list_remote_charts(job).iter().filter(|remote| is_public_name(&remote.name)) {
-            let Err(obstacle) = self.tools.pull(remote) else { continue };
+            let Err(error) = self.tools.pull(remote) else { continue };
             let values = invocation.origin(job.location.clone()).merge_values().unwrap_or_default();
             if !is_turned_off(&values[&remote.name]) && !turns_off(&values[&remote.name]) {
-                return self.add_unrendered(job, Sign::Implied, obstacle);
+                return self.add_unrendered(job, Sign::Implied, error);
             }
         }
     }
 
-    /// Judges the defaults of the user's charts that Helm refuses in each guessed environment.
+    /// Renders a user's chart with its default values if Helm failed in every guessed environment of that chart.
     fn render_defaults_of_failed(&mut self, jobs: &[Job]) {
-        for of_chart in jobs.chunk_by(|one, other| folder_of_job(one) == folder_of_job(other)) {
-            if of_chart.iter().all(|job| job.is_guess() && matches!(self.text_of(job), Err(Obstacle::Failed(_))))
-                && let Some(mut defaults) = of_chart.first().and_then(Job::with_defaults)
+        for chart_jobs in jobs.chunk_by(|first, second| folder_of_job(first) == folder_of_job(second)) {
+            if chart_jobs.iter().all(|job| job.is_guess() && matches!(self.text_of(job), Err(Obstacle::Failed(_))))
+                && let Some(mut defaults) = chart_jobs.first().and_then(Job::with_defaults)
             {
                 defaults.release.weigh();
                 self.run_helm(std::slice::from_ref(&defaults));
@@ -220,30 +226,32 @@ impl<'a> Renderer<'a> {
         }
     }
 
-    /// Raises the signs of the jobs whose chart, or one of its dependencies, is at hand and bundles a Redis, and of
-    /// those whose chart makes releases.
+    /// Raises the Redis evidence of a job if its remote chart or a dependency is available and bundles a Redis, or if
+    /// its chart renders GitOps releases.
     fn add_signs_of_remote_charts(&self, jobs: &mut [Job]) {
-        let is_open = |job: &&mut Job| job.release.sign < Sign::Mention && !self.options.is_off;
-        let mut open: Vec<&mut Job> = jobs.iter_mut().filter(is_open).collect();
-        let charts: BTreeSet<RemoteChart> = open.iter().flat_map(|job| list_remote_charts(job)).collect();
+        let is_undecided = |job: &&mut Job| job.release.sign < Sign::Mention && !self.options.is_off;
+        let mut undecided_jobs: Vec<&mut Job> = jobs.iter_mut().filter(is_undecided).collect();
+        let charts: BTreeSet<RemoteChart> = undecided_jobs.iter().flat_map(|job| list_remote_charts(job)).collect();
         let charts: Vec<RemoteChart> = charts.into_iter().collect();
-        let signs = map_in_batches(&charts, 1, |chart| match self.tools.pull(chart) {
+        let evidence_by_chart = map_in_batches(&charts, 1, |chart| match self.tools.pull(chart) {
             Ok(pulled) if Chart::read(pulled.folder.clone()).sign() == Sign::Server => Sign::Mention,
-            // Only a rendering shows that it has no Redis, or reports the failed download.
+            // The job is rendered anyway, since only a rendering proves that the chart has no Redis, or reports the
+            // failed download.
             Ok(_) | Err(Obstacle::Failed(_)) if self.options.allows_download => Sign::Faint,
             _ => Sign::Absent,
         });
-        let signs: BTreeMap<&RemoteChart, Sign> = charts.iter().zip(signs).collect();
-        for job in &mut open {
-            let own = list_remote_charts(job).iter().filter_map(|chart| signs.get(chart).copied()).max();
-            job.release.sign = job.release.sign.max(own.unwrap_or_default());
+        let evidence_by_chart: BTreeMap<&RemoteChart, Sign> = charts.iter().zip(evidence_by_chart).collect();
+        for job in &mut undecided_jobs {
+            let chart_evidence =
+                list_remote_charts(job).iter().filter_map(|chart| evidence_by_chart.get(chart).copied()).max();
+            job.release.sign = job.release.sign.max(chart_evidence.unwrap_or_default());
             if job.release.sign == Sign::Absent && may_install(job) {
                 job.release.sign = Sign::Faint;
             }
         }
     }
 
-    /// Renders the invocations that no earlier job had, side by side.
+    /// Runs Helm in parallel for the invocations that are not cached yet, and caches the outputs.
     pub(crate) fn run_helm(&mut self, jobs: &[Job]) {
         let invocations =
             jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok()).filter(|_| !self.options.is_off);
@@ -255,9 +263,9 @@ impl<'a> Renderer<'a> {
         self.texts.extend(texts);
     }
 
-    fn run_once(&self, invocation: &HelmInvocation, round: u8) -> Result<String, Obstacle> {
+    fn run_once(&self, invocation: &HelmInvocation, run_number: u8) -> Result<String, Obstacle> {
         match &self.options.changed {
-            Some(changed) => changed.run_helm(invocation, &self.tools, round),
+            Some(changed) => changed.run_helm(invocation, &self.tools, run_number),
             None => invocation.render(&self.tools),
         }
     }
@@ -280,13 +288,13 @@ impl<'a> Renderer<'a> {
         let mut set = invocation.read(text, origin);
         set.since = job.release.since;
         let mut caveats = invocation.list_caveats(&self.tools, text);
-        let left_out = LeftOut::list(text);
-        if let Some(first) = left_out.first() {
+        let omitted = LeftOut::list(text);
+        if let Some(first) = omitted.first() {
             let has_releases = INSTALLERS.iter().any(|kind| set.documents_of_kind(kind).next().is_some());
             if !has_releases && set.workloads().is_empty() {
                 return Err(Obstacle::Download(format!("chart {}", first.title)));
             }
-            let titles: Vec<&str> = left_out.iter().map(|one| one.title.as_str()).collect();
+            let titles: Vec<&str> = omitted.iter().map(|dependency| dependency.title.as_str()).collect();
             caveats
                 .notes
                 .push(format!("it is judged without {}; pass --charts or --allow-download", titles.join(", ")));
@@ -298,7 +306,8 @@ impl<'a> Renderer<'a> {
             return Err(Obstacle::Download(format!("assuming {assumption} gives no Redis, so that chart")));
         }
         if let Some(missing) = MissingValues::read(text).filter(|missing| !missing.files.is_empty()) {
-            // A generic template makes its workloads of the values alone.
+            // A general-purpose template builds its workloads from the values alone, so an omitted template may have
+            // been the Redis.
             if set.workloads().is_empty() && Sign::of_values(&merge_values(&set)).is_likely() {
                 return Err(Obstacle::Failed(missing.error));
             }
@@ -319,11 +328,12 @@ impl<'a> Renderer<'a> {
     }
 }
 
-/// Finds a stand-in for a dependency that makes no server, although the values for it turn one on.
+/// Finds a chart that was substituted for a dependency and rendered no Redis server, although the dependency's values
+/// enable a server.
 fn find_empty_stand_in(set: &ManifestSet) -> Option<&Assumption> {
-    set.assumptions.iter().filter(|one| !one.dependency.is_empty()).find(|one| {
+    set.assumptions.iter().filter(|assumption| !assumption.dependency.is_empty()).find(|assumption| {
         let values = merge_values(set);
-        one.dependency.iter().any(|name| Sign::of_values(&json!({"dependency": values[name]})).is_likely())
+        assumption.dependency.iter().any(|name| Sign::of_values(&json!({"dependency": values[name]})).is_likely())
             && !set.workloads().iter().any(ManifestWorkload::has_stand_in)
     })
 }
@@ -332,7 +342,7 @@ fn merge_values(set: &ManifestSet) -> Value {
     set.origin().and_then(|origin| origin.merge_values()).unwrap_or_default()
 }
 
-/// Keeps one guessed environment of each chart that barely suggests Redis.
+/// Keeps only the first guessed environment of each chart that has only faint evidence of Redis.
 fn drop_faint_guesses(jobs: &mut Vec<Job>) {
     let mut charts = BTreeSet::new();
     jobs.retain(|job| job.release.sign != Sign::Faint || !job.is_guess() || charts.insert(folder_of_job(job).cloned()));

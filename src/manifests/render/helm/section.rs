@@ -1,4 +1,5 @@
-//! Finds the section of a release's values that configures a rendered object, for findings whose value is not written there.
+//! Finds the section of a release's Helm values that configures a rendered object. A finding points at that section if
+//! the values don't set the field itself.
 
 use serde_json::{Map, Value};
 
@@ -6,25 +7,28 @@ use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::trace::layer::{Layer, find};
 use crate::yaml::Location;
 
-/// The sections of Redis charts that stand for one workload each.
+/// The keys in the values of Redis charts that each configure one workload.
 const ROLES: [&str; 5] = ["master", "primary", "replica", "slave", "sentinel"];
 
-/// The names by which a key may refer to a place in a rendered object.
+/// The names that connect a field of a rendered object to a section of the Helm values, such as the object's and the
+/// container's name.
 pub(crate) struct Subject<'a> {
     name: &'a str,
     container: &'a str,
-    /// The folders of its template, from the top chart on.
+    /// The segments of the path of the object's template, starting with the top chart.
     folders: Vec<&'a str>,
-    /// The keys of the place.
+    /// The path of keys to the field in the rendered object.
     fields: &'a [String],
-    /// The keys under which generic charts list objects of its kind.
+    /// The keys under which general-purpose charts list the objects of this kind, such as `controllers`.
     lists: &'static [&'static str],
 }
 
 impl<'a> Subject<'a> {
-    /// `template` is the path that Helm names above the object.
-    pub(crate) fn new(object: &'a Value, fields: &'a [String], template: &'a str) -> Self {
-        let container = fields.iter().position(|key| key == "containers").and_then(|at| fields.get(..at + 2));
+    /// Creates a search for the field at `field_path` in `object`. `template_path` comes from Helm's `# Source:`
+    /// comment above the object.
+    pub(crate) fn new(object: &'a Value, field_path: &'a [String], template_path: &'a str) -> Self {
+        let container =
+            field_path.iter().position(|key| key == "containers").and_then(|index| field_path.get(..index + 2));
         let container = container.and_then(|keys| find(object, keys)?.get("name")?.as_str());
         let lists: &[&str] = match object.get("kind").and_then(Value::as_str) {
             Some("Service") => &["service"],
@@ -33,10 +37,17 @@ impl<'a> Subject<'a> {
             _ => &["controllers", "containers"],
         };
         let name = object.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
-        Self { name, container: container.unwrap_or_default(), folders: template.split('/').collect(), fields, lists }
+        Self {
+            name,
+            container: container.unwrap_or_default(),
+            folders: template_path.split('/').collect(),
+            fields: field_path,
+            lists,
+        }
     }
 
-    /// Locates the deepest section of all layers. Of equal ones, the first layer's wins.
+    /// Returns the location of the most deeply nested matching section in any layer of values. On a tie, the first
+    /// layer wins.
     pub(crate) fn locate_in(&self, layers: &[Layer]) -> Option<Location> {
         let mut sections = Vec::new();
         for layer in layers.iter().rev().filter(|layer| layer.target.is_empty()) {
@@ -48,28 +59,30 @@ impl<'a> Subject<'a> {
 
     fn descend(&self, mut value: &Value) -> Vec<String> {
         let mut keys: Vec<String> = Vec::new();
-        // In a chart that only bundles Redis, the `resources` at the top are the application's.
-        let mut is_inside = self.folders.first().is_some_and(|chart| is_server(chart));
+        // If a chart only bundles Redis, top-level keys such as `resources` configure the application and must not
+        // match.
+        let mut is_in_redis_section = self.folders.first().is_some_and(|chart| is_server(chart));
         while let Some(map) = value.as_object() {
-            let Some((key, below)) = self.choose(map, &keys, is_inside) else { break };
-            is_inside |= self.is_list(&keys) || is_server(key);
+            let Some((key, below)) = self.choose(map, &keys, is_in_redis_section) else { break };
+            is_in_redis_section |= self.is_list(&keys) || is_server(key);
             keys.push(key.clone());
             value = below;
         }
         keys
     }
 
-    /// Returns true if the keys of the map under a path are names that the user chose.
+    /// Returns true if the keys of the values map at `path` are names that the user chose, as under `controllers`.
     fn is_list(&self, path: &[String]) -> bool {
         path.last().is_some_and(|key| self.lists.contains(&key.as_str()))
     }
 
-    /// Chooses the key that fits best, of the map under a path.
+    /// Chooses the entry of `map` whose key best matches the rendered object. `path` is the position of `map` in the
+    /// Helm values.
     fn choose<'v>(
         &self,
         map: &'v Map<String, Value>,
         path: &[String],
-        is_inside: bool,
+        is_in_redis_section: bool,
     ) -> Option<(&'v String, &'v Value)> {
         let (is_list, mut rated) = (self.is_list(path), Vec::new());
         for (key, value) in map.iter().filter(|(_, value)| value.is_object()) {
@@ -80,14 +93,14 @@ impl<'a> Subject<'a> {
             let is_generic = self.lists.contains(&key.as_str());
             let rank = if is_dependency || (key == self.container && (is_list || key == "sentinel")) {
                 4
-            } else if is_named && (is_list || (is_server(key) && !is_inside)) {
+            } else if is_named && (is_list || (is_server(key) && !is_in_redis_section)) {
                 3
-            } else if is_inside && is_role && ROLES.contains(&key.as_str()) {
+            } else if is_in_redis_section && is_role && ROLES.contains(&key.as_str()) {
                 2
             } else if (is_list && map.len() == 1)
                 || is_generic
                 || (is_named && is_server(key))
-                || (is_inside && self.fields.contains(key))
+                || (is_in_redis_section && self.fields.contains(key))
             {
                 1
             } else {

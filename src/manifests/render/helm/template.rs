@@ -7,13 +7,13 @@ use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::render::trace::matching::Sought;
 use crate::yaml::{Location, Span};
 
-/// Words of actions that may print other values than those which they name.
+/// The template functions and syntax through which a line may print Helm values that the line does not name.
 const INDIRECTIONS: [&str; 5] = ["include ", "template ", "tpl ", "index ", "$"];
 
 pub(crate) struct Template {
     file: Named,
     text: String,
-    /// The document of the object, with its actions masked; `None` if it does not parse even so.
+    /// The YAML document that renders the object, with its template actions masked; `None` if no such document parses.
     pub(crate) object: Option<Layer>,
     /// True for a dependency's template, whose `.Values` are not those of the release.
     pub(crate) is_dependency: bool,
@@ -28,28 +28,29 @@ impl Template {
             let name = object.text("metadata/name");
             may_print(&object.text("kind"), &rendered.kind) && (name.is_empty() || may_print(&name, &rendered.name))
         });
-        let written = |object: &Layer| object.text("metadata/name").replace('_', "").len();
-        // Two workloads whose names come from values may still differ in their containers.
+        let literal_name_length = |object: &Layer| object.text("metadata/name").replace('_', "").len();
+        // If the names of two workloads come from values, the name of the first container may still distinguish them.
         let container = "/spec/template/spec/containers/0/name";
         let is_alike = |object: &Layer| object.value.pointer(container) == document.value().pointer(container);
         let object = objects
             .into_iter()
             .rev()
-            .max_by_key(|object| (!object.text("kind").contains(MASK), written(object), is_alike(object)));
+            .max_by_key(|object| (!object.text("kind").contains(MASK), literal_name_length(object), is_alike(object)));
         Some(Self { file, text, object, is_dependency })
     }
 
-    /// Lists the keys of the values that the line of a location prints; empty if it may print others too.
+    /// Lists the keys of the Helm values that the template line at `location` prints; empty if the line may also print
+    /// other values.
     pub(crate) fn list_printed_values(&self, location: &Location) -> Vec<Vec<String>> {
         let line = self.text.get(location.span.start.byte..).and_then(|rest| rest.lines().next());
         let line = line.unwrap_or_default().replace("$.Values", ".Values");
-        if self.is_dependency || INDIRECTIONS.iter().any(|word| line.contains(word)) {
+        if self.is_dependency || INDIRECTIONS.iter().any(|indirection| line.contains(indirection)) {
             return Vec::new();
         }
         list_value_keys(&line)
     }
 
-    /// Locates the first line that names a kind, or else the start of the file.
+    /// Returns the location of the first `kind:` line that contains `kind`, or else the start of the template file.
     pub(crate) fn locate_kind(&self, kind: &str) -> Location {
         let index = self.text.lines().position(|line| line.starts_with("kind:") && line.contains(kind));
         match index {
@@ -58,45 +59,47 @@ impl Template {
         }
     }
 
-    /// Locates a value that is spelled out once, under the same keys.
+    /// Returns the location of a value that the template writes literally under the same keys as the rendered object;
+    /// `None` unless there is exactly one match.
     pub(crate) fn locate_word(&self, sought: &Sought) -> Option<Location> {
         if sought.text.is_empty() {
             return None;
         }
         let lines: Vec<&str> = self.text.lines().collect();
-        let mut found = Vec::new();
+        let mut positions = Vec::new();
         for (index, line) in lines.iter().enumerate() {
-            let Some(at) = find_word(line, &sought.text).filter(|_| !line.trim_start().starts_with('#')) else {
+            let Some(offset) = find_word(line, &sought.text).filter(|_| !line.trim_start().starts_with('#')) else {
                 continue;
             };
-            let before = line.get(..at)?;
+            let before = line.get(..offset)?;
             let context = format!("{} {before}", list_parents(lines.get(..=index)?).join(" "));
             let is_own_line = line.trim() == sought.text;
             if is_own_line || sought.fields.iter().rev().take(2).all(|field| context.contains(field.as_str())) {
-                found.push((index + 1, before.chars().count() + 1));
+                positions.push((index + 1, before.chars().count() + 1));
             }
         }
-        let [(line, column)] = found.as_slice() else { return None };
+        let [(line, column)] = positions.as_slice() else { return None };
         let start = Span::of_line(&self.text, *line, *column).start;
         Some(Location { file: self.file.label(), span: Span { start, end: start.after(&sought.text) } })
     }
 }
 
-/// Lists the keys of each `.Values.a.b` in a text.
+/// Lists the path of keys in each reference of the form `.Values.a.b` in `text`.
 pub(crate) fn list_value_keys(text: &str) -> Vec<Vec<String>> {
-    let mut all = Vec::new();
+    let mut key_paths = Vec::new();
     for rest in text.split(".Values.").skip(1) {
         let path = rest.split(|letter: char| !letter.is_alphanumeric() && !"._".contains(letter)).next();
-        all.push(path.unwrap_or_default().split('.').map(str::to_owned).collect());
+        key_paths.push(path.unwrap_or_default().split('.').map(str::to_owned).collect());
     }
-    all
+    key_paths
 }
 
-/// Returns the byte at which `word` stands in a line, apart from other letters and digits.
+/// Returns the byte offset of the first occurrence of `word` in `line` that is not adjacent to a letter or digit.
 fn find_word(line: &str, word: &str) -> Option<usize> {
-    let mut starts = line.match_indices(word).map(|(at, _)| at);
-    starts.find(|at| {
-        let (before, after) = (line.get(..*at).unwrap_or_default(), line.get(at + word.len()..).unwrap_or_default());
+    let mut starts = line.match_indices(word).map(|(offset, _)| offset);
+    starts.find(|offset| {
+        let (before, after) =
+            (line.get(..*offset).unwrap_or_default(), line.get(offset + word.len()..).unwrap_or_default());
         !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
     })
 }
