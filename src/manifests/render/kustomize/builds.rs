@@ -1,7 +1,8 @@
 //! Decides which kustomizations are built, and with which options of Flux or Argo CD.
 //!
-//! A build may hold further deployers, or the ConfigMap of one. So those are built first, and the choice is made again
-//! until nothing is left. If a deployer's options can't be applied, its folder is read as it is written.
+//! The output of a build may contain further Flux Kustomizations or Argo CD Applications ("deployers"), or a ConfigMap
+//! with their variables. Such overlays are built first, and the selection is repeated until no build remains. If a
+//! deployer's options can't be applied, its folder is read without them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -34,12 +35,14 @@ use crate::manifests::set::ManifestSet;
 use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
-/// Bounds the levels of deployers that deploy others.
+/// The maximum number of build rounds, which limits how deeply Flux or Argo CD objects that deploy each other are
+/// followed.
 const MAX_ROUNDS: usize = 12;
-/// The words of a kustomization that may change the options of a deployer in it.
+/// The fields of a kustomization that may change the options of a Flux Kustomization or Argo CD Application among its
+/// resources.
 const CHANGING_FIELDS: [&str; 4] = ["patches", "components", "replacements", "transformers"];
 
-/// The input of the builds.
+/// The manifest files and Kustomize overlays that the file search found, with the errors of that search.
 pub(crate) struct Found {
     pub(crate) files: Vec<PathBuf>,
     pub(crate) errors: Vec<Diagnostic>,
@@ -53,7 +56,7 @@ pub(crate) struct Builder<'a> {
     pub(crate) boundary: &'a Boundary,
     pub(crate) changed: Option<&'a ChangedFiles>,
     pub(crate) wants_releases: bool,
-    /// True if no program may be started.
+    /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
     pub(crate) is_off: bool,
 }
 
@@ -61,40 +64,44 @@ pub(crate) struct Builder<'a> {
 struct Unit {
     overlay: Arc<Overlay>,
     sign: Sign,
-    /// True if its build may hold deployers that differ from those in its files.
+    /// True if the build may output Flux Kustomizations or Argo CD Applications that differ from their source files.
     changes_deployers: bool,
-    /// The generated ConfigMaps that other kustomizations can refer to.
+    /// The names of the generated ConfigMaps that other kustomizations can refer to, because they have no hash suffix.
     generated: Vec<String>,
     result: Option<Result<ManifestSet, Obstacle>>,
 }
 
-/// Tells units apart: by their folder and, for a deployer, all that its build depends on.
+/// Identifies a build by its folder and, if Flux or Argo CD deploys the folder, by the deploying object, its options
+/// and its variables.
 type Key = (PathBuf, Option<(ObjectRef, String, Option<Variables>)>);
 
 struct Choice {
     found: Vec<Arc<Overlay>>,
     files: Vec<PathBuf>,
-    /// `None` for a deployer that has nothing to build.
+    /// The overlays that may be built. An entry is `None` if its Flux or Argo CD object needs no build of its own.
     units: BTreeMap<Key, Option<Unit>>,
     outermost: Vec<Key>,
     chosen: Vec<Key>,
-    /// The names of the ConfigMaps that deployers take variables from.
+    /// The names of the ConfigMaps and Secrets from which Flux Kustomizations take variables.
     referenced: BTreeSet<String>,
-    /// The Secrets of the plain files, once a deployer refers to one. Their keys tell which variables are unknown.
+    /// The Secrets in the unrendered files, read once a Flux Kustomization refers to a Secret. Their keys show which
+    /// variables have unknown values.
     secrets: Option<ManifestSet>,
 }
 
 impl Builder<'_> {
-    /// Returns the plain manifests, the builds, and what is known of all overlays.
-    pub(crate) fn build(&self, found: Found) -> (ManifestSet, Vec<Built>, Overlays) {
-        let Found { mut files, errors, outermost, inner } = found;
+    /// Builds the overlays, and returns the manifests that needed no build, the build results, and the state of all
+    /// overlays.
+    pub(crate) fn build(&self, inputs: Found) -> (ManifestSet, Vec<Built>, Overlays) {
+        let Found { mut files, errors, outermost, inner } = inputs;
         let outermost: Vec<Arc<Overlay>> = outermost.into_iter().map(Arc::new).collect();
         let units = map_in_batches(&outermost, 1, |overlay| Unit::new(Arc::clone(overlay), self.wants_releases));
-        // They need no build, but may hold a Namespace or a HelmRepository that others depend on.
+        // Overlays without Redis need no build, but their resources may include a Namespace or HelmRepository that
+        // other objects need.
         files.extend(list_resources(units.iter().filter(|unit| unit.sign == Sign::Absent).map(|unit| &*unit.overlay)));
         let mut plain = ManifestSet::read_listed(&files, errors.clone(), self.namespace);
         let keys: Vec<Key> = outermost.iter().map(|overlay| (overlay.folder.real.clone(), None)).collect();
-        let mut choice = Choice {
+        let mut selection = Choice {
             found: outermost.into_iter().chain(inner.into_iter().map(Arc::new)).collect(),
             files,
             units: keys.iter().cloned().zip(units.into_iter().map(Some)).collect(),
@@ -104,42 +111,43 @@ impl Builder<'_> {
             secrets: None,
         };
         for round in (0..MAX_ROUNDS).rev().filter(|_| !self.is_off) {
-            let before = choice.chosen.clone();
-            choice.choose(&plain, self);
-            if !self.build_next(&mut choice, round == 0) && choice.chosen == before {
+            let before = selection.chosen.clone();
+            selection.choose(&plain, self);
+            if !self.build_next(&mut selection, round == 0) && selection.chosen == before {
                 break;
             }
         }
-        let covered = choice.list_covered();
+        let covered = selection.list_covered();
         if !covered.is_empty() {
-            leave_out(&mut choice.files, &covered);
-            plain = ManifestSet::read_listed(&choice.files, errors, self.namespace);
+            leave_out(&mut selection.files, &covered);
+            plain = ManifestSet::read_listed(&selection.files, errors, self.namespace);
         }
-        let (built, overlays) = choice.finish();
+        let (built, overlays) = selection.finish();
         (plain, built, Overlays { namespace: self.namespace.map(str::to_owned), ..overlays })
     }
 
-    /// Builds the units that others may depend on, or else all that are left. Returns false if there was none.
-    fn build_next(&self, choice: &mut Choice, is_last: bool) -> bool {
-        let mut due: Vec<(&Key, &Unit)> =
-            choice.chosen.iter().filter_map(|key| Some((key, choice.unit(key)?))).collect();
-        due.retain(|(_, unit)| unit.result.is_none() && choice.needs(unit));
-        if !is_last && due.iter().any(|(_, unit)| choice.comes_first(unit)) {
-            due.retain(|(_, unit)| choice.comes_first(unit));
+    /// Builds the overlays that other builds may depend on, or else all remaining overlays. Returns false if there was
+    /// none to build.
+    fn build_next(&self, selection: &mut Choice, is_last_round: bool) -> bool {
+        let mut pending: Vec<(&Key, &Unit)> =
+            selection.chosen.iter().filter_map(|key| Some((key, selection.unit(key)?))).collect();
+        pending.retain(|(_, unit)| unit.result.is_none() && selection.needs(unit));
+        if !is_last_round && pending.iter().any(|(_, unit)| selection.comes_first(unit)) {
+            pending.retain(|(_, unit)| selection.comes_first(unit));
         }
-        let scans = due.iter().map(|(_, unit)| &unit.overlay.scan).filter(|scan| scan.refusal.is_none());
+        let scans = pending.iter().map(|(_, unit)| &unit.overlay.scan).filter(|scan| scan.refusal.is_none());
         self.tools.prefetch(scans.flat_map(|scan| &scan.copy.charts).flat_map(|chart| chart.source.list_remote()));
-        let results = map_in_batches(&due, 1, |(key, unit)| ((*key).clone(), self.build_one(unit)));
+        let results = map_in_batches(&pending, 1, |(key, unit)| ((*key).clone(), self.build_one(unit)));
         let has_built = !results.is_empty();
         for (key, result) in results {
-            if let Some(Some(unit)) = choice.units.get_mut(&key) {
+            if let Some(Some(unit)) = selection.units.get_mut(&key) {
                 unit.result = Some(result);
             }
         }
         has_built
     }
 
-    fn build_one(&self, Unit { overlay, sign, .. }: &Unit) -> Result<ManifestSet, Obstacle> {
+    fn build_one(&self, Unit { overlay, sign: evidence, .. }: &Unit) -> Result<ManifestSet, Obstacle> {
         let built = match self.changed {
             Some(changed) => overlay.substitute(changed.run_kustomize(overlay, self.tools, 1)?)?,
             None => overlay.build(self.tools)?,
@@ -147,14 +155,15 @@ impl Builder<'_> {
         let mut set = ManifestSet::of_rendering(&built.text, overlay.origin(), self.namespace);
         set.facts.undefined_variables = built.undefined;
         set.facts.has_hidden_variables = built.has_hidden_variables;
-        let reduction = Reduction::plan(&overlay.scan, self.tools);
-        set.is_partial = *overlay.is_partial.get_or_init(|| reduction.lacks_objects());
+        let build_plan = Reduction::plan(&overlay.scan, self.tools);
+        set.is_partial = *overlay.is_partial.get_or_init(|| build_plan.lacks_objects());
         let plugins = &overlay.scan.secret_plugins;
         let mut notes: Vec<String> =
             plugins.iter().map(|kind| format!("it is built without the Secrets of the plugin {kind}")).collect();
-        notes.extend(reduction.describe());
-        // With a clear sign of a server, such an overlay has always failed the run.
-        if !(plugins.is_empty() && reduction.parts.is_empty()) && *sign < Sign::Server {
+        notes.extend(build_plan.describe());
+        // An incomplete build that likely has a Redis server can fail a run under every ruleset; others only from
+        // ruleset 0.4.
+        if !(plugins.is_empty() && build_plan.parts.is_empty()) && *evidence < Sign::Server {
             set.since = Some(Ruleset::V0_4);
         }
         Caveats { stand_ins: overlay.list_stand_ins(self.tools), assumptions: Vec::new(), notes }.add_to(
@@ -168,8 +177,8 @@ impl Builder<'_> {
 
 impl Unit {
     fn new(overlay: Arc<Overlay>, wants_releases: bool) -> Self {
-        let sign = overlay.sign(wants_releases);
-        let (mut generated, mut may_change) = (Vec::new(), overlay.deployer.is_some() || sign > Sign::Absent);
+        let evidence = overlay.sign(wants_releases);
+        let (mut generated, mut may_change) = (Vec::new(), overlay.deployer.is_some() || evidence > Sign::Absent);
         for input in overlay.scan.inputs.iter().filter(|input| input.role == Role::Kustomization) {
             let text = input.file.read().unwrap_or_default();
             may_change |= CHANGING_FIELDS.iter().any(|field| text.contains(field));
@@ -182,7 +191,7 @@ impl Unit {
         let resources = overlay.scan.inputs.iter().filter(|input| input.role == Role::Resource);
         let changes_deployers =
             may_change && resources.filter_map(|input| input.file.read()).any(|text| mentions_deployer(&text));
-        Self { overlay, sign, changes_deployers, generated, result: None }
+        Self { overlay, sign: evidence, changes_deployers, generated, result: None }
     }
 
     fn set(&self) -> Option<&ManifestSet> {
@@ -195,28 +204,28 @@ impl Choice {
         self.units.get(key)?.as_ref()
     }
 
-    fn comes_first(&self, unit: &Unit) -> bool {
-        unit.changes_deployers || unit.generated.iter().any(|name| self.referenced.contains(name))
+    fn comes_first(&self, candidate: &Unit) -> bool {
+        candidate.changes_deployers || candidate.generated.iter().any(|name| self.referenced.contains(name))
     }
 
-    fn needs(&self, unit: &Unit) -> bool {
-        unit.sign > Sign::Absent || unit.result.is_some() || self.comes_first(unit)
+    fn needs(&self, candidate: &Unit) -> bool {
+        candidate.sign > Sign::Absent || candidate.result.is_some() || self.comes_first(candidate)
     }
 
-    /// Lists the plain files that a build stands for.
+    /// Lists the source files that must not be judged as plain manifests, because the output of a build replaces them.
     fn list_covered(&self) -> BTreeSet<PathBuf> {
         let built = self.chosen.iter().filter_map(|key| self.unit(key)).filter(|unit| unit.set().is_some());
         let covering = built.filter(|unit| unit.overlay.deployer.is_some() || unit.sign == Sign::Absent);
         covering.flat_map(|unit| &unit.overlay.scan.inputs).map(|input| input.file.real.clone()).collect()
     }
 
-    /// Reads the deployers of the plain manifests and of the builds so far.
-    fn read_deployers(&mut self, plain: &ManifestSet, boundary: &Boundary) -> Vec<Deployer> {
+    /// Reads the Flux Kustomizations and Argo CD Applications from the unrendered manifests and from the builds so far.
+    fn read_deployers(&mut self, plain_manifests: &ManifestSet, boundary: &Boundary) -> Vec<Deployer> {
         let built = self.chosen.iter().filter_map(|key| self.units.get(key)?.as_ref()?.set());
-        let mut sets: Vec<&ManifestSet> = std::iter::once(plain).chain(built).collect();
+        let mut sets: Vec<&ManifestSet> = std::iter::once(plain_manifests).chain(built).collect();
         let mut wants_secrets = false;
-        for sync in sets.iter().flat_map(|set| set.of_kind("Kustomization")) {
-            for reference in sync["spec"]["postBuild"]["substituteFrom"].as_array().into_iter().flatten() {
+        for kustomization in sets.iter().flat_map(|set| set.of_kind("Kustomization")) {
+            for reference in kustomization["spec"]["postBuild"]["substituteFrom"].as_array().into_iter().flatten() {
                 self.referenced.extend(reference["name"].as_str().map(str::to_owned));
                 wants_secrets |= reference["kind"] == "Secret";
             }
@@ -229,18 +238,18 @@ impl Choice {
         let mut deployers = Vec::new();
         for set in &sets {
             let read = read_deployers(set, &sets, boundary).into_iter();
-            deployers.extend(read.filter(|one| set.origin().is_some() || !covered.contains(&one.file.real)));
+            deployers.extend(read.filter(|deployer| set.origin().is_some() || !covered.contains(&deployer.file.real)));
         }
         deployers
     }
 
-    fn choose(&mut self, plain: &ManifestSet, builder: &Builder) {
-        let deployers = self.read_deployers(plain, builder.boundary);
+    fn choose(&mut self, plain_manifests: &ManifestSet, builder: &Builder) {
+        let deployers = self.read_deployers(plain_manifests, builder.boundary);
         let (mut chosen, mut replaced) = (Vec::new(), Vec::new());
         for deployer in &deployers {
-            let mut all = deployers.iter().filter(|other| other.folder.real == deployer.folder.real);
-            let is_shared =
-                all.clone().count() > 1 && all.any(|one| !one.fields().is_empty() || one.variables().is_some());
+            let mut same_folder = deployers.iter().filter(|other| other.folder.real == deployer.folder.real);
+            let is_shared = same_folder.clone().count() > 1
+                && same_folder.any(|other| !other.fields().is_empty() || other.variables().is_some());
             let key = self.add_deployed(deployer, is_shared, builder);
             let unit = self.unit(&key);
             if unit.is_some_and(|unit| self.needs(unit) && !matches!(unit.result, Some(Err(_)))) {
@@ -256,14 +265,16 @@ impl Choice {
             let own = overlay.scan.inputs.iter().filter(|input| input.file.real.starts_with(&overlay.folder.real));
             included.extend(own.map(|input| &input.file.real));
         }
-        let is_left = |key: &&Key| self.unit(key).is_some_and(|unit| !included.contains(&unit.overlay.file.real));
-        chosen.extend(self.outermost.iter().filter(is_left).cloned().collect::<Vec<_>>());
+        let is_not_included =
+            |key: &&Key| self.unit(key).is_some_and(|unit| !included.contains(&unit.overlay.file.real));
+        chosen.extend(self.outermost.iter().filter(is_not_included).cloned().collect::<Vec<_>>());
         chosen.sort();
         chosen.dedup();
         self.chosen = chosen;
     }
 
-    /// Adds the kustomization of a folder as it is written; `None` if the search has not found one.
+    /// Adds a folder's kustomization as a build candidate without options of Flux or Argo CD; `None` if the file search
+    /// found no kustomization there.
     fn add_written(&mut self, folder: &Path, builder: &Builder) -> Option<Key> {
         let overlay = self.found.iter().find(|overlay| overlay.folder.real == folder)?;
         let key = (folder.to_owned(), None);
@@ -271,28 +282,30 @@ impl Choice {
         Some(key)
     }
 
-    fn add_deployed(&mut self, deployer: &Deployer, is_shared: bool, builder: &Builder) -> Key {
-        let options = format!("{} {is_shared} {}", deployer.location.file, Value::from(deployer.fields()));
+    fn add_deployed(&mut self, deployer: &Deployer, is_folder_shared: bool, builder: &Builder) -> Key {
+        let options = format!("{} {is_folder_shared} {}", deployer.location.file, Value::from(deployer.fields()));
         let key = (deployer.folder.real.clone(), Some((deployer.owner.clone(), options, deployer.variables())));
         if !self.units.contains_key(&key) {
-            let overlay = self.read_deployed(deployer, is_shared, builder.boundary);
+            let overlay = self.read_deployed(deployer, is_folder_shared, builder.boundary);
             self.units.insert(key.clone(), overlay.map(|overlay| Unit::new(Arc::new(overlay), builder.wants_releases)));
         }
         key
     }
 
-    /// Returns `None` if the options change nothing, or the search has found nothing in the folder.
-    fn read_deployed(&self, deployer: &Deployer, is_shared: bool, boundary: &Boundary) -> Option<Overlay> {
+    /// Returns the overlay with the options of `deployer` added; `None` if the options change no object, or the file
+    /// search found no manifests in the folder.
+    fn read_deployed(&self, deployer: &Deployer, is_folder_shared: bool, boundary: &Boundary) -> Option<Overlay> {
         let folder = &deployer.folder;
         let written = self.found.iter().find(|overlay| overlay.folder.real == folder.real);
         let has_fields = !deployer.fields().is_empty();
-        // Plain files leave their set if any deployer changes them, so each of their deployers needs a build.
-        let is_needed = has_fields || is_shared && written.is_none();
+        // If any Flux or Argo CD object changes a folder of plain manifests, the builds replace those files. Every
+        // other object that deploys the folder then needs a build too.
+        let is_needed = has_fields || is_folder_shared && written.is_none();
         if !is_needed && deployer.variables().is_none() {
             return None;
         }
         let overlay = match written {
-            Some(written) if is_shared => {
+            Some(written) if is_folder_shared => {
                 Overlay::deployed(deployer, &written.file, deployer.location.clone(), Vec::new())
             }
             Some(written) => Overlay::deployed(deployer, &written.file, written.file.start(), Vec::new()),
@@ -306,7 +319,8 @@ impl Choice {
         (is_needed || texts.any(|text| text.contains("${"))).then_some(overlay)
     }
 
-    /// Lists the resources of the kustomization that Flux generates: manifests, and folders that have their own.
+    /// Lists the resources of the kustomization that Flux generates for a folder without one: the manifest files, and
+    /// the subfolders that have their own kustomization.
     fn list_resources(&self, folder: &Named, boundary: &Boundary) -> Vec<String> {
         let used =
             self.found.iter().flat_map(|overlay| &overlay.scan.inputs).filter(|input| input.role == Role::Resource);
@@ -316,10 +330,10 @@ impl Choice {
         let mut listed = Vec::new();
         for path in paths.iter().filter(|path| path.starts_with(&folder.real)) {
             let mut above = path.ancestors().skip(1).take_while(|above| *above != folder.real);
-            if let Some(found) = Named::new(path, boundary).filter(|_| !above.any(has_kustomization))
-                && (path.is_dir() || is_manifest(&found))
+            if let Some(entry) = Named::new(path, boundary).filter(|_| !above.any(has_kustomization))
+                && (path.is_dir() || is_manifest(&entry))
             {
-                listed.push(folder.path_to(&found));
+                listed.push(folder.path_to(&entry));
             }
         }
         listed
@@ -329,7 +343,7 @@ impl Choice {
         let (mut built, mut overlays, mut unapplied) = (Vec::new(), Overlays::default(), Vec::new());
         for key in std::mem::take(&mut self.chosen) {
             let deployed = key.1.as_ref().map(|(owner, ..)| (owner.clone(), key.0.clone()));
-            let Some(Unit { overlay, sign, result, .. }) = self.units.remove(&key).flatten() else {
+            let Some(Unit { overlay, sign: evidence, result, .. }) = self.units.remove(&key).flatten() else {
                 overlays.applied.extend(deployed);
                 continue;
             };
@@ -337,16 +351,16 @@ impl Choice {
                 (Some(Ok(set)), deployed) => {
                     overlays.applied.extend(deployed);
                     overlays.rendered.extend(set.origin().map(|origin| (Arc::clone(&overlay), Arc::clone(origin))));
-                    built.push(Built { overlay, sign, result: Ok(set) });
+                    built.push(Built { overlay, sign: evidence, result: Ok(set) });
                 }
-                (Some(Err(obstacle)), Some(deployed)) => {
+                (Some(Err(error)), Some(deployed)) => {
                     unapplied.push(deployed);
-                    let deployer = overlay.deployer.as_ref().filter(|_| sign == Sign::Server);
-                    overlays.notes.extend(deployer.and_then(|deployer| explain(deployer, &obstacle)));
+                    let deployer = overlay.deployer.as_ref().filter(|_| evidence == Sign::Server);
+                    overlays.notes.extend(deployer.and_then(|deployer| explain(deployer, &error)));
                 }
-                (Some(Err(obstacle)), None) if sign > Sign::Absent => {
+                (Some(Err(error)), None) if evidence > Sign::Absent => {
                     overlays.failed.push(Arc::clone(&overlay));
-                    built.push(Built { overlay, sign, result: Err(obstacle) });
+                    built.push(Built { overlay, sign: evidence, result: Err(error) });
                 }
                 (None, Some(deployed)) => drop(overlays.applied.insert(deployed)),
                 (_, None) => overlays.skipped.push(overlay),
@@ -359,8 +373,8 @@ impl Choice {
 
 fn read_secrets(files: &[PathBuf]) -> ManifestSet {
     let mut files = files.to_vec();
-    let may_hold_secret = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains("Secret");
-    files.retain(|file| file.as_os_str() != "-" && file.is_file() && read_file(file).is_ok_and(may_hold_secret));
+    let may_contain_secret = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains("Secret");
+    files.retain(|file| file.as_os_str() != "-" && file.is_file() && read_file(file).is_ok_and(may_contain_secret));
     let read =
         Manifests::read_chosen(&files, |name, _, _| if name.kind == "Secret" { Keep::Value } else { Keep::Nothing });
     ManifestSet::of_documents(read.documents)

@@ -1,4 +1,5 @@
-//! The overlays of a run after their builds, and the notes on the options that those did not apply.
+//! The Kustomize overlays of a run after their builds, with notes on the Flux and Argo CD options that could not be
+//! applied.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -31,24 +32,26 @@ pub(crate) struct Built {
 }
 
 impl Built {
-    /// Lists the overlay if it failed, or else the missing parts that no note of its build names.
+    /// Lists the entries to report as not rendered: the overlay itself if its build failed, or else the missing
+    /// resources and charts that no note on the build mentions.
     pub(crate) fn list_unrendered(
         &self,
         tools: &Tools,
-        whole: &Trail,
+        overlay_trail: &Trail,
         reach: Option<&OverlayReach>,
     ) -> Vec<Unrendered> {
-        let trail = |is_changed: bool| Trail { is_changed: is_changed || whole.is_changed, ..whole.clone() };
-        let Self { overlay, sign, result } = self;
+        let trail =
+            |is_changed: bool| Trail { is_changed: is_changed || overlay_trail.is_changed, ..overlay_trail.clone() };
+        let Self { overlay, sign: evidence, result } = self;
         let set = match result {
             Ok(set) if set.is_partial => set,
             Ok(_) => return Vec::new(),
-            Err(obstacle) => {
+            Err(error) => {
                 return vec![Unrendered::new(
                     "the overlay",
                     overlay.anchor.clone(),
-                    *sign,
-                    obstacle.clone(),
+                    *evidence,
+                    error.clone(),
                     trail(reach.is_some_and(|reach| reach.is_changed)),
                 )];
             }
@@ -56,18 +59,18 @@ impl Built {
         let mut parts = Reduction::plan(&overlay.scan, tools).parts;
         parts.retain(|part| part.kind != PartKind::Data);
         let (has_note, has_suspect) = (!set.workloads().is_empty(), parts.iter().any(|part| part.sign.is_likely()));
-        let mut all = Vec::new();
+        let mut unrendered = Vec::new();
         for mut part in parts {
             if (part.sign.is_likely() || !has_suspect) && changes_absent_server(&overlay.scan, &part.owner, set) {
-                part.sign = part.sign.max(*sign).with_bundle();
+                part.sign = part.sign.max(*evidence).with_bundle();
             }
             if part.sign.is_likely() || !has_note {
                 let location = part.locate(&overlay.scan).unwrap_or_else(|| overlay.anchor.clone());
                 let trail = trail(reach.is_some_and(|reach| reach.has_part(&part)));
-                all.push(Unrendered::new(PART_TITLE, location, part.sign, part.obstacle, trail));
+                unrendered.push(Unrendered::new(PART_TITLE, location, part.sign, part.obstacle, trail));
             }
         }
-        all
+        unrendered
     }
 }
 
@@ -76,21 +79,25 @@ impl Built {
 pub(crate) struct Overlays {
     pub(in crate::manifests::render) rendered: Vec<(Arc<Overlay>, Arc<Origin>)>,
     pub(crate) failed: Vec<Arc<Overlay>>,
-    /// Those outside the named paths that may resize what is inside them. Only `fix` looks for these.
+    /// The overlays outside the paths on the command line that may change the memory of workloads inside those paths.
+    /// Only `fix` searches for them.
     pub(crate) unnamed: Vec<Overlay>,
-    /// Those without a sign of Redis. Their resources are among the plain manifests.
+    /// The overlays that were not built because they show no evidence of Redis. Their resources are read as plain
+    /// manifests.
     pub(in crate::manifests::render) skipped: Vec<Arc<Overlay>>,
-    /// The deployers whose options are applied, each with its canonical folder.
+    /// The Flux and Argo CD objects whose Kustomize options were applied, each with the canonical folder that it
+    /// deploys.
     pub(in crate::manifests::render) applied: BTreeSet<(ObjectRef, PathBuf)>,
-    /// The options that are not applied, and why.
+    /// The notes that explain why the Kustomize options of a Flux or Argo CD object were not applied.
     pub(crate) notes: Vec<Diagnostic>,
-    /// The edited values of `helmCharts`, on which `fix` builds its further edits.
+    /// The files in which `fix` has edited the values of `helmCharts`. Later edits of `fix` start from these contents.
     pub(crate) drafts: Drafts,
     pub(in crate::manifests::render) namespace: Option<String>,
 }
 
 impl Overlays {
-    /// Lists the inputs under canonical paths that a search skips only for their endings, such as a `redis.conf`.
+    /// Lists the overlays' input files under the canonical `roots` that the file search skips only because of their
+    /// extension, such as a `redis.conf`.
     pub(crate) fn list_other_files(&self, roots: &BTreeSet<PathBuf>, excludes: &Excludes) -> Vec<PathBuf> {
         let mut files = Vec::new();
         for Input { file, role, .. } in self.rendered.iter().flat_map(|(overlay, _)| &overlay.scan.inputs) {
@@ -105,27 +112,29 @@ impl Overlays {
         files
     }
 
-    /// Fills `unnamed`. `roots` are the named paths and `named` the files under them, all canonical.
+    /// Searches the repository for the overlays of `outside_given_paths`. `roots` are the paths on the command line and
+    /// `files_under_roots` the files below them, all canonical.
     pub(crate) fn find_unnamed(
         &mut self,
         roots: &BTreeSet<PathBuf>,
-        named: &BTreeSet<PathBuf>,
+        files_under_roots: &BTreeSet<PathBuf>,
         boundary: &Boundary,
-        has_purposes: bool,
+        settings_declare_purposes: bool,
     ) {
-        self.unnamed = find_unnamed_overlays(roots, named, boundary, has_purposes);
-        // An overlay is also built if only its patch, its deployer or its user is named.
+        self.unnamed = find_unnamed_overlays(roots, files_under_roots, boundary, settings_declare_purposes);
+        // An outside overlay may already be built, because the given paths include its patch, its Flux or Argo CD
+        // object, or an overlay that uses it.
         self.unnamed.retain(|overlay| {
             !self.rendered.iter().any(|(built, _)| built.list_inputs().any(|input| input == overlay.file.real))
         });
     }
 
-    /// Returns an overlay of `unnamed` that reads a file, given its canonical path.
+    /// Returns an overlay outside the paths on the command line that reads the file at the canonical path `file`.
     pub(crate) fn find_unnamed_reader(&self, file: &Path) -> Option<&Overlay> {
         self.unnamed.iter().find(|overlay| overlay.list_inputs().any(|input| input == file))
     }
 
-    /// Reads the output of another build of an overlay.
+    /// Parses the output of a repeated Kustomize build of `overlay` into a set of manifests.
     pub(crate) fn read_build(&self, overlay: &Overlay, text: &str) -> ManifestSet {
         let mut set = ManifestSet::of_rendering(text, Origin::new(overlay.anchor.clone()), self.namespace.as_deref());
         set.is_partial = overlay.is_partial.get() == Some(&true);
@@ -135,18 +144,18 @@ impl Overlays {
     /// Returns the overlay that a set was built from.
     pub(crate) fn find(&self, set: &ManifestSet) -> Option<&Arc<Overlay>> {
         let origin = set.origin()?;
-        self.rendered.iter().find(|(_, own)| Arc::ptr_eq(own, origin)).map(|(overlay, _)| overlay)
+        self.rendered.iter().find(|(_, overlay_origin)| Arc::ptr_eq(overlay_origin, origin)).map(|(overlay, _)| overlay)
     }
 }
 
-pub(crate) fn explain(deployer: &Deployer, obstacle: &Obstacle) -> Option<Diagnostic> {
-    let why = match obstacle {
-        Obstacle::Failed(why) | Obstacle::Unsupported(why) => why.clone(),
-        Obstacle::Outside(what) => format!("{what} leads out of the repository"),
-        Obstacle::Download(what) => format!("{what} must be downloaded"),
+pub(crate) fn explain(deployer: &Deployer, error: &Obstacle) -> Option<Diagnostic> {
+    let reason = match error {
+        Obstacle::Failed(reason) | Obstacle::Unsupported(reason) => reason.clone(),
+        Obstacle::Outside(subject) => format!("{subject} leads out of the repository"),
+        Obstacle::Download(subject) => format!("{subject} must be downloaded"),
         _ => return None,
     };
-    Some(remark(deployer, &format!("{} can't be built with its options: {why}", deployer.folder.label())))
+    Some(remark(deployer, &format!("{} can't be built with its options: {reason}", deployer.folder.label())))
 }
 
 fn remark(deployer: &Deployer, text: &str) -> Diagnostic {

@@ -1,16 +1,17 @@
-//! Carries the chart and the template of each object through Kustomize, which drops Helm's comments. They travel as two
-//! top fields, which no patch of the user's touches, and become comments again afterwards.
+//! Preserves the chart and template of each object through Kustomize, which drops Helm's comments. Both are added as
+//! top-level fields, which no user patch touches, and are turned back into comments after the build.
 
 use crate::manifests::document::CHART_NUMBER;
 
-/// Begins the name of a chart's folder in the copy. Its number follows.
+/// The prefix of a chart's folder name in the temporary copy of an overlay. The chart's number follows the prefix.
 pub(crate) const CHART_PREFIX: &str = "chart-";
 const NUMBER_FIELD: &str = "plimsollChart: ";
 const SOURCE_FIELD: &str = "plimsollSource: ";
 const SOURCE: &str = "# Source: ";
 
-/// Adds the fields to the output of Helm.
-pub(crate) fn mark(rendering: &str, number: usize) -> String {
+/// Adds the fields `plimsollChart` and `plimsollSource`, with the chart's number and the template's path, to each
+/// object that Helm rendered.
+pub(crate) fn mark(rendering: &str, chart_number: usize) -> String {
     let mut pieces = Vec::new();
     let (mut source, mut is_at_start) = ("", false);
     for line in rendering.split_inclusive('\n') {
@@ -24,9 +25,9 @@ pub(crate) fn mark(rendering: &str, number: usize) -> String {
             let path = source.replace(|letter: char| !letter.is_ascii_alphanumeric() && !"/._-".contains(letter), "_");
             let indent = line.strip_suffix(content).unwrap_or_default();
             if let Some(rest) = content.strip_prefix('{').filter(|rest| rest.trim() != "}") {
-                piece = format!("{{{NUMBER_FIELD}{number}, {SOURCE_FIELD}{path}, {rest}");
+                piece = format!("{{{NUMBER_FIELD}{chart_number}, {SOURCE_FIELD}{path}, {rest}");
             } else if content.contains(':') && !content.starts_with(['-', '[', '&', '!']) {
-                piece = format!("{indent}{NUMBER_FIELD}{number}\n{indent}{SOURCE_FIELD}{path}\n{line}");
+                piece = format!("{indent}{NUMBER_FIELD}{chart_number}\n{indent}{SOURCE_FIELD}{path}\n{line}");
             }
         }
         pieces.push(piece);
@@ -34,9 +35,9 @@ pub(crate) fn mark(rendering: &str, number: usize) -> String {
     pieces.concat()
 }
 
-/// Turns the fields in the output of Kustomize into comments.
-pub(crate) fn unmark(build: &str) -> String {
-    build
+/// Turns the fields `plimsollChart` and `plimsollSource` in the output of Kustomize back into comments.
+pub(crate) fn unmark(kustomize_output: &str) -> String {
+    kustomize_output
         .replace(&format!("\n{NUMBER_FIELD}"), &format!("\n{CHART_NUMBER}"))
         .replace(&format!("\n{SOURCE_FIELD}"), &format!("\n{SOURCE}"))
 }
@@ -47,7 +48,7 @@ mod tests {
     use crate::yaml::read_documents;
 
     #[test]
-    fn objects_of_each_style_are_marked_and_empty_documents_stay_empty() {
+    fn adds_source_fields_in_every_yaml_style_and_skips_empty_documents() {
         let bodies = ["kind: A", "# Nothing.", "\n  kind: B\n  data: {}", "{\"kind\": \"C\"}"];
         let rendering = bodies.map(|body| format!("---\n# Source: kv/templates/a b.yaml\n{body}\n")).concat();
         let read = read_documents("", &mark(&rendering, 3));

@@ -1,4 +1,4 @@
-//! Reads an entry of Kustomize's `helmCharts` as the run of Helm that it stands for.
+//! Converts an entry of Kustomize's `helmCharts` into the equivalent invocation of Helm.
 
 use super::kustomization::ListedChart;
 use crate::manifests::files::KUSTOMIZATIONS;
@@ -22,7 +22,8 @@ impl ListedChart {
         self.read_entry().and_then(|entry| entry.locate(&[], None)).unwrap_or_else(|| self.kustomization().start())
     }
 
-    /// Returns its chart and its values, in the order in which Kustomize applies them.
+    /// Returns the Helm invocation for this `helmCharts` entry, with the values in the order in which Kustomize applies
+    /// them.
     pub(crate) fn to_invocation(&self) -> HelmInvocation {
         let Some(entry) = self.read_entry() else { return HelmInvocation::new(self.source.clone(), "", "") };
         let mut invocation =
@@ -42,9 +43,9 @@ impl ListedChart {
 
     pub(crate) fn sign(&self) -> Sign {
         let invocation = self.to_invocation();
-        let of_texts = invocation.list_layers().iter().map(|layer| Sign::of_text(&layer.value.to_string())).max();
-        let own = Release::new(self.source.name(), &[], Ok(invocation)).weigh();
-        let sign = own.max(of_texts.unwrap_or_default());
-        if own.is_likely() { sign.with_bundle() } else { sign }
+        let text_evidence = invocation.list_layers().iter().map(|layer| Sign::of_text(&layer.value.to_string())).max();
+        let release_evidence = Release::new(self.source.name(), &[], Ok(invocation)).weigh();
+        let evidence = release_evidence.max(text_evidence.unwrap_or_default());
+        if release_evidence.is_likely() { evidence.with_bundle() } else { evidence }
     }
 }

@@ -1,6 +1,8 @@
-//! Follows a kustomization to everything that it refers to, and plans the copy that Kustomize builds.
+//! Follows a kustomization to every file and folder that it refers to, and plans the temporary copy that Kustomize
+//! builds.
 //!
-//! Files that tell Kustomize what to load are written again from what was read here, so both programs see the same fields.
+//! Kustomizations and plugin configurations are regenerated in the copy from the fields that were parsed here, so that
+//! Kustomize can't load a file that this scan has missed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -20,8 +22,9 @@ use crate::manifests::render::sources::paths::{Named, NotFound, normalize};
 use crate::manifests::render::trace::layer::{Layer, scalar};
 use crate::yaml::read_documents;
 
-/// The fields of a kustomization that name files, in lower case, the last to be applied first.
-const FIELDS: [(&str, Role); 16] = [
+/// The fields of a kustomization that refer to files, in lower case and in the reverse of the order in which Kustomize
+/// applies them.
+const FILE_FIELDS: [(&str, Role); 16] = [
     ("transformers", Role::Plugin),
     ("patchesjson6902", Role::Patch),
     ("patches", Role::Patch),
@@ -39,20 +42,22 @@ const FIELDS: [(&str, Role); 16] = [
     ("resources", Role::Resource),
     ("bases", Role::Resource),
 ];
-/// The keys that name files inside those fields, and in the configuration of built-in generators and transformers.
+/// The nested keys that refer to files, both in a kustomization and in the configuration of built-in generators and
+/// transformers.
 const FILE_KEYS: [&str; 9] =
     ["path", "paths", "files", "envs", "env", "valuesfile", "additionalvaluesfiles", "targetfilepath", "replacements"];
-/// The fields that leave a folder's generators and transformers as they are written.
+/// The fields that a kustomization of generator or transformer configurations may have, because they don't modify those
+/// configurations.
 const PLAIN_FIELDS: [&str; 5] = ["apiversion", "kind", "metadata", "resources", "bases"];
-/// The folder of the copy that holds the charts of a kustomization.
+/// The folder in the temporary copy that contains the Helm charts of a kustomization.
 const CHART_HOME: &str = ".plimsoll-charts";
-/// Bounds a chain of kustomizations.
+/// The maximum depth to which kustomizations that include other kustomizations are followed.
 const MAX_DEPTH: usize = 64;
 
-/// The texts that files would have after a fix, by canonical path. A file may be new.
+/// The contents that files would have after a fix, by canonical path. A file may not exist on disk yet.
 pub(crate) type Drafts = BTreeMap<PathBuf, String>;
 
-/// The use that a kustomization makes of a file.
+/// The purpose for which a kustomization refers to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
     Kustomization,
@@ -60,7 +65,7 @@ pub(crate) enum Role {
     Patch,
     /// The configuration of a generator, transformer or validator.
     Plugin,
-    /// A file of a generated ConfigMap.
+    /// A file whose content a `configMapGenerator` puts into a ConfigMap.
     Text,
     Values,
     Other,
@@ -70,52 +75,54 @@ pub(crate) enum Role {
 pub(crate) struct Input {
     pub(crate) file: Named,
     pub(crate) role: Role,
-    /// The namespace that the outermost kustomization sets, or empty.
+    /// The namespace that the outermost kustomization sets for the file's objects; empty if no kustomization sets a
+    /// namespace.
     pub(crate) namespace: String,
-    /// The canonical folder of the kustomization that names it.
+    /// The canonical folder of the kustomization that refers to the file.
     pub(crate) owner: PathBuf,
 }
 
-/// An entry of `helmCharts`.
+/// An entry of a kustomization's `helmCharts` list.
 #[derive(Debug)]
 pub(crate) struct ListedChart {
     pub(crate) source: ChartSource,
-    /// The folder of its kustomization.
+    /// The folder of the kustomization that lists the chart.
     pub(crate) folder: Named,
-    /// Its position in that list.
+    /// The index of the entry in the kustomization's `helmCharts` list.
     pub(crate) index: usize,
-    /// Its folder in the copy.
+    /// The path at which the chart is placed in the temporary copy that Kustomize builds.
     pub(crate) place: PathBuf,
 }
 
-/// The contents of the copy, by the absolute paths at which Kustomize looks for them.
+/// The contents of the temporary copy that Kustomize builds, by the absolute paths at which Kustomize looks for them.
 #[derive(Debug, Default)]
 pub(crate) struct CopyPlan {
     pub(crate) files: BTreeMap<PathBuf, Named>,
-    /// The position of a chart here is its number.
+    /// The Helm charts to copy. The index of a chart in this list is the chart number that identifies its rendered
+    /// objects.
     pub(crate) charts: Vec<ListedChart>,
-    /// Kustomizations and the configurations of plugins, as JSON.
+    /// The regenerated kustomizations and plugin configurations, as JSON text by path.
     pub(crate) rewritten: BTreeMap<PathBuf, String>,
 }
 
-/// Everything that a kustomization refers to.
+/// All files, folders and charts that a kustomization refers to, directly or through other kustomizations.
 #[derive(Debug, Default)]
 pub(crate) struct Scan {
-    /// The one with the highest precedence first.
+    /// The files that the build reads, ordered from the highest precedence to the lowest.
     pub(crate) inputs: Vec<Input>,
     /// The charts of `helmCharts` that are on disk.
     pub(crate) charts: Vec<Named>,
-    /// The remote bases and files.
+    /// The URLs and git addresses of the remote bases and files.
     pub(crate) remote: Vec<String>,
-    /// The resources that don't exist.
+    /// The resources that a kustomization lists and that don't exist on disk.
     pub(crate) missing: Vec<String>,
-    /// The places of those that are kept out of git, which the build goes without.
+    /// The paths of the missing resources that seem to be kept out of git on purpose. The build omits them.
     pub(crate) private: BTreeSet<PathBuf>,
-    /// The kinds of the plugins for Secrets, which the build goes without.
+    /// The kinds of the Kustomize plugins that only generate Secrets. The build omits these plugins.
     pub(crate) secret_plugins: BTreeSet<String>,
     /// The first reason not to run Kustomize at all.
     pub(crate) refusal: Option<Obstacle>,
-    /// True if objects may come from a place that was not read.
+    /// True if objects may come from a file or folder that the scan could not read.
     pub(crate) is_blind: bool,
     /// True if a file lies outside the folder of the kustomization that names it.
     pub(crate) has_outside_file: bool,
@@ -123,81 +130,87 @@ pub(crate) struct Scan {
     pub(crate) drafts: Drafts,
     /// The prefix and the suffix that the outermost kustomization adds to names.
     pub(crate) affixes: [String; 2],
-    /// For the folder of each kustomization, those that change its objects: its users, components and plugins.
+    /// Maps each kustomization's folder to the folders that modify its objects: including kustomizations, components
+    /// and plugins.
     changers: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
-    /// Each folder with its namespace and the user of its plugins.
+    /// The folders that were already scanned, each with its namespace and the folder of the kustomization that uses it
+    /// as a plugin.
     entered: BTreeSet<(PathBuf, String, Option<PathBuf>)>,
 }
 
-/// The position of the scan.
+/// The folder, namespace and nesting depth that the scan of a kustomization has reached.
 #[derive(Clone, Copy)]
 struct Scope<'a> {
     folder: &'a Named,
     namespace: &'a str,
-    /// Inside a folder whose resources configure plugins: the folder of the kustomization that uses them.
+    /// The folder of the kustomization that uses the current folder's resources as plugin configurations; `None` for
+    /// ordinary resources.
     plugins_of: Option<&'a Named>,
     depth: usize,
 }
 
 impl Scan {
-    /// Scans a folder's kustomization with these fields added. If they have `resources`, the folder needs none.
-    pub(crate) fn of_folder(folder: &Named, added: Map<String, Value>, drafts: Drafts) -> Self {
+    /// Scans the kustomization in `folder` with `extra_fields` merged in. If `extra_fields` has `resources`, the folder
+    /// needs no kustomization file.
+    pub(crate) fn of_folder(folder: &Named, extra_fields: Map<String, Value>, drafts: Drafts) -> Self {
         let mut scan = Self { drafts, ..Self::default() };
         let scope = Scope { folder, namespace: "", plugins_of: None, depth: 0 };
-        if added.contains_key("resources") {
-            let namespace = added.get("namespace").and_then(scalar).unwrap_or_default();
-            scan.add_kustomization(merge(Map::new(), added), Scope { namespace: &namespace, depth: 1, ..scope });
+        if extra_fields.contains_key("resources") {
+            let namespace = extra_fields.get("namespace").and_then(scalar).unwrap_or_default();
+            scan.add_kustomization(merge(Map::new(), extra_fields), Scope { namespace: &namespace, depth: 1, ..scope });
         } else {
-            scan.add_folder(scope, added);
+            scan.add_folder(scope, extra_fields);
         }
         scan
     }
 
-    /// Returns the fields of each kustomization as Kustomize gets them, by its canonical folder.
+    /// Returns the fields of each kustomization as they are passed to Kustomize, by the kustomization's canonical
+    /// folder.
     pub(crate) fn read_kustomizations(&self) -> BTreeMap<&Path, Value> {
-        let own = self.copy.rewritten.iter().filter(|(place, _)| place.ends_with(KUSTOMIZATIONS[0]));
-        own.filter_map(|(place, text)| Some((place.parent()?, serde_json::from_str(text).ok()?))).collect()
+        let kustomizations = self.copy.rewritten.iter().filter(|(path, _)| path.ends_with(KUSTOMIZATIONS[0]));
+        kustomizations.filter_map(|(path, text)| Some((path.parent()?, serde_json::from_str(text).ok()?))).collect()
     }
 
-    /// Lists the folders of the kustomizations whose fields apply to the objects of this one, itself included.
+    /// Lists the folders of all kustomizations whose fields apply to the objects of the kustomization in `folder`,
+    /// including `folder` itself.
     pub(crate) fn list_changers<'a>(&'a self, folder: &'a Path) -> BTreeSet<&'a Path> {
-        let (mut found, mut waiting) = (BTreeSet::new(), vec![folder]);
-        while let Some(folder) = waiting.pop() {
-            if found.insert(folder) {
-                waiting.extend(self.changers.get(folder).into_iter().flatten().map(PathBuf::as_path));
+        let (mut folders, mut pending) = (BTreeSet::new(), vec![folder]);
+        while let Some(folder) = pending.pop() {
+            if folders.insert(folder) {
+                pending.extend(self.changers.get(folder).into_iter().flatten().map(PathBuf::as_path));
             }
         }
-        found
+        folders
     }
 
-    fn add_folder(&mut self, outer: Scope, added: Map<String, Value>) {
-        let Some(file) = KUSTOMIZATIONS.iter().find_map(|name| outer.folder.join(name)) else {
-            return self.refuse(Obstacle::Failed(format!("{} has no kustomization.yaml", outer.folder.label())));
+    fn add_folder(&mut self, parent_scope: Scope, extra_fields: Map<String, Value>) {
+        let Some(file) = KUSTOMIZATIONS.iter().find_map(|name| parent_scope.folder.join(name)) else {
+            return self.refuse(Obstacle::Failed(format!("{} has no kustomization.yaml", parent_scope.folder.label())));
         };
-        if outer.depth > MAX_DEPTH {
+        if parent_scope.depth > MAX_DEPTH {
             return self.refuse(Obstacle::Failed(format!("its bases are nested more than {MAX_DEPTH} deep")));
         }
-        let user = outer.plugins_of.map(|folder| folder.real.clone());
-        if !self.entered.insert((outer.folder.real.clone(), outer.namespace.to_owned(), user)) {
+        let user = parent_scope.plugins_of.map(|folder| folder.real.clone());
+        if !self.entered.insert((parent_scope.folder.real.clone(), parent_scope.namespace.to_owned(), user)) {
             return;
         }
         let text = self.drafts.get(&file.real).cloned().or_else(|| file.read()).unwrap_or_default();
         let first = Layer::of_text(&text, file.label()).into_iter().next();
-        let fields = first.and_then(|first| first.value.as_object().cloned()).map(|fields| merge(fields, added));
-        let own = fields.as_ref().and_then(|fields| scalar(fields.get("namespace")?)).unwrap_or_default();
-        let namespace = if outer.namespace.is_empty() { own.as_str() } else { outer.namespace };
-        let scope = Scope { namespace, depth: outer.depth + 1, ..outer };
+        let fields = first.and_then(|first| first.value.as_object().cloned()).map(|fields| merge(fields, extra_fields));
+        let own_namespace = fields.as_ref().and_then(|fields| scalar(fields.get("namespace")?)).unwrap_or_default();
+        let namespace = if parent_scope.namespace.is_empty() { own_namespace.as_str() } else { parent_scope.namespace };
+        let scope = Scope { namespace, depth: parent_scope.depth + 1, ..parent_scope };
         self.inputs.push(Input {
             file: file.clone(),
             role: Role::Kustomization,
             namespace: namespace.to_owned(),
-            owner: outer.folder.real.clone(),
+            owner: parent_scope.folder.real.clone(),
         });
         let Some(fields) = fields else {
             self.refuse(Obstacle::Failed(format!("{} is empty or is not valid YAML", file.label())));
-            // Its words still show which files it was meant to use.
-            for word in text.split(|c: char| c.is_whitespace() || "[]{},\"'".contains(c)) {
-                self.add_guess(word, scope);
+            // The tokens of an invalid kustomization still show which files it was meant to use.
+            for token in text.split(|c: char| c.is_whitespace() || "[]{},\"'".contains(c)) {
+                self.add_guess(token, scope);
             }
             return;
         };
@@ -217,16 +230,17 @@ impl Scan {
         for (key, value) in &*fields {
             let key = key.to_ascii_lowercase();
             if key == "helmchartinflationgenerator" {
-                let why = "helmChartInflationGenerator is not supported; use helmCharts";
-                self.refuse(Obstacle::Unsupported(why.to_owned()));
+                let reason = "helmChartInflationGenerator is not supported; use helmCharts";
+                self.refuse(Obstacle::Unsupported(reason.to_owned()));
             } else if scope.plugins_of.is_some() && !PLAIN_FIELDS.contains(&key.as_str()) {
                 let folder = scope.folder.label();
                 self.refuse(Obstacle::Unsupported(format!(
                     "its generators or transformers are built by {folder}, which may have `resources` but no `{key}`"
                 )));
             }
-            // A misspelt field: Kustomize refuses it, and its files decide whether that matters.
-            if key != "buildmetadata" && !FIELDS.iter().any(|(own, _)| key == *own) {
+            // An unknown field may be a typo. Kustomize will reject it, and the files that it lists decide if that
+            // failure affects Redis.
+            if key != "buildmetadata" && !FILE_FIELDS.iter().any(|(known_field, _)| key == *known_field) {
                 for path in value.as_array().into_iter().flatten().filter_map(Value::as_str) {
                     self.add_guess(path, scope);
                 }
@@ -235,7 +249,7 @@ impl Scan {
         let globals = take(fields, "helmglobals").and_then(|globals| globals.as_object().cloned());
         let home = globals.and_then(|mut globals| take_text(&mut globals, "charthome"));
         fields.insert("helmGlobals".to_owned(), json!({"chartHome": CHART_HOME}));
-        for (field, role) in FIELDS {
+        for (field, role) in FILE_FIELDS {
             let role = if role == Role::Resource && scope.plugins_of.is_some() { Role::Plugin } else { role };
             // Kustomize ignores the case of keys.
             for (_, value) in fields.iter_mut().filter(|(key, _)| key.eq_ignore_ascii_case(field)) {
@@ -258,7 +272,8 @@ impl Scan {
         }
     }
 
-    /// Refuses keys that are not ASCII: Go takes some letters, such as `ſ`, for others when it matches a field.
+    /// Refuses the build if a key is not ASCII. When Go matches field names, it treats some letters, such as `ſ`, as
+    /// ASCII letters.
     fn check_keys(&mut self, fields: &Map<String, Value>) {
         if let Some(key) = fields.keys().find(|key| !key.is_ascii()) {
             self.is_blind = true;
@@ -274,7 +289,7 @@ impl Scan {
                 for (key, value) in fields {
                     let key = key.to_ascii_lowercase();
                     if let ("files", Value::Array(sources)) = (key.as_str(), &mut *value) {
-                        // Generators take `key=path`.
+                        // An entry in a generator's `files` may have the form `key=path`.
                         for source in sources.iter().filter_map(scalar) {
                             self.add_path(source.split_once('=').map_or(&source, |(_, path)| path), role, scope);
                         }
@@ -293,28 +308,31 @@ impl Scan {
         }
     }
 
-    /// Adds a word that may have been meant as a resource. Kustomize will not read it.
-    fn add_guess(&mut self, word: &str, scope: Scope) {
+    /// Scans a token that may have been meant as the path of a resource. Errors are ignored, since Kustomize will not
+    /// read that path.
+    fn add_guess(&mut self, token: &str, scope: Scope) {
         let refusal = self.refusal.clone();
-        if !word.starts_with('/') {
-            self.add_path(word, Role::Resource, scope);
+        if !token.starts_with('/') {
+            self.add_path(token, Role::Resource, scope);
         }
         self.refusal = refusal;
     }
 
-    /// Adds a file or folder, and returns its path in the copy. The text may also be an inline patch.
+    /// Scans the file or folder at `path`, and returns the path to use in the temporary copy. `path` may also be the
+    /// text of an inline patch.
     fn add_path(&mut self, path: &str, role: Role, scope: Scope) -> String {
         let is_built = matches!(role, Role::Resource | Role::Plugin);
-        let found =
+        let resolved =
             if path.contains("://") && !path.contains('\n') { Err(NotFound::Absent) } else { scope.folder.find(path) };
-        match found {
+        match resolved {
             _ if path.is_empty() => {}
             Ok(file) if file.real.is_file() => self.add_file(file, path, role, scope),
             Ok(folder) if is_built => {
                 let plugins_of = (role == Role::Plugin).then(|| scope.plugins_of.unwrap_or(scope.folder));
                 self.changers.entry(folder.real.clone()).or_default().insert(scope.folder.real.clone());
                 self.add_folder(Scope { folder: &folder, plugins_of, ..scope }, Map::new());
-                // The copy has no links, and Kustomize would clone a folder that is named like a repository.
+                // The path is rewritten because the copy has no symbolic links, and because Kustomize would clone a
+                // path that looks like a git address.
                 return scope.folder.path_to(&folder);
             }
             Err(NotFound::Outside) => {
@@ -338,29 +356,30 @@ impl Scan {
     }
 
     fn add_file(&mut self, file: Named, path: &str, role: Role, scope: Scope) {
-        let Some(place) = join_by_text(&scope.folder.real, Path::new(path)) else { return };
-        self.has_outside_file |= !place.starts_with(&scope.folder.real);
+        let Some(path_in_copy) = join_by_text(&scope.folder.real, Path::new(path)) else { return };
+        self.has_outside_file |= !path_in_copy.starts_with(&scope.folder.real);
         if role == Role::Plugin {
-            self.add_plugins(&file.read().unwrap_or_default(), &file.label(), place, scope);
+            self.add_plugins(&file.read().unwrap_or_default(), &file.label(), path_in_copy, scope);
         } else {
-            self.copy.files.insert(place, file.clone());
+            self.copy.files.insert(path_in_copy, file.clone());
         }
         self.inputs.push(Input { file, role, namespace: scope.namespace.to_owned(), owner: scope.folder.real.clone() });
     }
 
-    /// Moves plugins that are written in a kustomization to a file of the copy, and returns its name.
+    /// Moves the plugin configurations that are written inline in a kustomization to a file in the temporary copy, and
+    /// returns the file's name.
     fn add_inline_plugins(&mut self, text: &str, scope: Scope) -> String {
         let name = format!(".plimsoll-plugins-{}.yaml", self.copy.rewritten.len());
         self.add_plugins(text, "an inline generator or transformer", scope.folder.real.join(&name), scope);
         name
     }
 
-    fn add_plugins(&mut self, text: &str, title: &str, place: PathBuf, scope: Scope) {
+    fn add_plugins(&mut self, text: &str, title: &str, path_in_copy: PathBuf, scope: Scope) {
         let read = read_documents(title, text);
         if !read.errors.is_empty() {
             self.refuse(Obstacle::Failed(format!("{title} is not valid YAML")));
         }
-        // A plugin's paths start at the kustomization that uses it.
+        // The paths in a plugin's configuration are relative to the kustomization that uses the plugin.
         let scope = Scope { folder: scope.plugins_of.unwrap_or(scope.folder), plugins_of: None, ..scope };
         let mut documents = Vec::new();
         for mut configuration in read.objects.into_iter().map(|document| document.value) {
@@ -382,19 +401,21 @@ impl Scan {
             );
             documents.push(configuration.to_string());
         }
-        self.copy.rewritten.insert(place, documents.join("\n---\n"));
+        self.copy.rewritten.insert(path_in_copy, documents.join("\n---\n"));
     }
 
-    /// Gives a chart a folder of the copy. Kustomize makes paths of its name and version, and would download it.
-    fn add_chart(&mut self, chart: &mut Map<String, Value>, index: usize, home: &str, scope: Scope) {
+    /// Points a `helmCharts` entry at a numbered folder in the temporary copy. Otherwise Kustomize would build paths
+    /// from the chart's name and version, and would download the chart.
+    fn add_chart(&mut self, chart: &mut Map<String, Value>, index: usize, chart_home: &str, scope: Scope) {
         let [name, version, repository] =
             ["name", "version", "repo"].map(|key| take_text(chart, key).unwrap_or_default());
         let is_pinned = !version.is_empty() && !repository.is_empty();
-        let path = if is_pinned { format!("{home}/{name}-{version}/{name}") } else { format!("{home}/{name}") };
+        let path =
+            if is_pinned { format!("{chart_home}/{name}-{version}/{name}") } else { format!("{chart_home}/{name}") };
         let own_name = format!("{CHART_PREFIX}{}", self.copy.charts.len());
         let own_path = format!("{CHART_HOME}/{own_name}");
         chart.insert("name".to_owned(), own_name.into());
-        // With this, Kustomize puts the whole rendering into its errors.
+        // `debug` is removed because it makes Kustomize print the whole rendering in its error messages.
         take(chart, "debug");
         let source = match scope.folder.find(&path) {
             Ok(folder) => {
@@ -410,7 +431,8 @@ impl Scan {
                 return self.refuse(Obstacle::Failed(format!("the chart {path} does not exist, and has no repo")));
             }
             Err(NotFound::Absent) => {
-                // The values may be a file of the download.
+                // `valuesFile` may point into the downloaded chart, so it is redirected to the chart's folder in the
+                // copy.
                 if let Some(file) = take_text(chart, "valuesfile") {
                     chart.insert("valuesFile".to_owned(), file.replacen(&path, &own_path, 1).into());
                 }
@@ -423,8 +445,8 @@ impl Scan {
         self.copy.charts.push(ListedChart { source, folder: scope.folder.clone(), index, place });
     }
 
-    fn refuse(&mut self, obstacle: Obstacle) {
-        self.refusal.get_or_insert(obstacle);
+    fn refuse(&mut self, reason: Obstacle) {
+        self.refusal.get_or_insert(reason);
     }
 }
 
@@ -441,10 +463,10 @@ fn take_text(fields: &mut Map<String, Value>, name: &str) -> Option<String> {
     take(fields, name).as_ref().and_then(scalar).filter(|text| !text.is_empty())
 }
 
-/// Returns true if Kustomize would take a missing path for a URL or a git repository.
+/// Returns true if Kustomize would treat a path that does not exist as a URL or a git repository.
 fn is_remote(path: &str) -> bool {
     let path = path.to_ascii_lowercase();
-    ["://", "?ref=", ".git//"].iter().any(|mark| path.contains(mark))
+    ["://", "?ref=", ".git//"].iter().any(|marker| path.contains(marker))
         || ["git::", "github.com/", "github.com:", "http:", "https:"].iter().any(|start| path.starts_with(start))
         || path.split_once('@').is_some_and(|(user, _)| !user.contains(['/', ' ']))
 }

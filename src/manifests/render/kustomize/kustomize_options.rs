@@ -4,10 +4,11 @@ use serde_json::{Map, Value, json};
 
 use crate::manifests::render::trace::layer::scalar;
 
-/// Stands for the part of an image that the kustomization sets itself, as in `kustomize edit set image`.
-const KEPT: &str = "*";
+/// The wildcard that keeps the image name, tag or digest which the kustomization already sets, as in `kustomize edit
+/// set image`.
+const KEEP_EXISTING: &str = "*";
 
-/// The options of Flux that change the objects.
+/// The options of a Flux Kustomization that change the rendered objects.
 pub(crate) const FLUX_OPTIONS: [&str; 10] = [
     "patches",
     "patchesStrategicMerge",
@@ -20,7 +21,7 @@ pub(crate) const FLUX_OPTIONS: [&str; 10] = [
     "nameSuffix",
     "commonMetadata",
 ];
-/// The same for Argo CD.
+/// The Kustomize options of an Argo CD source that change the rendered objects.
 pub(crate) const ARGO_OPTIONS: [&str; 9] = [
     "patches",
     "components",
@@ -32,7 +33,7 @@ pub(crate) const ARGO_OPTIONS: [&str; 9] = [
     "commonLabels",
     "commonAnnotations",
 ];
-/// Lists the options that are set, and are not empty.
+/// Lists the keys of `options` whose values are not null, false or empty.
 pub(crate) fn list_set(options: &Value) -> impl Iterator<Item = &str> {
     let members = options.as_object().into_iter().flatten();
     members.filter(|(_, value)| is_set(value)).map(|(key, _)| key.as_str())
@@ -48,7 +49,8 @@ pub(crate) fn translate_flux(spec: &Value) -> Map<String, Value> {
     for patch in items(spec, "patchesJson6902") {
         patches.push(json!({"target": patch["target"], "patch": patch["patch"].to_string()}));
     }
-    // Unlike Kustomize's common labels, Flux's stay out of templates and selectors.
+    // Flux's common labels are applied as a patch, because unlike Kustomize's they are not added to Pod templates and
+    // selectors.
     let mut metadata = copy(&spec["commonMetadata"], &["labels", "annotations"]);
     if !metadata.is_empty() {
         metadata.insert("name".to_owned(), "all".into());
@@ -60,12 +62,13 @@ pub(crate) fn translate_flux(spec: &Value) -> Map<String, Value> {
     fields
 }
 
-/// Flux replaces the name and the version of a kustomization's image separately.
+/// Converts an entry of Flux's `images` into Kustomize's form. Flux overrides the image's name and version
+/// independently, so an unset part keeps its existing value.
 fn translate_flux_image(image: &Value) -> Value {
     let mut entry = copy(image, &["name", "newName", "newTag", "digest"]);
-    entry.entry("newName").or_insert(KEPT.into());
+    entry.entry("newName").or_insert(KEEP_EXISTING.into());
     if !entry.contains_key("newTag") && !entry.contains_key("digest") {
-        entry.extend(["newTag", "digest"].map(|key| (key.to_owned(), KEPT.into())));
+        entry.extend(["newTag", "digest"].map(|key| (key.to_owned(), KEEP_EXISTING.into())));
     }
     entry.into()
 }
@@ -123,9 +126,10 @@ fn is_set(value: &Value) -> bool {
     }
 }
 
-/// Adds translated options to a kustomization. Images and replicas replace those of the same name.
-pub(crate) fn merge(mut fields: Map<String, Value>, added: Map<String, Value>) -> Map<String, Value> {
-    for (key, mut new) in added {
+/// Adds the translated options of Flux or Argo CD to a kustomization's fields. An entry of `images` or `replicas`
+/// replaces the existing entry of the same name.
+pub(crate) fn merge(mut fields: Map<String, Value>, extra_fields: Map<String, Value>) -> Map<String, Value> {
+    for (key, mut new) in extra_fields {
         let old = take(&mut fields, &key);
         if key == "images" {
             keep_image_parts(&mut new, old.as_ref());
@@ -143,18 +147,21 @@ pub(crate) fn merge(mut fields: Map<String, Value>, added: Map<String, Value>) -
     fields
 }
 
-fn keep_image_parts(images: &mut Value, written: Option<&Value>) {
+fn keep_image_parts(images: &mut Value, existing_images: Option<&Value>) {
     for image in images.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
-        let old =
-            written.and_then(Value::as_array).into_iter().flatten().find(|old| old.get("name") == image.get("name"));
-        for (key, value) in image.iter_mut().filter(|(_, value)| **value == KEPT) {
+        let old = existing_images
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+            .find(|old| old.get("name") == image.get("name"));
+        for (key, value) in image.iter_mut().filter(|(_, value)| **value == KEEP_EXISTING) {
             *value = old.map(|old| old[key].clone()).unwrap_or_default();
         }
         image.retain(|_, value| !value.is_null());
     }
 }
 
-/// Removes a field in every spelling of its name, and returns its last value.
+/// Removes every field whose key equals `name` when case is ignored, and returns the value of the last such field.
 pub(crate) fn take(fields: &mut Map<String, Value>, name: &str) -> Option<Value> {
     let mut taken = None;
     fields.retain(|key, value| {

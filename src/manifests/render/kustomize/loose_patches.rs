@@ -1,5 +1,5 @@
-//! The fields of a kustomization that may be meant for the objects of a missing part. Kustomize refuses most of them if
-//! their object is absent.
+//! Handles the fields of a kustomization that may target objects from a missing resource or chart. Kustomize fails on
+//! most of these fields if their target does not exist.
 
 use std::path::Path;
 
@@ -12,23 +12,28 @@ use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::set::ManifestSet;
 
-/// Makes the fields do nothing where their object is absent. `has_chart` says that they also apply to a chart at hand,
-/// whose objects are not known yet.
-pub(crate) fn loosen(fields: &mut Value, folder: &Path, scan: &Scan, has_chart: bool) {
+/// Rewrites a kustomization's patches, generators and replicas so that Kustomize skips them if their target is absent.
+/// `applies_to_available_chart` is true if they also apply to a chart whose objects are not rendered yet.
+pub(crate) fn loosen(fields: &mut Value, folder: &Path, scan: &Scan, applies_to_available_chart: bool) {
     let patches = list_targeted(fields, folder, scan);
     json_patch::merge(fields, &json!({"patchesStrategicMerge": null, "patches": patches}));
     for field in ["configMapGenerator", "secretGenerator", "replicas"] {
-        if let Some(entries) = fields.get_mut(field).and_then(Value::as_array_mut).filter(|_| !has_chart) {
+        if let Some(entries) =
+            fields.get_mut(field).and_then(Value::as_array_mut).filter(|_| !applies_to_available_chart)
+        {
             entries.retain(|entry| (field != "replicas" && creates(entry)) || may_define(scan, text(entry, "/name")));
         }
     }
 }
 
-/// Returns true if the kustomizations around a missing part change a server that the build lacks.
-pub(crate) fn changes_absent_server(scan: &Scan, owner: &Path, build: &ManifestSet) -> bool {
-    let changers = scan.list_changers(owner);
-    let is_absent = |name: &str| is_server(name) && build.candidates().all(|own| !own.name.name.contains(name));
-    for (folder, fields) in scan.read_kustomizations().iter().filter(|(folder, _)| changers.contains(*folder)) {
+/// Returns true if a kustomization that applies to the objects of `kustomization_folder` modifies a Redis server that
+/// is missing from `build`.
+pub(crate) fn changes_absent_server(scan: &Scan, kustomization_folder: &Path, build: &ManifestSet) -> bool {
+    let modifying_folders = scan.list_changers(kustomization_folder);
+    let is_absent =
+        |name: &str| is_server(name) && build.candidates().all(|workload| !workload.name.name.contains(name));
+    for (folder, fields) in scan.read_kustomizations().iter().filter(|(folder, _)| modifying_folders.contains(*folder))
+    {
         for patch in list_targeted(fields, folder, scan).iter().chain(list(fields, "/patchesJson6902")) {
             let is_workload = matches!(text(patch, "/target/kind"), "Deployment" | "StatefulSet");
             if is_workload && is_absent(text(patch, "/target/name")) && !text(patch, "/patch").contains("\"delete\"") {
@@ -43,7 +48,8 @@ pub(crate) fn changes_absent_server(scan: &Scan, owner: &Path, build: &ManifestS
     false
 }
 
-/// Lists the patches in their order, each with a target.
+/// Lists the patches of a kustomization in the order in which they apply, and gives each patch an explicit `target` if
+/// possible.
 fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
     let mut entries = Vec::new();
     for written in list(fields, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
@@ -55,14 +61,15 @@ fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
         let file = scan.copy.files.get(&normalize(&folder.join(text(&entry, "/path"))));
         let written = file.and_then(|file| read(scan, file));
         let documents = Layer::of_text(written.as_deref().unwrap_or(text(&entry, "/patch")), "".into());
-        let is_named = !documents.is_empty() && documents.iter().all(|it| !it.text("metadata/name").is_empty());
+        let is_named =
+            !documents.is_empty() && documents.iter().all(|document| !document.text("metadata/name").is_empty());
         if entry.get("target").is_some() || !is_named {
             patches.push(entry);
             continue;
         }
         for document in documents {
             let [kind, name, namespace] = ["kind", "metadata/name", "metadata/namespace"].map(|key| document.text(key));
-            // The names in a target are patterns.
+            // Kustomize treats the names in a patch's `target` as regular expressions, so they must be escaped.
             let [name, namespace] = [name, namespace].map(|name| regex::escape(&name).replace("\\-", "-"));
             let target = json!({"kind": kind, "name": name, "namespace": namespace});
             patches.push(json!({"target": target, "patch": document.value.to_string(), "options": entry["options"]}));
@@ -79,7 +86,7 @@ fn creates(generator: &Value) -> bool {
     !matches!(text(generator, "/behavior"), "merge" | "replace")
 }
 
-/// Returns true if a resource or a generator at hand may make an object of this name.
+/// Returns true if an available resource or generator may produce an object named `name`.
 fn may_define(scan: &Scan, name: &str) -> bool {
     let resources = scan.inputs.iter().filter(|input| input.role == Role::Resource);
     let mut names: Vec<String> =
@@ -90,5 +97,5 @@ fn may_define(scan: &Scan, name: &str) -> bool {
         let generators = list(fields, "/configMapGenerator").iter().chain(list(fields, "/secretGenerator"));
         names.extend(generators.filter(|entry| creates(entry)).map(|entry| text(entry, "/name").to_owned()));
     }
-    names.iter().any(|own| own == name || (has_affix && name.contains(own)))
+    names.iter().any(|defined_name| defined_name == name || (has_affix && name.contains(defined_name)))
 }

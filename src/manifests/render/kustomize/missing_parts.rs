@@ -1,5 +1,5 @@
-//! Plans the build of an overlay without the parts that are not at hand: files that are kept out of git, and remote
-//! resources and charts. A missing patch or component could change any server, so it still stops the build.
+//! Plans the build of an overlay without its unavailable inputs: files that are kept out of git, and remote resources
+//! and charts. A missing patch or component could change any Redis server, so it still stops the build.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -16,33 +16,35 @@ use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::tools::command::Tools;
 use crate::yaml::Location;
 
-/// The annotation of a generated object that lacks some of its keys.
-const INCOMPLETE: &str = "plimsoll.dev/incomplete";
+/// The annotation that flags a generated ConfigMap or Secret which lacks keys because some of its source files are
+/// missing.
+const INCOMPLETE_ANNOTATION: &str = "plimsoll.dev/incomplete";
 
 pub(crate) struct MissingPart {
     pub(crate) title: String,
     pub(crate) kind: PartKind,
     pub(crate) obstacle: Obstacle,
     pub(crate) sign: Sign,
-    /// The canonical folder of the kustomization that names it.
+    /// The canonical folder of the kustomization that refers to the missing input.
     pub(crate) owner: PathBuf,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PartKind {
-    /// A Secret, or a file of a generator.
+    /// A Secret manifest, or a source file of a ConfigMap or Secret generator.
     Data,
     Resource,
-    /// The chart with this number.
+    /// A chart of `helmCharts`, identified by its index among the overlay's charts.
     Chart(usize),
 }
 
-/// An overlay without its missing parts.
+/// A plan for building a Kustomize overlay without the files, remote resources and charts that are unavailable.
 pub(crate) struct Reduction<'a> {
     scan: &'a Scan,
     allows_download: bool,
     pub(crate) parts: Vec<MissingPart>,
-    /// The texts that take the place of those in the scan.
+    /// The kustomizations and plugin configurations for the temporary copy, with the references to missing inputs
+    /// removed.
     pub(crate) rewritten: BTreeMap<PathBuf, String>,
 }
 
@@ -79,11 +81,12 @@ impl<'a> Reduction<'a> {
         self.parts.iter().any(|part| part.kind != PartKind::Data)
     }
 
-    pub(crate) fn lacks_chart(&self, number: usize) -> bool {
-        self.parts.iter().any(|part| part.kind == PartKind::Chart(number))
+    pub(crate) fn lacks_chart(&self, chart_number: usize) -> bool {
+        self.parts.iter().any(|part| part.kind == PartKind::Chart(chart_number))
     }
 
-    /// Names the parts that show no sign of a server, in one note. The others are reported as not judged.
+    /// Returns one note that lists the omitted inputs which are unlikely to run Redis. The other omitted inputs are
+    /// reported as not judged.
     pub(crate) fn describe(&self) -> Option<String> {
         let parts = self.parts.iter().filter(|part| !part.sign.is_likely());
         let titles = Vec::from_iter(parts.map(|part| part.title.as_str()).collect::<BTreeSet<_>>());
@@ -91,7 +94,7 @@ impl<'a> Reduction<'a> {
         (!titles.is_empty()).then(|| format!("it is built without {}, which {verb} not at hand", titles.join(", ")))
     }
 
-    /// Finds a remote address that the build still needs.
+    /// Finds a remote address that the kustomizations still refer to after the missing inputs were removed.
     pub(crate) fn find_remote(&self) -> Option<&String> {
         self.scan.remote.iter().find(|address| {
             let quoted = Value::from(address.as_str()).to_string();
@@ -99,7 +102,7 @@ impl<'a> Reduction<'a> {
         })
     }
 
-    /// Returns the obstacle of the part that is likeliest to run Redis.
+    /// Returns the error of the missing resource or chart that is most likely to run Redis.
     pub(crate) fn find_obstacle(&self) -> Option<Obstacle> {
         let parts = self.parts.iter().filter(|part| part.kind != PartKind::Data);
         parts.max_by_key(|part| part.sign).map(|part| part.obstacle.clone())
@@ -107,12 +110,19 @@ impl<'a> Reduction<'a> {
 
     fn drop_charts(&mut self, folder: &Path, fields: &mut Value, tools: &Tools) {
         let Some(entries) = list_mut(fields, "helmCharts") else { return };
-        for (number, chart) in self.scan.copy.charts.iter().enumerate().filter(|(_, it)| it.folder.real == folder) {
+        for (number, chart) in self.scan.copy.charts.iter().enumerate().filter(|(_, chart)| chart.folder.real == folder)
+        {
             for remote in chart.source.list_remote() {
-                let Err(obstacle @ Obstacle::Download(_)) = tools.pull(&remote) else { continue };
+                let Err(error @ Obstacle::Download(_)) = tools.pull(&remote) else { continue };
                 entries.retain(|entry| !entry["name"].as_str().is_some_and(|name| chart.place.ends_with(name)));
                 let (title, kind) = (format!("chart {}", chart.source.name()), PartKind::Chart(number));
-                self.parts.push(MissingPart { title, kind, obstacle, sign: chart.sign(), owner: folder.to_owned() });
+                self.parts.push(MissingPart {
+                    title,
+                    kind,
+                    obstacle: error,
+                    sign: chart.sign(),
+                    owner: folder.to_owned(),
+                });
                 break;
             }
         }
@@ -148,21 +158,22 @@ impl<'a> Reduction<'a> {
                     json_patch::merge(generator, &json!({"env": null}));
                 }
                 if self.parts.len() > count {
-                    json_patch::merge(generator, &json!({"options": {"annotations": {INCOMPLETE: "true"}}}));
+                    json_patch::merge(generator, &json!({"options": {"annotations": {INCOMPLETE_ANNOTATION: "true"}}}));
                 }
             }
         }
     }
 
-    /// Returns false for a file that the build goes without, and adds it to the parts.
-    fn keep_generator_file(&mut self, folder: &Path, entry: &Value, is_secret: bool) -> bool {
+    /// Returns true if a generator's source file is available. Otherwise records the file as a missing input and
+    /// returns false.
+    fn keep_generator_file(&mut self, folder: &Path, entry: &Value, is_secret_generator: bool) -> bool {
         let entry = entry.as_str().unwrap_or_default();
         let path = entry.split_once('=').map_or(entry, |(_, path)| path);
         let file = normalize(&folder.join(path));
         let is_missing = if self.is_remote(path) {
             !self.allows_download
         } else {
-            !file.exists() && (is_secret || is_private(&file))
+            !file.exists() && (is_secret_generator || is_private(&file))
         };
         if is_missing {
             self.add(folder, path, PartKind::Data);
@@ -176,32 +187,37 @@ impl<'a> Reduction<'a> {
 
     fn add(&mut self, folder: &Path, path: &str, kind: PartKind) {
         let title = hide_quoted(path);
-        let obstacle = if self.is_remote(path) {
+        let error = if self.is_remote(path) {
             Obstacle::Download(title.clone())
         } else {
             Obstacle::Failed(format!("{title} does not exist"))
         };
-        let sign = match kind {
+        let evidence = match kind {
             PartKind::Data => Sign::Absent,
             _ if base_implies_server(path) => Sign::Implied,
             _ => Sign::of_name(path),
         };
-        self.parts.push(MissingPart { title, kind, obstacle, sign, owner: folder.to_owned() });
+        self.parts.push(MissingPart { title, kind, obstacle: error, sign: evidence, owner: folder.to_owned() });
     }
 }
 
 impl MissingPart {
     pub(crate) fn locate(&self, scan: &Scan) -> Option<Location> {
-        let own = scan.inputs.iter().find(|input| input.role == Role::Kustomization && input.owner == self.owner)?;
-        Some(own.file.start())
+        let kustomization =
+            scan.inputs.iter().find(|input| input.role == Role::Kustomization && input.owner == self.owner)?;
+        Some(kustomization.file.start())
     }
 }
 
-/// Removes the generated objects that lack keys from a build, so that no key is called absent.
-pub(crate) fn drop_incomplete(build: &str) -> String {
-    let mark = format!("\n    {INCOMPLETE}: ");
+/// Removes the generated ConfigMaps and Secrets that lack keys from the output of Kustomize, so that no rule reports
+/// such a key as absent.
+pub(crate) fn drop_incomplete(kustomize_output: &str) -> String {
+    let annotation = format!("\n    {INCOMPLETE_ANNOTATION}: ");
     let is_data = |document: &str| document.contains("\nkind: Secret\n") || document.contains("\nkind: ConfigMap\n");
-    build.split_inclusive("\n---\n").filter(|document| !(document.contains(&mark) && is_data(document))).collect()
+    kustomize_output
+        .split_inclusive("\n---\n")
+        .filter(|document| !(document.contains(&annotation) && is_data(document)))
+        .collect()
 }
 
 fn list_mut<'a>(fields: &'a mut Value, key: &str) -> Option<&'a mut Vec<Value>> {

@@ -1,4 +1,4 @@
-//! Builds Kustomize overlays, and finds the files that each of their objects is made of.
+//! Builds Kustomize overlays, and finds the source files that contribute to each built object.
 
 pub(super) mod builds;
 pub(super) mod built;

@@ -1,4 +1,4 @@
-//! A kustomization that is built on its own.
+//! A Kustomize overlay: a kustomization that is built directly, rather than only included by another kustomization.
 
 use std::io::Write as _;
 use std::path::{Component, Path, PathBuf};
@@ -28,23 +28,25 @@ use crate::yaml::Location;
 
 /// A kustomization with its inputs.
 pub(crate) struct Overlay {
-    /// The kustomization, or the file of a deployer that generates one.
+    /// The kustomization file, or the file of the Flux Kustomization for which a kustomization is generated.
     pub(in crate::manifests::render) file: Named,
     pub(in crate::manifests::render) folder: Named,
-    /// The place that stands for the whole build.
+    /// The location at which messages about the whole build point.
     pub(in crate::manifests::render) anchor: Location,
-    /// The object whose options are added to the kustomization.
+    /// The Flux Kustomization or Argo CD Application whose options are added to the kustomization.
     pub(in crate::manifests::render) deployer: Option<Deployer>,
-    /// The resources of a generated kustomization.
+    /// The resources of the kustomization that Flux generates for a folder; empty if the folder has its own
+    /// kustomization.
     listed: Vec<String>,
     pub(in crate::manifests::render) is_component: bool,
     pub(in crate::manifests::render) scan: Scan,
-    /// Whether its builds lack a part that may hold any object. The first build shows that.
+    /// True if the builds omit a resource or chart that could contain any object. The first build sets this value.
     pub(in crate::manifests::render) is_partial: OnceLock<bool>,
 }
 
 impl Overlay {
-    /// Reads a kustomization file; `None` if it is gone, or is another kind of object, such as Flux's Kustomization.
+    /// Reads a kustomization file; `None` if the file is missing, or contains another kind of object, such as Flux's
+    /// Kustomization.
     pub(in crate::manifests::render) fn read(file: &Path, boundary: &Boundary) -> Option<Self> {
         let (folder, file) = (Named::new(&folder_of(file), boundary)?, Named::new(file, boundary)?);
         let first = Layer::of_file(&file).into_iter().next();
@@ -65,19 +67,29 @@ impl Overlay {
         })
     }
 
-    /// Reads a folder with the options of its deployer. `listed` is empty if the folder has a kustomization.
+    /// Reads a folder with the options of the Flux or Argo CD object that deploys it. `generated_resources` is empty if
+    /// the folder has a kustomization.
     pub(in crate::manifests::render) fn deployed(
         deployer: &Deployer,
         file: &Named,
-        anchor: Location,
-        listed: Vec<String>,
+        location: Location,
+        generated_resources: Vec<String>,
     ) -> Self {
-        let scan = scan_deployed(deployer, &listed, Drafts::new());
+        let scan = scan_deployed(deployer, &generated_resources, Drafts::new());
         let (file, folder, deployer) = (file.clone(), deployer.folder.clone(), Some(deployer.clone()));
-        Self { file, folder, anchor, deployer, listed, is_component: false, scan, is_partial: OnceLock::new() }
+        Self {
+            file,
+            folder,
+            anchor: location,
+            deployer,
+            listed: generated_resources,
+            is_component: false,
+            scan,
+            is_partial: OnceLock::new(),
+        }
     }
 
-    /// Reads it again, as if the drafts were written.
+    /// Scans the overlay again as if the edited files in `drafts` were written to disk.
     pub(in crate::manifests::render) fn with_drafts(&self, drafts: Drafts) -> Self {
         let deployer = self.deployer.as_ref().map(|deployer| deployer.with_drafts(&drafts));
         let scan = match &deployer {
@@ -97,7 +109,7 @@ impl Overlay {
         }
     }
 
-    /// Returns the name of the file that stands for it in messages.
+    /// Returns the name of the file that identifies the overlay in messages.
     pub(crate) fn name(&self) -> &str {
         &self.anchor.file
     }
@@ -113,25 +125,27 @@ impl Overlay {
     /// Lists the files and the folders of charts that the build depends on.
     pub(crate) fn list_inputs(&self) -> impl Iterator<Item = &Path> {
         let inputs = self.scan.inputs.iter().map(|input| &input.file).chain(&self.scan.charts);
-        let deployer = self.deployer.iter().flat_map(|one| one.variable_files.iter().chain([&one.file.real]));
+        let deployer =
+            self.deployer.iter().flat_map(|deployer| deployer.variable_files.iter().chain([&deployer.file.real]));
         inputs.map(|input| &input.real).chain(deployer).map(PathBuf::as_path)
     }
 
-    /// Guesses whether the build holds Redis. A release in it counts if `wants_releases`.
+    /// Estimates how likely the build is to contain Redis. If `wants_releases` is true, a HelmRelease or Application
+    /// among the inputs counts as faint evidence.
     pub(in crate::manifests::render) fn sign(&self, wants_releases: bool) -> Sign {
         let Scan { inputs, charts, remote, missing, is_blind, refusal, .. } = &self.scan;
         if *is_blind {
             return Sign::Server;
         }
-        let mut sign = remote.iter().chain(missing).map(|name| Sign::of_name(name)).max().unwrap_or_default();
+        let mut evidence = remote.iter().chain(missing).map(|name| Sign::of_name(name)).max().unwrap_or_default();
         let resources = self.scan.private.iter().filter(|file| !names_secret(file)).filter_map(|file| file.file_name());
-        sign = resources.map(|name| Sign::of_name(&name.to_string_lossy())).fold(sign, Sign::max);
+        evidence = resources.map(|name| Sign::of_name(&name.to_string_lossy())).fold(evidence, Sign::max);
         let has_unread = !remote.is_empty() || !missing.is_empty() || matches!(refusal, Some(Obstacle::Outside(_)));
         if has_unread || !charts.is_empty() {
-            sign = sign.max(Sign::Faint);
+            evidence = evidence.max(Sign::Faint);
         }
         for chart in self.scan.copy.charts.iter().filter_map(|chart| chart.source.remote()) {
-            sign = sign.max(Sign::of_name(&chart.name)).max(Sign::Faint);
+            evidence = evidence.max(Sign::of_name(&chart.name)).max(Sign::Faint);
         }
         let variables = self.deployer.as_ref().and_then(Deployer::variables);
         let options = self.deployer.as_ref().map(|deployer| Value::from(deployer.fields()).to_string());
@@ -140,20 +154,20 @@ impl Overlay {
                 .as_ref()
                 .and_then(|variables| variables.substitute(&text).ok())
                 .map_or(text, |filled| filled.text);
-            sign = sign.max(Sign::of_text(&text));
+            evidence = evidence.max(Sign::of_text(&text));
             if wants_releases && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind)) {
-                sign = sign.max(Sign::Faint);
+                evidence = evidence.max(Sign::Faint);
             }
         }
-        sign = charts.iter().map(|folder| Chart::read(folder.clone()).sign()).fold(sign, Sign::max);
-        if sign < Sign::Server && overlay_implies_server(&self.scan) { sign.with_bundle() } else { sign }
+        evidence = charts.iter().map(|folder| Chart::read(folder.clone()).sign()).fold(evidence, Sign::max);
+        if evidence < Sign::Server && overlay_implies_server(&self.scan) { evidence.with_bundle() } else { evidence }
     }
 
     pub(in crate::manifests::render) fn build(&self, tools: &Tools) -> Result<Substituted, Obstacle> {
         self.substitute(self.run_kustomize(tools)?)
     }
 
-    /// Fills in the variables of its deployer.
+    /// Substitutes the `postBuild` variables of the overlay's Flux Kustomization in the output of Kustomize.
     pub(in crate::manifests::render) fn substitute(&self, text: String) -> Result<Substituted, Obstacle> {
         match self.deployer.as_ref().and_then(Deployer::variables) {
             Some(variables) => variables.substitute(&text),
@@ -164,14 +178,15 @@ impl Overlay {
     pub(in crate::manifests::render) fn run_kustomize(&self, tools: &Tools) -> Result<String, Obstacle> {
         let Scan { refusal, copy, has_outside_file, drafts, .. } = &self.scan;
         if let Some(refusal) = refusal {
-            // Without Kustomize, a broken overlay is one of many that are not built.
+            // If Kustomize is not installed, that error takes precedence: the broken overlay is then only one of many
+            // unbuilt overlays.
             if !self.scan.missing.is_empty() {
                 find_kustomize()?;
             }
             return Err(refusal.clone());
         }
-        let reduction = Reduction::plan(&self.scan, tools);
-        let access = match reduction.find_remote() {
+        let build_plan = Reduction::plan(&self.scan, tools);
+        let access = match build_plan.find_remote() {
             None => Access::Offline,
             Some(_) if tools.allows_download => Access::Download,
             Some(remote) => return Err(Obstacle::Download(hide_quoted(remote))),
@@ -180,49 +195,51 @@ impl Overlay {
         let mut copier = Copier::default();
         copier.edited = drafts.iter().map(|(file, text)| (file.clone(), text.as_str().into())).collect();
         for (number, chart) in copy.charts.iter().enumerate() {
-            if !reduction.lacks_chart(number) {
+            if !build_plan.lacks_chart(number) {
                 chart.source.copy(tools, &mut copier, &mirror(root.path(), &chart.place))?;
             }
         }
-        for (place, file) in &copy.files {
-            copier.copy_file(file, &mirror(root.path(), place))?;
+        for (path, file) in &copy.files {
+            copier.copy_file(file, &mirror(root.path(), path))?;
         }
-        for (place, text) in drafts.iter().filter(|(place, _)| !place.exists()) {
-            create(&mirror(root.path(), place))?.write_all(text.as_bytes())?;
+        for (path, text) in drafts.iter().filter(|(path, _)| !path.exists()) {
+            create(&mirror(root.path(), path))?.write_all(text.as_bytes())?;
         }
-        // These come last: a file that was copied as it is may have the same place.
-        for (place, text) in &reduction.rewritten {
-            create(&mirror(root.path(), place))?.write_all(text.as_bytes())?;
+        // The rewritten kustomizations are written last, so that they overwrite any unchanged copy at the same path.
+        for (path, text) in &build_plan.rewritten {
+            create(&mirror(root.path(), path))?.write_all(text.as_bytes())?;
         }
         let build = Build {
             folder: &mirror(root.path(), &self.folder.real),
             access,
-            uses_helm: (0..copy.charts.len()).any(|number| !reduction.lacks_chart(number)),
-            // Flux builds this way. It is safe while every input is known.
+            uses_helm: (0..copy.charts.len()).any(|number| !build_plan.lacks_chart(number)),
+            // Flux also lets a build load files outside its folder. This is safe as long as every input is known.
             may_leave_folder: *has_outside_file && access == Access::Offline,
         };
-        let text = match (tools.kustomize(&build), reduction.find_obstacle()) {
+        let text = match (tools.kustomize(&build), build_plan.find_obstacle()) {
             (Ok(text), None) => text,
             (Ok(text), Some(_)) if !text.trim().is_empty() => text,
-            // The rest is empty, or may need the part that is missing.
+            // The missing input is reported as the cause, because the remaining build is empty or may have failed for
+            // lack of it.
             (_, Some(missing)) => return Err(missing),
-            (Err(obstacle), None) => return Err(obstacle.rename(root.path(), "")),
+            (Err(error), None) => return Err(error.rename(root.path(), "")),
         };
         Ok(drop_incomplete(&unmark(&text)))
     }
 
-    /// Lists the assumptions about the charts that stand in for its `helmCharts`.
+    /// Lists one assumption for each chart that was substituted for a chart in the overlay's `helmCharts`.
     pub(in crate::manifests::render) fn list_stand_ins(&self, tools: &Tools) -> Vec<Assumption> {
-        let mut all = Vec::new();
+        let mut assumptions = Vec::new();
         for (number, chart) in self.scan.copy.charts.iter().enumerate() {
             for assumption in chart.source.list_assumptions(tools) {
-                all.push(Assumption { chart_number: Some(number), ..assumption });
+                assumptions.push(Assumption { chart_number: Some(number), ..assumption });
             }
         }
-        all
+        assumptions
     }
 
-    /// Reads the inputs that findings may point at.
+    /// Reads the overlay's resources, patches and values into an `Origin`, which traces findings in the build back to
+    /// the user's files.
     pub(in crate::manifests::render) fn origin(&self) -> Origin {
         let mut origin = Origin::new(self.anchor.clone());
         origin.charts =
@@ -256,15 +273,15 @@ impl Overlay {
     }
 }
 
-fn scan_deployed(deployer: &Deployer, listed: &[String], drafts: Drafts) -> Scan {
+fn scan_deployed(deployer: &Deployer, generated_resources: &[String], drafts: Drafts) -> Scan {
     let mut fields = deployer.fields();
-    if !listed.is_empty() {
-        fields.insert("resources".to_owned(), listed.into());
+    if !generated_resources.is_empty() {
+        fields.insert("resources".to_owned(), generated_resources.into());
     }
     Scan::of_folder(&deployer.folder, fields, drafts)
 }
 
-/// Adds the values that a kustomization sets itself.
+/// Adds the inline patches, images, replicas and ConfigMap generators of a kustomization to `origin`.
 fn add_fields(origin: &mut Origin, fields: &Layer, input: &Input) {
     for field in ["patchesJson6902", "patches", "patchesStrategicMerge"] {
         for patch in fields.items(field).into_iter().rev() {
@@ -290,7 +307,8 @@ fn add_documents(origin: &mut Origin, documents: Vec<Layer>, input: &Input) {
     }
 }
 
-/// Returns the place of an absolute path in a copy. Relative paths then lead to the same files as outside it.
-fn mirror(root: &Path, path: &Path) -> PathBuf {
-    root.join(path.components().filter(|part| matches!(part, Component::Normal(_))).collect::<PathBuf>())
+/// Returns the path below `copy_root` that mirrors an absolute path. Relative references then resolve to the same files
+/// in the copy as in the original.
+fn mirror(copy_root: &Path, path: &Path) -> PathBuf {
+    copy_root.join(path.components().filter(|component| matches!(component, Component::Normal(_))).collect::<PathBuf>())
 }

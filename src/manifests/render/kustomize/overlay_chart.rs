@@ -1,4 +1,4 @@
-//! One of an overlay's `helmCharts`, as a release whose values `fix` can edit.
+//! Treats one entry of an overlay's `helmCharts` as a Helm release whose values `fix` can edit.
 
 use std::sync::Arc;
 
@@ -11,27 +11,28 @@ use crate::manifests::render::tools::command::Tools;
 use crate::manifests::render::trace::origin::Origin;
 use crate::manifests::set::ManifestSet;
 
-/// The kinds of the overlay's own objects that the fixes of a chart's server depend on.
-const SURROUNDINGS: [&str; 6] =
+/// The kinds of objects outside the chart that the fixes for the chart's Redis server depend on.
+const SUPPORTING_KINDS: [&str; 6] =
     ["ConfigMap", "LimitRange", "PersistentVolumeClaim", "ResourceQuota", "Secret", "Service"];
 
 pub(crate) struct OverlayChart {
     pub(crate) overlay: Arc<Overlay>,
     pub(crate) number: usize,
     pub(crate) kustomization: Named,
-    /// The keys of its `valuesInline` in that file.
+    /// The path of keys to the entry's `valuesInline` in the kustomization file.
     pub(crate) inline_keys: Vec<String>,
-    /// True if it names a repository, so that a chart on disk is a download.
+    /// True if the entry names a chart repository, in which case a chart on disk is a download and not the user's own.
     pub(crate) has_repository: bool,
     pub(crate) namespace: Option<String>,
 }
 
 impl OverlayChart {
-    /// Builds the whole overlay, so that its patches count, and reads the objects of this chart.
+    /// Builds the whole overlay, so that its patches apply, and returns the objects of this chart with the objects that
+    /// they depend on.
     pub(crate) fn render(&self, tools: &Tools, drafts: Drafts, origin: Origin) -> Result<ManifestSet, Obstacle> {
         let build = self.overlay.with_drafts(drafts).build(tools)?.text;
-        let own: String = build.split_inclusive("\n---\n").filter(|document| self.needs(document)).collect();
-        let mut set = ManifestSet::of_rendering(&own, origin, self.namespace.as_deref());
+        let relevant: String = build.split_inclusive("\n---\n").filter(|document| self.needs(document)).collect();
+        let mut set = ManifestSet::of_rendering(&relevant, origin, self.namespace.as_deref());
         set.assumptions = self.overlay.list_stand_ins(tools);
         Ok(set)
     }
@@ -40,7 +41,7 @@ impl OverlayChart {
         let find = |start: &str| document.lines().find_map(|line| line.strip_prefix(start));
         match find(CHART_NUMBER) {
             Some(number) => number.parse() == Ok(self.number),
-            None => find("kind: ").is_some_and(|kind| SURROUNDINGS.contains(&kind)),
+            None => find("kind: ").is_some_and(|kind| SUPPORTING_KINDS.contains(&kind)),
         }
     }
 }

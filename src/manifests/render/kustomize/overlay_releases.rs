@@ -1,4 +1,5 @@
-//! Lends `fix` the `helmCharts` of a project's overlays as releases, and builds the overlays with the edited values.
+//! Temporarily adds the `helmCharts` of a project's overlays as Helm releases for `fix`, and then rebuilds the overlays
+//! with the edited values.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,23 +12,25 @@ use crate::manifests::render::project::Project;
 use crate::manifests::set::ManifestSet;
 
 impl Project {
-    /// Adds a release for each entry. One that runs Redis also gets a rendering, after all others.
+    /// Adds a Helm release for each `helmCharts` entry of the overlays. For a chart that runs Redis, a rendering is
+    /// also appended to `renderings`.
     pub(crate) fn add_overlay_releases(&mut self) {
         let mut overlays = Vec::new();
         for set in &self.renderings {
             let Some(overlay) = self.overlays.find(set).filter(|overlay| overlay.uses_charts()) else { continue };
-            let servers =
+            let redis_chart_numbers =
                 set.workloads().iter().filter_map(|workload| workload.document().find_chart_number()).collect();
-            overlays.push((Arc::clone(overlay), servers));
+            overlays.push((Arc::clone(overlay), redis_chart_numbers));
         }
         overlays.extend(self.overlays.failed.iter().map(|overlay| (Arc::clone(overlay), BTreeSet::new())));
-        for (overlay, servers) in &overlays {
-            self.add_releases_of(overlay, servers);
+        for (overlay, redis_chart_numbers) in &overlays {
+            self.add_releases_of(overlay, redis_chart_numbers);
         }
     }
 
-    /// `servers` holds the numbers of the charts that run Redis.
-    fn add_releases_of(&mut self, overlay: &Arc<Overlay>, servers: &BTreeSet<usize>) {
+    /// Adds a Helm release for each `helmCharts` entry of `overlay`, and renders the charts whose numbers are in
+    /// `redis_chart_numbers`.
+    fn add_releases_of(&mut self, overlay: &Arc<Overlay>, redis_chart_numbers: &BTreeSet<usize>) {
         for (number, listed) in overlay.scan.copy.charts.iter().enumerate() {
             let Some(entry) = listed.read_entry() else { continue };
             let chart = OverlayChart {
@@ -38,7 +41,7 @@ impl Project {
                 has_repository: !entry.text("repo").is_empty(),
                 namespace: self.overlays.namespace.clone(),
             };
-            let set = if servers.contains(&number) {
+            let set = if redis_chart_numbers.contains(&number) {
                 chart.render(&self.releases.tools, Drafts::new(), overlay.origin()).ok()
             } else {
                 None
@@ -48,16 +51,19 @@ impl Project {
         }
     }
 
-    /// Removes those releases and all but `count` renderings. The overlays then hold the edits that those releases read.
-    pub(crate) fn remove_overlay_releases(&mut self, count: usize, mut edits: Drafts) {
-        self.renderings.truncate(count);
+    /// Removes the releases that were added for `helmCharts`, and truncates `renderings` to `rendering_count`. The
+    /// overlays are rebuilt with the `edits` to the files of those releases.
+    pub(crate) fn remove_overlay_releases(&mut self, rendering_count: usize, mut edits: Drafts) {
+        self.renderings.truncate(rendering_count);
         let releases: Vec<HelmRelease> =
             self.releases.all.extract_if(.., |release| release.in_overlay.is_some()).collect();
         edits.retain(|file, _| releases.iter().any(|release| release.reads(file)));
         for (overlay, origin) in &mut self.overlays.rendered {
             if overlay.list_inputs().any(|input| edits.keys().any(|file| file.starts_with(input)))
-                && let Some(set) =
-                    self.renderings.iter_mut().find(|set| set.origin().is_some_and(|own| Arc::ptr_eq(own, origin)))
+                && let Some(set) = self
+                    .renderings
+                    .iter_mut()
+                    .find(|set| set.origin().is_some_and(|set_origin| Arc::ptr_eq(set_origin, origin)))
                 && let Ok(build) = overlay.with_drafts(edits.clone()).build(&self.releases.tools)
             {
                 let edited =

@@ -1,4 +1,5 @@
-//! Finds the overlays outside the named paths that build on files inside them, as `overlays/prod` does in `fix base`.
+//! Finds the overlays outside the paths on the command line that use files inside those paths. For example,
+//! `overlays/prod` uses the files that `plimsoll fix base` edits.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,10 +11,10 @@ use crate::manifests::boundary::{Boundary, find_repository};
 use crate::manifests::excludes::Excludes;
 use crate::manifests::files::{KUSTOMIZATIONS, search};
 
-/// The number of folders above a file in which a kustomization that lists it is looked for.
+/// The number of parent folders of a file that are searched for a kustomization which lists the file.
 const MAX_LEVELS: usize = 4;
 
-/// Returns true if a kustomization beside or above a file names it.
+/// Returns true if a kustomization in the file's folder or in a parent folder refers to the file.
 pub(crate) fn is_in_kustomization(file: &Path) -> bool {
     let Ok(real) = fs::canonicalize(file) else { return false };
     let boundary = Boundary::around([&real]);
@@ -29,13 +30,13 @@ pub(crate) fn is_in_kustomization(file: &Path) -> bool {
     false
 }
 
-/// Lists the overlays of the repository that read a `named` file, are not named themselves, and may set another memory
-/// size or purpose. Any may have another purpose if the settings declare some. `roots` and `named` are canonical.
+/// Lists the overlays that are outside `roots`, read one of `files_under_roots`, and may set another memory size or
+/// purpose. If plimsoll.toml declares purposes, every overlay may have another purpose. All paths are canonical.
 pub(crate) fn find_unnamed_overlays(
     roots: &BTreeSet<PathBuf>,
-    named: &BTreeSet<PathBuf>,
+    files_under_roots: &BTreeSet<PathBuf>,
     boundary: &Boundary,
-    has_purposes: bool,
+    settings_declare_purposes: bool,
 ) -> Vec<Overlay> {
     let repositories: BTreeSet<&Path> = roots.iter().filter_map(|root| find_repository(root)).collect();
     let working = fs::canonicalize(".").unwrap_or_default();
@@ -44,11 +45,11 @@ pub(crate) fn find_unnamed_overlays(
     let mut overlays = Vec::new();
     for repository in repositories {
         for file in search(repository, &excludes, boundary, true).kustomizations {
-            if !named.contains(&file)
+            if !files_under_roots.contains(&file)
                 && let Some(overlay) = Overlay::read(file.strip_prefix(&working).unwrap_or(&file), boundary)
-                && !named.contains(&overlay.file.real)
-                && overlay.list_inputs().any(|input| named.contains(input))
-                && (has_purposes || may_differ(&overlay, named))
+                && !files_under_roots.contains(&overlay.file.real)
+                && overlay.list_inputs().any(|input| files_under_roots.contains(input))
+                && (settings_declare_purposes || may_differ(&overlay, files_under_roots))
             {
                 overlays.push(overlay);
             }
@@ -57,8 +58,11 @@ pub(crate) fn find_unnamed_overlays(
     overlays
 }
 
-fn may_differ(overlay: &Overlay, named: &BTreeSet<PathBuf>) -> bool {
-    let mut patches =
-        overlay.scan.inputs.iter().filter(|input| input.role != Role::Resource && !named.contains(&input.file.real));
+fn may_differ(overlay: &Overlay, files_under_roots: &BTreeSet<PathBuf>) -> bool {
+    let mut patches = overlay
+        .scan
+        .inputs
+        .iter()
+        .filter(|input| input.role != Role::Resource && !files_under_roots.contains(&input.file.real));
     patches.any(|patch| patch.file.read().is_some_and(|text| text.contains("memory") || text.contains("purpose")))
 }
