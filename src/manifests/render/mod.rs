@@ -1,9 +1,10 @@
 //! Renders the Kustomize overlays, Helm charts and GitOps releases among the manifests with the user's own tools, and
 //! traces places in a rendering back to the user's files.
 //!
-//! `sources/` finds what can be rendered, and `gitops/` reads how Flux and Argo CD deploy it. `run` renders it through `helm/`
-//! and `kustomize/`, and `trace/` leads back to the files. Those are not trusted: `sources/paths` keeps to the boundary, and
-//! `tools/` runs each program on a copy.
+//! `sources/` finds the overlays and charts, and `gitops/` reads how Flux and Argo CD deploy them. `run` renders them
+//! through `helm/` and `kustomize/`, and `trace/` maps the output back to the user's files. The user's files are not
+//! trusted: `sources/paths` resolves paths only inside the permitted folders, and `tools/` runs each program on a
+//! temporary copy.
 
 mod caveats;
 mod chart_store;

@@ -1,31 +1,33 @@
-//! The reasons why something is not rendered, in words that quote no secret.
+//! The errors that prevent the rendering of a chart or an overlay. Their messages never quote a secret.
 
 use std::io;
 use std::path::Path;
 
 use regex::Regex;
 
-const MAX_MESSAGE: usize = 300;
-/// Begins Helm's error for a template that calls `required` or `fail`.
+const MAX_MESSAGE_CHARS: usize = 300;
+/// The prefix of Helm's error for a template that calls `required` or `fail`.
 pub(super) const CHART_REFUSES: &str = "execution error at (";
-/// The parts of a tool's error that may quote a Secret or a password, with their replacements.
-const QUOTED: [(&str, &str); 4] = [
+/// Regular expressions for the parts of a Helm or Kustomize error that may quote a Secret or a password, with their
+/// replacements.
+const REDACTIONS: [(&str, &str); 4] = [
     ("`[^`]*\n[^`]*`", "`…`"),
     (r"(?s)\[[A-Za-z]*[^A-Za-z\]].*\]", "[…]"),
     (r"(?s)\{.*\}", "{…}"),
     ("://[^/@ ]*@", "://…@"),
 ];
 
-/// The reason that something was not rendered.
+/// The reason why a chart or an overlay was not rendered.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum Obstacle {
-    /// This program is not installed.
+    /// The named program, such as Helm, is not installed.
     MissingTool(&'static str),
-    /// This would have to be downloaded.
+    /// The named chart or remote base would have to be downloaded.
     Download(String),
-    /// This object, which says where the chart is, was not read.
+    /// The named object, such as an OCIRepository, defines where the chart is, but is not among the files that were
+    /// read.
     MissingSource(String),
-    /// This leads out of the boundary.
+    /// The named path leads outside the folders that Plimsoll may read.
     Outside(String),
     /// The input is not supported, or depends on the cluster.
     Unsupported(String),
@@ -39,16 +41,17 @@ impl From<io::Error> for Obstacle {
 }
 
 impl Obstacle {
-    /// Replaces the path of a temporary copy in a tool's error.
-    pub(super) fn rename(self, copy: &Path, name: &str) -> Self {
+    /// Replaces the path of a temporary copy in the error message with `original_name`.
+    pub(super) fn rename(self, temporary_path: &Path, original_name: &str) -> Self {
         match self {
-            Self::Failed(message) => Self::Failed(message.replace(&*copy.to_string_lossy(), name)),
+            Self::Failed(message) => Self::Failed(message.replace(&*temporary_path.to_string_lossy(), original_name)),
             other => other,
         }
     }
 }
 
-/// Shortens a tool's error to one line. Both tools put the cause last.
+/// Shortens the error output of Helm or Kustomize to one line. The end is kept, because both tools print the cause
+/// last.
 pub(super) fn summarize(stderr: &str) -> String {
     // Some builds of kubectl log the error as a quoted field.
     let stderr = match stderr.split_once("\"command failed\" err=") {
@@ -57,21 +60,23 @@ pub(super) fn summarize(stderr: &str) -> String {
     };
     let error = stderr.split_once("\nError: ").or_else(|| stderr.split_once("\nerror: "));
     let error = error.map_or(stderr.as_str(), |(_, error)| error);
-    // Helm ends with a hint, and Kustomize with the command line of Helm.
+    // Helm appends a hint to its error, and Kustomize appends the command line of Helm. Both are removed.
     let error = error.split("Use --debug flag").next().unwrap_or_default();
     let error = hide_quoted(error.split(": unable to run: '").next().unwrap_or_default());
-    // Kustomize lists each level that it came through, and tries a missing file as a folder too.
+    // Kustomize repeats the error for each enclosing kustomization, and also reports that a missing file is no folder.
     let error = error.rsplit("accumulation err='accumulating resources from ").next().unwrap_or_default();
     let error = error.split("': must build at directory").next().unwrap_or_default();
     let line = error.split_whitespace().collect::<Vec<_>>().join(" ");
-    match line.chars().count().saturating_sub(MAX_MESSAGE) {
+    match line.chars().count().saturating_sub(MAX_MESSAGE_CHARS) {
         0 => line,
-        // A chart's own message says first what it lacks.
-        _ if line.starts_with(CHART_REFUSES) => format!("{}…", line.chars().take(MAX_MESSAGE).collect::<String>()),
+        // The start is kept, because a chart's own error message begins with the value that is missing.
+        _ if line.starts_with(CHART_REFUSES) => {
+            format!("{}…", line.chars().take(MAX_MESSAGE_CHARS).collect::<String>())
+        }
         // Helm names the failing template first, and then the helpers that it calls.
         excess if line.contains("/templates/") => {
-            let start: String = line.chars().take(MAX_MESSAGE / 3).collect();
-            format!("{start} … {}", line.chars().skip(excess + MAX_MESSAGE / 3).collect::<String>())
+            let start: String = line.chars().take(MAX_MESSAGE_CHARS / 3).collect();
+            format!("{start} … {}", line.chars().skip(excess + MAX_MESSAGE_CHARS / 3).collect::<String>())
         }
         excess => format!("…{}", line.chars().skip(excess).collect::<String>()),
     }
@@ -80,7 +85,7 @@ pub(super) fn summarize(stderr: &str) -> String {
 /// Removes credentials and quoted input from a message.
 pub(super) fn hide_quoted(message: &str) -> String {
     let mut message = message.to_owned();
-    for (pattern, replacement) in QUOTED {
+    for (pattern, replacement) in REDACTIONS {
         if let Ok(pattern) = Regex::new(pattern) {
             message = pattern.replace_all(&message, replacement).into_owned();
         }

@@ -11,11 +11,11 @@ use super::tools::command::Tools;
 use crate::manifests::boundary::Boundary;
 use crate::rules::{Ruleset, ruleset};
 
-/// The values that a chart is rendered with.
+/// The values, release name and namespace that the user sets for rendering a chart.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ChartValues {
     pub(crate) files: Vec<PathBuf>,
-    /// Arguments of `--set`.
+    /// The `key=value` arguments for Helm's `--set`.
     pub(crate) set: Vec<String>,
     pub(crate) release: Option<String>,
     pub(crate) namespace: Option<String>,
@@ -24,25 +24,28 @@ pub(crate) struct ChartValues {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RenderOptions {
-    /// The namespace of objects that name none.
+    /// The default namespace for objects that don't specify a namespace.
     pub(crate) namespace: Option<String>,
     pub(crate) boundary: Boundary,
     pub(crate) allows_download: bool,
     pub(crate) downloads: Downloads,
     pub(crate) store: ChartStore,
-    /// The canonical folders whose charts are only there for releases and dependencies.
+    /// The canonical folders whose charts are used only for releases and dependencies, and are not rendered on their
+    /// own.
     pub(crate) vendored: Vec<PathBuf>,
-    /// True if no program may be started.
+    /// True if rendering is turned off, so that neither Kustomize nor Helm may be started.
     pub(crate) is_off: bool,
-    /// The newest ruleset that is named.
+    /// The newest ruleset that the user names.
     pub(crate) ruleset: Option<Ruleset>,
-    /// From the command line, for every chart.
+    /// The chart values from the command line, which apply to every chart.
     pub(crate) typed: ChartValues,
-    /// From the settings, by the canonical folder of a chart; a chart may have several.
+    /// The chart values from plimsoll.toml, each with the canonical folder of its chart. A chart may have several
+    /// entries.
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
-    /// If given, a release is rendered only if they reach it or its neighbours.
+    /// The changed files. If set, a release is rendered only if these files affect the release itself, or a release
+    /// with its Redis clients or servers.
     pub(crate) changed: Option<Arc<ChangedFiles>>,
-    /// True if the other releases are rendered all the same.
+    /// True if the releases that the changed files don't affect are rendered too.
     pub(crate) renders_all: bool,
 }
 
@@ -51,17 +54,19 @@ impl RenderOptions {
         Tools::new(self.allows_download, self.downloads, self.store.clone(), self.typed.capabilities.clone())
     }
 
-    /// Returns true if only what is deployed is judged.
+    /// Returns true if the ruleset judges only the manifests and values that are actually deployed.
     pub(crate) fn follows_deployments(&self) -> bool {
         ruleset::follows_deployments(self.ruleset)
     }
 
-    /// Returns true if a file, or anything in a folder, counts as changed.
+    /// Returns true if the file, or any file in the folder, has changed. Without a list of changed files, every path
+    /// counts as changed.
     pub(crate) fn is_changed(&self, path: &Path) -> bool {
         self.changed.as_ref().is_none_or(|changed| changed.has(path))
     }
 
-    /// Does the same for the file of another tool, with all that it may read.
+    /// Returns true if the changed files may affect the configuration `file` of another tool, such as helmfile, or any
+    /// file that it may read.
     pub(super) fn reaches_tool(&self, file: Option<&str>) -> bool {
         self.changed.as_ref().zip(file).is_none_or(|(changed, file)| changed.reach_tool(Path::new(file)))
     }
