@@ -136,7 +136,8 @@ fn plan_source(
             // A values file that is also listed without a wildcard keeps the position of that explicit entry.
             let explicit_files: Vec<Named> =
                 paths.iter().filter_map(|path| find_values_path(installer, source, path)).collect();
-            matching_files.retain(|values| !matches!(values, Values::File(file) if explicit_files.iter().any(|explicit| explicit.real == file.real)));
+            let is_explicit = |file: &Named| explicit_files.iter().any(|explicit| explicit.real == file.real);
+            matching_files.retain(|values| !matches!(values, Values::File(file) if is_explicit(file)));
         }
         invocation.values.extend(matching_files);
     }

@@ -179,8 +179,11 @@ impl Deployer {
 
     /// Returns the variables of Flux's `postBuild`; `None` if Flux substitutes no variables.
     pub(crate) fn variables(&self) -> Option<Variables> {
+        if !self.is_flux() {
+            return None;
+        }
         let mut variables = self.inherited.clone();
-        variables.set_all(&self.options.value.get("postBuild").filter(|_| self.is_flux())?["substitute"]);
+        variables.set_all(&self.options.value.get("postBuild")?["substitute"]);
         let is_forced = self.options.text("postBuild/substituteStrategy") == "Always";
         if variables.is_empty() && !is_forced { None } else { Some(variables) }
     }
@@ -195,7 +198,7 @@ impl Deployer {
                 occurrences.push((index, find(&object.value, &self.keys).cloned().unwrap_or_default()));
             }
         }
-        occurrences.pop().filter(|_| occurrences.is_empty())
+        if occurrences.len() == 1 { occurrences.pop() } else { None }
     }
 
     /// Returns a copy with the patches and variables from the edited version of its file. Values that another overlay

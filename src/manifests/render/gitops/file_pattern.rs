@@ -31,7 +31,9 @@ pub(crate) fn find_matching(folder: &Named, pattern: &str, wanted: Wanted) -> Ve
     let Ok(matcher) = builder.build() else { return Vec::new() };
     let depth = if pattern.contains("**") { usize::MAX } else { pattern.matches('/').count() };
     let (mut matching, mut pending, mut visited_count) = (Vec::new(), vec![(String::new(), folder.clone())], 0);
-    while let Some((path_prefix, folder)) = pending.pop().filter(|_| visited_count < MAX_ENTRIES) {
+    while visited_count < MAX_ENTRIES
+        && let Some((path_prefix, folder)) = pending.pop()
+    {
         for entry in
             fs::read_dir(&folder.real).into_iter().flatten().flatten().filter(|entry| entry.file_name() != ".git")
         {
