@@ -13,8 +13,11 @@ pub(crate) struct Capabilities {
 impl Capabilities {
     /// Returns `text` if it is a valid Kubernetes version, or else an error message that describes the expected format.
     pub(crate) fn check_kube_version(text: &str) -> Result<String, String> {
-        let valid = parse_version(text).filter(|_| text.contains('.'));
-        valid.map(|_| text.to_owned()).ok_or_else(|| "expected a version of Kubernetes, such as 1.32.0".to_owned())
+        if text.contains('.') && parse_version(text).is_some() {
+            Ok(text.to_owned())
+        } else {
+            Err("expected a version of Kubernetes, such as 1.32.0".to_owned())
+        }
     }
 
     /// Returns the matching options for `helm template`. If `--kube-version` is passed twice, Helm uses the later

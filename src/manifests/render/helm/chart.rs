@@ -184,8 +184,8 @@ impl Chart {
         })
     }
 
-    /// Returns true if the chart's templates may render Argo CD Applications or Flux HelmReleases, as an "app of apps"
-    /// chart does.
+    /// Returns true if the chart's templates may render Argo CD Application or Flux HelmRelease objects, as an "app of
+    /// apps" chart does.
     pub(crate) fn may_install(&self) -> bool {
         let templates = ChartFiles::list(&self.folder, &["templates"]).files;
         let mut texts = templates.iter().filter_map(|template| template.file.read());
@@ -274,7 +274,10 @@ impl Chart {
     /// Rewrites the dependency versions in the copied chart to the versions that were pulled. Helm applies an alias
     /// only to a dependency whose version is in the requested range.
     fn pin_versions(&self, pulled: &[(&RemoteChart, String)], destination: &Path) -> Result<(), Obstacle> {
-        for name in [CHART, "requirements.yaml"].into_iter().filter(|_| !pulled.is_empty()) {
+        if pulled.is_empty() {
+            return Ok(());
+        }
+        for name in [CHART, "requirements.yaml"] {
             let Some(file) = self.folder.join(name).and_then(|file| Layer::of_file(&file).pop()) else { continue };
             let mut fields = (*file.value).clone();
             for dependency in fields.get_mut("dependencies").and_then(Value::as_array_mut).into_iter().flatten() {

@@ -97,7 +97,7 @@ pub(crate) struct Environment {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ChartKind {
-    /// The chart renders Argo CD Applications or Flux HelmReleases.
+    /// The chart renders Argo CD Application or Flux HelmRelease objects.
     Installer,
     Own,
     /// The chart is a copy of a third party's chart, so it is deployed only with the user's values and never with its
@@ -150,7 +150,10 @@ impl Environment {
     /// Returns a note that states which values files the chart is assumed to be deployed with. The note is shown on the
     /// last file.
     pub(crate) fn describe(&self) -> Option<String> {
-        let (_, shared) = self.files.split_last().filter(|_| self.kind != ChartKind::Installer)?;
+        if self.kind == ChartKind::Installer {
+            return None;
+        }
+        let (_, shared) = self.files.split_last()?;
         let names: Vec<_> = shared.iter().map(Named::label).collect();
         let base = if names.is_empty() { String::new() } else { format!(" on top of {}", names.join(", ")) };
         Some(format!(

@@ -288,8 +288,9 @@ impl HelmInvocation {
     /// used one of these.
     fn explain(&self, tools: &Tools, render_error: Obstacle, omitted_dependency: Option<&Obstacle>) -> Obstacle {
         let Obstacle::Failed(error) = &render_error else { return render_error };
-        if let Some(omitted_dependency) =
-            omitted_dependency.filter(|_| !error.contains(CHART_REFUSES) && !error.contains("kubeVersion"))
+        if let Some(omitted_dependency) = omitted_dependency
+            && !error.contains(CHART_REFUSES)
+            && !error.contains("kubeVersion")
         {
             return omitted_dependency.clone();
         }

@@ -100,7 +100,10 @@ impl Job {
         else {
             return None;
         };
-        let chart = invocation.local_chart().filter(|_| invocation.may_lack_values)?;
+        if !invocation.may_lack_values {
+            return None;
+        }
+        let chart = invocation.local_chart()?;
         let set: Vec<String> = list_keys(error, &chart.folder.real).iter().map(|key| format!("{key}=VALUE")).collect();
         let entry = ChartEntry::new(&chart.folder.label(), invocation.list_files().map(Named::label));
         (!set.is_empty()).then_some(ChartEntry { set, ..entry })

@@ -86,8 +86,10 @@ impl MissingValues {
 
     /// Returns the comment that records these workarounds at the end of a rendering; empty if Helm needed none.
     pub(crate) fn to_comment(&self) -> String {
-        let json = serde_json::to_string(self).ok().filter(|_| !self.error.is_empty());
-        json.map(|json| format!("\n{COMMENT_PREFIX}{json}\n")).unwrap_or_default()
+        if self.error.is_empty() {
+            return String::new();
+        }
+        serde_json::to_string(self).map(|json| format!("\n{COMMENT_PREFIX}{json}\n")).unwrap_or_default()
     }
 
     pub(crate) fn read(rendering: &str) -> Option<Self> {

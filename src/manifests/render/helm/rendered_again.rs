@@ -311,7 +311,9 @@ impl HelmReleases {
         let folder = self.find_chart(release).map(|folder| folder.0);
         let defaults = folder.as_ref().and_then(|folder| folder.join_inside(DEFAULTS));
         let mut sources = Vec::new();
-        if let Some(file) = defaults.as_ref().filter(|_| !invocation.replaces_defaults) {
+        if !invocation.replaces_defaults
+            && let Some(file) = &defaults
+        {
             sources.push(ValuesSource::of_file(ValuesKind::Defaults, file, is_local));
         }
         for (index, values) in invocation.values.iter().enumerate() {

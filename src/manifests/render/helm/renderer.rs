@@ -253,8 +253,10 @@ impl<'a> Renderer<'a> {
 
     /// Runs Helm in parallel for the invocations that are not cached yet, and caches the outputs.
     pub(crate) fn run_helm(&mut self, jobs: &[Job]) {
-        let invocations =
-            jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok()).filter(|_| !self.options.is_off);
+        if self.options.is_off {
+            return;
+        }
+        let invocations = jobs.iter().filter_map(|job| job.release.invocation.as_ref().ok());
         let mut invocations: BTreeMap<String, &HelmInvocation> =
             invocations.map(|invocation| (invocation.identify(), invocation)).collect();
         invocations.retain(|key, _| !self.texts.contains_key(key));
