@@ -355,8 +355,11 @@ impl Choice {
                 }
                 (Some(Err(error)), Some(deployed)) => {
                     unapplied.push(deployed);
-                    let deployer = overlay.deployer.as_ref().filter(|_| evidence == Sign::Server);
-                    overlays.notes.extend(deployer.and_then(|deployer| explain(deployer, &error)));
+                    if evidence == Sign::Server
+                        && let Some(deployer) = &overlay.deployer
+                    {
+                        overlays.notes.extend(explain(deployer, &error));
+                    }
                 }
                 (Some(Err(error)), None) if evidence > Sign::Absent => {
                     overlays.failed.push(Arc::clone(&overlay));

@@ -17,10 +17,11 @@ use crate::manifests::set::ManifestSet;
 pub(crate) fn loosen(fields: &mut Value, folder: &Path, scan: &Scan, applies_to_available_chart: bool) {
     let patches = list_targeted(fields, folder, scan);
     json_patch::merge(fields, &json!({"patchesStrategicMerge": null, "patches": patches}));
+    if applies_to_available_chart {
+        return;
+    }
     for field in ["configMapGenerator", "secretGenerator", "replicas"] {
-        if let Some(entries) =
-            fields.get_mut(field).and_then(Value::as_array_mut).filter(|_| !applies_to_available_chart)
-        {
+        if let Some(entries) = fields.get_mut(field).and_then(Value::as_array_mut) {
             entries.retain(|entry| (field != "replicas" && creates(entry)) || may_define(scan, text(entry, "/name")));
         }
     }
