@@ -1,4 +1,5 @@
-//! Names the objects that deploy a release. If one of them is renamed or removed, it may take the release along.
+//! Identifies the Flux and Argo CD objects that deploy a Helm release. Renaming or removing such an object may delete
+//! the release too.
 
 use std::path::Path;
 
@@ -8,9 +9,10 @@ use crate::manifests::render::gitops::owners::Owners;
 use crate::manifests::set::ManifestSet;
 
 impl ChangedFiles {
-    /// Names the place at which an object is deployed: by the objects above it, and by files where names don't tell.
+    /// Formats the chains of GitOps objects that deploy `document` as a string for comparisons. File paths are added if
+    /// the object names are ambiguous.
     pub(crate) fn name_place(&self, owners: &Owners, document: &Document, set: &ManifestSet) -> String {
-        let mut places = Vec::new();
+        let mut chain_names = Vec::new();
         for chain in owners.list_chains(set, &document.file) {
             let mut parts = Vec::new();
             for owner in &chain {
@@ -22,9 +24,9 @@ impl ChangedFiles {
             if chain.is_empty() || document.name.namespace.is_empty() {
                 parts.push(self.shorten(Path::new(&*document.file)));
             }
-            places.push(parts.join(" "));
+            chain_names.push(parts.join(" "));
         }
-        places.sort();
-        places.join(", ")
+        chain_names.sort();
+        chain_names.join(", ")
     }
 }

@@ -1,4 +1,4 @@
-//! Follows a change into a release, or into a chart that is rendered on its own.
+//! Determines whether a change affects a Helm release, or a chart that is rendered without a release.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,7 +18,7 @@ use crate::manifests::render::tools::command::Tools;
 use crate::manifests::set::ManifestSet;
 
 impl ChangedFiles {
-    /// Follows it into the chart and the values files.
+    /// Returns the change status of a Helm job, based on its chart and its values files.
     pub(in crate::manifests::render) fn trace_job(&self, job: &Job) -> Trail {
         match (&job.release.invocation, &job.release.chart) {
             (Ok(invocation), _) => {
@@ -33,7 +33,8 @@ impl ChangedFiles {
         }
     }
 
-    /// Also follows it into the object that installs the chart. The first of `sets` holds that.
+    /// Returns the change status of a Helm release, based on its chart, its values and the `installer` object that
+    /// defines it. The first of `sets` contains `installer`.
     pub(in crate::manifests::render) fn trace_release(
         &self,
         job: &Job,
@@ -42,7 +43,7 @@ impl ChangedFiles {
     ) -> Trail {
         let Trail { mut is_changed, identity } = self.trace_job(job);
         let spec = &installer.value()["spec"];
-        // With two states, the identity shows exactly which objects have changed.
+        // If two checkouts are compared, `identity` already shows exactly which objects have changed.
         if self.are_named() {
             is_changed |= installer.is_reached
                 || refers_to_reached(installer, sets)
@@ -54,16 +55,17 @@ impl ChangedFiles {
                 || self.reach_paths_in(&spec.to_string(), &folder)
                 || (spec.get("valuesFrom").is_some() && self.reach_parameters(&folder));
         }
-        let surroundings = if is_external(job) { list_surroundings(job, installer, sets) } else { BTreeSet::new() };
+        let referenced_objects =
+            if is_external(job) { list_surroundings(job, installer, sets) } else { BTreeSet::new() };
         let application = job.release.invocation.as_ref().ok().and_then(|invocation| invocation.application.as_deref());
         let mut object = without_timing(installer.value());
-        // A new element of an ApplicationSet leaves its other Applications as they are.
+        // Adding an element to an ApplicationSet's generators does not change its other Applications.
         if let Some(generators) = object.pointer_mut("/spec/generators").filter(|_| application.is_some()) {
             *generators = Value::Null;
         }
         Trail {
             is_changed,
-            identity: format!("{identity} {surroundings:?} {object} {}", application.unwrap_or(&Value::Null)),
+            identity: format!("{identity} {referenced_objects:?} {object} {}", application.unwrap_or(&Value::Null)),
         }
     }
 
@@ -76,7 +78,8 @@ impl ChangedFiles {
         })
     }
 
-    /// Runs Helm, once for both checkouts if its files are unchanged. A second `round` shows random values.
+    /// Runs Helm, only once for both checkouts if the input files are unchanged. A different `round` forces another
+    /// run, which reveals random values.
     pub(in crate::manifests::render) fn run_helm(
         &self,
         invocation: &HelmInvocation,
@@ -90,7 +93,7 @@ impl ChangedFiles {
     }
 }
 
-/// Returns a release without the fields that only say when it is reconciled.
+/// Returns a copy of a release object without the fields that only control when it is reconciled.
 fn without_timing(installer: &Value) -> Value {
     let mut object = installer.clone();
     for pointer in ["/spec", "/spec/chart/spec"] {
@@ -101,55 +104,56 @@ fn without_timing(installer: &Value) -> Value {
     object
 }
 
-/// Describes the Namespace of a release, and the claims and ConfigMaps that its values name. Their loss harms its server,
-/// even if its chart is not at hand.
+/// Returns, as text, the release's Namespace and the PersistentVolumeClaims and ConfigMaps that its values name.
+/// Removing any of these objects harms the Redis server, even if the chart is not available.
 fn list_surroundings(job: &Job, installer: &Document, sets: &[&ManifestSet]) -> BTreeSet<String> {
     let (namespace, values) = match &job.release.invocation {
         Ok(invocation) => (&invocation.namespace, invocation.read_values()),
         Err(_) => (&installer.name.namespace, installer.value()["spec"].to_string()),
     };
-    // Charts take such names under keys such as `existingClaim`.
+    // Charts take the names of existing objects under keys such as `existingClaim`.
     let starts = values.split("existing").skip(1).filter_map(|rest| rest.split_once([':', '=']));
     let names: Vec<&str> = starts
         .filter_map(|(_, rest)| rest.split([' ', '"', '\'', ',', '}', '\\', '\n']).find(|word| !word.is_empty()))
         .collect();
-    let mut found = BTreeSet::new();
+    let mut objects = BTreeSet::new();
     for set in sets {
         if set.documents_of_kind("Namespace").any(|document| document.name.name == *namespace) {
-            found.insert(namespace.clone());
+            objects.insert(namespace.clone());
         }
         for document in set.documents_of_kind("PersistentVolumeClaim").chain(set.documents_of_kind("ConfigMap")) {
             if names.contains(&document.name.name.as_str()) && is_same_namespace(&document.name.namespace, namespace) {
-                found.insert(document.peek().to_string());
+                objects.insert(document.peek().to_string());
             }
         }
     }
-    found
+    objects
 }
 
-/// Returns true if a change reaches an object that gives a release its values or its chart.
+/// Returns true if a change affects an object from which the release `installer` gets its values or its chart.
 fn refers_to_reached(installer: &Document, sets: &[&ManifestSet]) -> bool {
-    let (spec, own) = (&installer.value()["spec"], &installer.name);
-    let config = serde_json::json!({"kind": "HelmChartConfig", "name": own.name});
+    let (spec, release_name) = (&installer.value()["spec"], &installer.name);
+    let config = serde_json::json!({"kind": "HelmChartConfig", "name": release_name.name});
     let others = [&spec["chartRef"], &spec["chart"]["spec"]["sourceRef"], &config];
     list(spec, "/valuesFrom").iter().chain(others).any(|reference| {
-        let namespace = reference["namespace"].as_str().unwrap_or(&own.namespace);
+        let namespace = reference["namespace"].as_str().unwrap_or(&release_name.namespace);
         let kinds = match text(reference, "/kind") {
             "Secret" => vec!["Secret", "SealedSecret", "ExternalSecret"],
             kind => vec![kind],
         };
         let nearest = sets.iter().find_map(|set| {
-            let all = kinds.iter().flat_map(|kind| set.documents_of_kind(kind));
-            let named =
-                all.filter(|it| reference["name"] == it.name.name && is_same_namespace(&it.name.namespace, namespace));
+            let documents = kinds.iter().flat_map(|kind| set.documents_of_kind(kind));
+            let named = documents.filter(|document| {
+                reference["name"] == document.name.name && is_same_namespace(&document.name.namespace, namespace)
+            });
             named.map(|document| document.is_reached).max()
         });
         nearest == Some(true)
     })
 }
 
-/// Returns true if a path has the parts before the first wildcard of a pattern, and after the last.
-fn may_match(pattern: &str, path: &str) -> bool {
-    let mut parts = pattern.trim_start_matches("./").split(['*', '?', '{', '}', '[', ']']);
+/// Returns true if `path` contains the text before the first wildcard of a glob, and ends with the text after the last.
+fn may_match(glob: &str, path: &str) -> bool {
+    let mut parts = glob.trim_start_matches("./").split(['*', '?', '{', '}', '[', ']']);
     parts.next().is_some_and(|start| path.contains(start)) && parts.next_back().is_none_or(|end| path.ends_with(end))
 }

@@ -1,13 +1,14 @@
-//! The map from changed files to what they reach, for `--changed` and `--before`. In doubt, an input counts as reached.
+//! Determines which inputs and workloads the changed files affect, for `--changed` and `--before`. In case of doubt, an
+//! input counts as affected.
 //!
 //! | file | job |
 //! |---|---|
-//! | `files` | tells which files and charts have changed |
-//! | `trail` | records for each input whether it reads one of them, and what it is |
-//! | `overlays`, `jobs`, `unread` | follow a change into an overlay's objects, into a release, and into a file of another tool |
-//! | `deployers` | names the objects above a release, which are a part of what it is |
-//! | `neighbours` | finds the unchanged releases that the rules need beside the reached ones |
-//! | `workloads` | keeps the workloads and findings that `--changed` reports |
+//! | `files` | determines which files and charts have changed |
+//! | `trail` | records for each input whether it reads a changed file, and the identity by which it is compared |
+//! | `overlays`, `jobs`, `unread` | find the affected objects of an overlay, Helm releases, and files of other tools |
+//! | `deployers` | identifies the GitOps objects that deploy a release, which are part of the release's identity |
+//! | `neighbours` | finds the unchanged releases that the rules need in addition to the affected releases |
+//! | `workloads` | selects the workloads and findings that `--changed` reports |
 
 pub(super) mod deployers;
 pub(super) mod files;

@@ -1,5 +1,6 @@
-//! Finds the unchanged releases that the rules need: the clients of a reached server, and the servers of a changed client.
-//! Before its rendering, a release shows that only by naming their namespace.
+//! Finds the unchanged Helm releases that must be rendered too, because the rules need them: the clients of an affected
+//! Redis server, and the servers of a changed client. Before a release is rendered, the only evidence is that it
+//! mentions their namespace.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -17,29 +18,32 @@ use crate::manifests::set::ManifestSet;
 use crate::policy::RepositoryPurposes;
 use crate::purpose::PURPOSE;
 
-/// The facts of one state that count outside their own set. Each is kept as text, to be compared.
+/// The facts of one checkout that can affect workloads in other manifest sets. They are stored as text, so that two
+/// checkouts can be compared.
 #[derive(Default)]
 pub(crate) struct SharedFacts {
-    /// The namespaces in which a change reaches a server, or an object beside one.
+    /// The namespaces that contain both a Redis workload and an object that a change affects.
     servers: BTreeSet<String>,
-    /// The clients of each namespace's Services, its claims and its labels.
+    /// For each namespace, the clients of its Services, its PersistentVolumeClaims and its Namespace object, as text.
     by_namespace: BTreeMap<String, Vec<String>>,
-    /// The namespace of each proxy, and that of its server.
+    /// For each Redis proxy, the namespace of the proxy and the namespace of its server.
     proxies: Vec<[String; 2]>,
-    /// The objects that annotate the folders that they deploy, or change them in unknown ways.
+    /// The Flux and Argo CD objects, as JSON, that have a Plimsoll annotation or change the deployed manifests in
+    /// unknown ways.
     deployers: BTreeSet<String>,
-    /// Those folders.
+    /// The folders that the objects in `deployers` deploy.
     pub(crate) folders: Vec<PathBuf>,
 }
 
-/// The releases that are rendered although no change reaches them.
+/// The selection of Helm releases that are rendered although no change affects them.
 pub(crate) enum Neighbours {
     All,
     OfNamespaces(BTreeSet<String>),
 }
 
 impl SharedFacts {
-    /// Adds those of a set. Without a second state to compare with, only the reached objects count.
+    /// Adds the facts of a manifest set. If `is_compared` is false there is no second checkout, and only the objects
+    /// that a change affects count.
     pub(crate) fn add(&mut self, set: &ManifestSet, is_compared: bool, boundary: &Boundary) {
         let reached = set.documents().iter().filter(|document| document.is_reached);
         let reached: BTreeSet<&String> = reached.map(|document| &document.name.namespace).collect();
@@ -64,11 +68,13 @@ impl SharedFacts {
         for claim in set.documents_of_kind("PersistentVolumeClaim").filter(|_| is_compared) {
             self.by_namespace.entry(claim.name.namespace.clone()).or_default().push(claim.peek().to_string());
         }
-        for document in set.documents_of_kind("Namespace").filter(|it| is_compared || it.is_reached) {
+        for document in set.documents_of_kind("Namespace").filter(|document| is_compared || document.is_reached) {
             self.by_namespace.entry(document.name.name.clone()).or_default().push(document.value().to_string());
         }
-        for document in
-            KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)).filter(|it| is_compared || it.is_reached)
+        for document in KINDS
+            .iter()
+            .flat_map(|kind| set.documents_of_kind(kind))
+            .filter(|document| is_compared || document.is_reached)
         {
             let object = document.value();
             let is_annotated =
@@ -86,14 +92,16 @@ impl SharedFacts {
 }
 
 impl Neighbours {
-    pub(crate) fn between(one: &SharedFacts, other: &SharedFacts) -> Self {
-        if one.deployers != other.deployers {
+    pub(crate) fn between(first: &SharedFacts, second: &SharedFacts) -> Self {
+        if first.deployers != second.deployers {
             return Self::All;
         }
-        let mut namespaces = &one.servers | &other.servers;
-        let all = one.by_namespace.keys().chain(other.by_namespace.keys());
-        namespaces.extend(all.filter(|name| one.by_namespace.get(*name) != other.by_namespace.get(*name)).cloned());
-        let proxies = || one.proxies.iter().chain(&other.proxies);
+        let mut namespaces = &first.servers | &second.servers;
+        let known_namespaces = first.by_namespace.keys().chain(second.by_namespace.keys());
+        namespaces.extend(
+            known_namespaces.filter(|name| first.by_namespace.get(*name) != second.by_namespace.get(*name)).cloned(),
+        );
+        let proxies = || first.proxies.iter().chain(&second.proxies);
         while let Some(ends) = proxies().find(|[from, to]| namespaces.contains(from) != namespaces.contains(to)) {
             namespaces.extend(ends.clone());
         }
@@ -107,17 +115,18 @@ impl Neighbours {
         };
         let mut texts = vec![invocation.namespace.clone(), invocation.release.clone(), invocation.read_values()];
         for folder in invocation.local_chart().iter().flat_map(|chart| chart.list_local_folders()) {
-            let parts = ChartFiles::list(&folder, &["values.yaml", "templates", "files", "config", "charts"]).files;
-            texts.extend(parts.iter().filter_map(|part| part.file.read()));
+            let chart_files =
+                ChartFiles::list(&folder, &["values.yaml", "templates", "files", "config", "charts"]).files;
+            texts.extend(chart_files.iter().filter_map(|chart_file| chart_file.file.read()));
         }
-        // A template may put a name such as `shop-prod` together.
+        // A template may build a name such as `shop-prod` from its parts, so each part is searched for separately.
         let is_named = |word: &str| texts.iter().any(|text| text.contains(word));
         namespaces.iter().any(|namespace| namespace.split('-').all(is_named))
     }
 }
 
-/// Returns true if a change reaches a client, or a ConfigMap in which it names a server.
+/// Returns true if a change affects a Redis client, or a ConfigMap from which the client gets a server's address.
 pub(super) fn is_reached_client(client: &NamedClient, set: &ManifestSet) -> bool {
-    let holders = client.client.mentions.iter().map(|mention| client.place_of(mention).object);
-    holders.chain([client.name.clone()]).any(|name| set.named(&name).any(|document| document.is_reached))
+    let mentioning_objects = client.client.mentions.iter().map(|mention| client.place_of(mention).object);
+    mentioning_objects.chain([client.name.clone()]).any(|name| set.named(&name).any(|document| document.is_reached))
 }

@@ -1,5 +1,5 @@
-//! Follows a change into the objects of an overlay. A resource reaches its own objects, and a kustomization or a patch
-//! those that it applies to.
+//! Determines which objects of a Kustomize overlay a change affects. A changed resource file affects its own objects. A
+//! changed kustomization or patch affects the objects that it applies to.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,30 +22,31 @@ const GENERATORS: [(&str, &str); 2] = [("/configMapGenerator", "ConfigMap"), ("/
 
 pub(crate) struct OverlayReach<'a> {
     scan: &'a Scan,
-    /// True if any file of the build has changed.
+    /// True if any input file of the overlay has changed.
     pub(crate) is_changed: bool,
     objects: Vec<WrittenObject<'a>>,
     edits: Vec<Edit<'a>>,
-    /// Whether each of its `helmCharts` has changed, or the values of that.
+    /// For each `helmCharts` entry of the overlay, true if the chart or its values have changed.
     charts: Vec<bool>,
 }
 
 struct WrittenObject<'a> {
     name: ObjectRef,
-    /// The folder of its kustomization.
+    /// The folder of the kustomization that lists or generates the object.
     owner: &'a Path,
     is_changed: bool,
 }
 
-/// A changed input that applies to the objects of a kustomization.
+/// A changed input, such as a patch, that modifies the objects of a kustomization.
 struct Edit<'a> {
     owner: &'a Path,
-    /// A part of their names; empty for all.
+    /// A part of the names of the modified objects; empty if all objects are modified.
     name: String,
 }
 
 impl ChangedFiles {
-    /// Returns the trail of all objects of an overlay: a change of its deployer reaches each.
+    /// Returns the change status that all objects of an overlay share. A change to the Flux or Argo CD object that
+    /// deploys the overlay affects every object.
     pub(crate) fn trace_overlay(&self, overlay: &Overlay) -> Trail {
         let mut parts = vec![self.shorten(&overlay.folder.real), overlay.scan.refusal.is_some().to_string()];
         let links = overlay.scan.copy.files.iter().filter(|(place, file)| **place != file.real);
@@ -59,7 +60,8 @@ impl ChangedFiles {
         Trail { is_changed, identity: Value::from(parts).to_string() }
     }
 
-    /// Runs Kustomize, once for both checkouts if the overlay is unchanged. A second `round` shows random values.
+    /// Runs Kustomize, only once for both checkouts if the overlay is unchanged. A different `round` forces another
+    /// run, which reveals random values.
     pub(in crate::manifests::render) fn run_kustomize(
         &self,
         overlay: &Overlay,
@@ -98,25 +100,26 @@ impl<'a> OverlayReach<'a> {
         let kustomizations = scan.read_kustomizations();
         for input in &scan.inputs {
             let is_changed = changed.has_real(&input.file.real);
-            let fields = kustomizations.get(input.owner.as_path()).unwrap_or(&Value::Null);
-            for name in list_objects(input, fields) {
+            let kustomization = kustomizations.get(input.owner.as_path()).unwrap_or(&Value::Null);
+            for name in list_objects(input, kustomization) {
                 reach.objects.push(WrittenObject { name, owner: &input.owner, is_changed });
             }
             if is_changed {
-                reach
-                    .edits
-                    .extend(list_targets(input, fields).into_iter().map(|name| Edit { owner: &input.owner, name }));
+                reach.edits.extend(
+                    list_targets(input, kustomization).into_iter().map(|name| Edit { owner: &input.owner, name }),
+                );
                 reach.add_copies(input, &kustomizations);
             }
         }
         reach
     }
 
-    /// Adds the kustomizations that may copy a value of a changed input into any of their objects.
+    /// Marks all objects of a kustomization as modified if it has `replacements`, `vars` or `transformers`, which may
+    /// copy a value from the changed `input` into any object.
     fn add_copies(&mut self, input: &'a Input, kustomizations: &BTreeMap<&Path, Value>) {
         for owner in self.scan.list_changers(&input.owner) {
-            let has = |key: &&str| kustomizations.get(owner).is_some_and(|fields| fields.get(key).is_some());
-            if ["replacements", "vars", "transformers"].iter().any(has) {
+            let has_key = |key: &&str| kustomizations.get(owner).is_some_and(|fields| fields.get(key).is_some());
+            if ["replacements", "vars", "transformers"].iter().any(has_key) {
                 self.edits.push(Edit { owner, name: String::new() });
             }
         }
@@ -127,49 +130,54 @@ impl<'a> OverlayReach<'a> {
             return false;
         }
         let ObjectRef { kind, namespace, name, .. } = &document.name;
-        let is_meant = |target: &str| target.is_empty() || may_name(target, name);
+        let is_target = |target: &str| target.is_empty() || may_name(target, name);
         if let Some(number) = document.find_chart_number() {
             let chart = self.scan.copy.charts.get(number);
-            return self.has_chart(number) || chart.is_none_or(|chart| self.is_edited(&chart.folder.real, is_meant));
+            return self.has_chart(number) || chart.is_none_or(|chart| self.is_edited(&chart.folder.real, is_target));
         }
-        let mut sources: Vec<&WrittenObject> = self.objects.iter().filter(|it| it.name.kind == *kind).collect();
-        sources.retain(|it| {
-            may_name(&it.name.name, name) && (it.name.namespace.is_empty() || may_name(&it.name.namespace, namespace))
+        let mut sources: Vec<&WrittenObject> = self.objects.iter().filter(|source| source.name.kind == *kind).collect();
+        sources.retain(|source| {
+            may_name(&source.name.name, name)
+                && (source.name.namespace.is_empty() || may_name(&source.name.namespace, namespace))
         });
         if sources.iter().any(|source| source.name.name == *name) {
             sources.retain(|source| source.name.name == *name);
         }
-        sources.is_empty() || sources.iter().any(|source| source.is_changed || self.is_edited(source.owner, is_meant))
+        sources.is_empty() || sources.iter().any(|source| source.is_changed || self.is_edited(source.owner, is_target))
     }
 
     pub(in crate::manifests::render) fn has_part(&self, part: &MissingPart) -> bool {
         let is_elsewhere = |target: &str| {
             self.objects.iter().all(|object| object.name.name != target || object.name.kind == "ConfigMap")
         };
-        let may_configure = |it: &WrittenObject| it.is_changed && it.owner == part.owner && it.name.kind == "ConfigMap";
+        let may_configure =
+            |object: &WrittenObject| object.is_changed && object.owner == part.owner && object.name.kind == "ConfigMap";
         matches!(part.kind, PartKind::Chart(number) if self.has_chart(number))
             || self.is_edited(&part.owner, is_elsewhere)
             || self.objects.iter().any(may_configure)
     }
 
-    fn has_chart(&self, number: usize) -> bool {
-        self.charts.get(number) == Some(&true)
+    fn has_chart(&self, chart_index: usize) -> bool {
+        self.charts.get(chart_index) == Some(&true)
     }
 
-    fn is_edited(&self, folder: &Path, is_meant: impl Fn(&str) -> bool) -> bool {
-        let changers = self.scan.list_changers(folder);
-        self.edits.iter().any(|edit| changers.contains(edit.owner) && is_meant(&edit.name))
+    fn is_edited(&self, kustomization_folder: &Path, is_target: impl Fn(&str) -> bool) -> bool {
+        let changers = self.scan.list_changers(kustomization_folder);
+        self.edits.iter().any(|edit| changers.contains(edit.owner) && is_target(&edit.name))
     }
 }
 
-/// Lists the objects of a resource, or those that a kustomization generates. `fields` are those of its kustomization.
-fn list_objects(input: &Input, fields: &Value) -> Vec<ObjectRef> {
+/// Lists the objects that a resource file contains or a kustomization generates. `kustomization` is the parsed
+/// kustomization that `input` belongs to.
+fn list_objects(input: &Input, kustomization: &Value) -> Vec<ObjectRef> {
     let mut names = Vec::new();
     if input.role == Role::Resource {
         names.extend(Layer::of_file(&input.file).iter().map(|object| ObjectRef::of(&object.value)));
     } else if input.role == Role::Kustomization {
         for (field, kind) in GENERATORS {
-            names.extend(list(fields, field).iter().map(|entry| ObjectRef::new("v1", kind, "", text(entry, "/name"))));
+            names.extend(
+                list(kustomization, field).iter().map(|entry| ObjectRef::new("v1", kind, "", text(entry, "/name"))),
+            );
         }
     }
     for name in names.iter_mut().filter(|_| !input.namespace.is_empty()) {
@@ -178,15 +186,15 @@ fn list_objects(input: &Input, fields: &Value) -> Vec<ObjectRef> {
     names
 }
 
-/// Lists the names of the objects that an input changes. An empty name stands for all.
-fn list_targets(input: &Input, fields: &Value) -> Vec<String> {
+/// Lists the names of the objects that an input, such as a patch, modifies. An empty name stands for all objects.
+fn list_targets(input: &Input, kustomization: &Value) -> Vec<String> {
     if matches!(input.role, Role::Resource | Role::Values) {
         return Vec::new();
     }
     let file = input.file.name.file_name().unwrap_or_default().to_string_lossy();
     let mut names = Vec::new();
     for field in ["/patches", "/patchesJson6902", "/patchesStrategicMerge", "/configMapGenerator", "/secretGenerator"] {
-        for entry in list(fields, field).iter().filter(|entry| entry.to_string().contains(&*file)) {
+        for entry in list(kustomization, field).iter().filter(|entry| entry.to_string().contains(&*file)) {
             if input.role == Role::Patch && entry.get("target").is_none() {
                 names.extend(Layer::of_file(&input.file).iter().map(|patch| patch.text("metadata/name")));
             } else {

@@ -1,21 +1,23 @@
-//! The facts that decide whether a change reaches an input.
+//! The data that decides whether a change affects a chart, release or overlay.
 
 use std::collections::BTreeSet;
 
-/// The identities of all inputs of one state.
+/// The `ChangeStatus::identity` strings of all charts, releases and overlays of one checkout.
 pub(crate) type Identities = BTreeSet<String>;
 
 #[derive(Clone, Default)]
 pub(crate) struct Trail {
-    /// True if it reads a changed file.
+    /// True if the chart, release or overlay reads a changed file.
     pub(crate) is_changed: bool,
-    /// All else that its rendering depends on, such as inline values, a chart's version and the names of its files.
+    /// A text of everything besides file contents that the rendering depends on, such as inline values, the chart
+    /// version and file names.
     pub(crate) identity: String,
 }
 
 impl Trail {
-    /// `other` is of the other state, if there is one.
-    pub(crate) fn is_reached(&self, other: Option<&Identities>) -> bool {
-        self.is_changed || other.is_some_and(|other| !other.contains(&self.identity))
+    /// Returns true if the input reads a changed file, or if the other checkout has no input with the same identity.
+    /// `other_checkout` is `None` if no checkouts are compared.
+    pub(crate) fn is_reached(&self, other_checkout: Option<&Identities>) -> bool {
+        self.is_changed || other_checkout.is_some_and(|other_checkout| !other_checkout.contains(&self.identity))
     }
 }

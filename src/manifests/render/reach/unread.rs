@@ -1,4 +1,5 @@
-//! Follows a change into an input that Plimsoll does not read in full, such as a file of helmfile or Terraform.
+//! Determines whether a change affects an input that Plimsoll does not fully parse, such as a helmfile or a Terraform
+//! file.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,45 +11,50 @@ use crate::manifests::files::{CHART, KUSTOMIZATIONS, folder_of, has_ending};
 use crate::manifests::read_bounded::read_file;
 use crate::manifests::render::sources::paths::normalize;
 
-/// The endings of files that may import each other from anywhere.
+/// The file extensions, grouped by language, of files that may import each other from any folder.
 const LANGUAGES: [&[&str]; 3] = [&["jsonnet", "libsonnet"], &["cue"], &["pkl"]];
-/// The endings of files that may give a tool its parameters.
+/// The extensions of files that may contain values or variables for a deployment tool.
 const PARAMETERS: [&str; 10] = ["conf", "env", "gotmpl", "hcl", "json", "tf", "tfvars", "tpl", "yaml", "yml"];
-/// The starts of the names of files that configure a program's build.
+/// The name prefixes of files that configure the build of a program, and not its deployment.
 const OF_BUILDS: [&str; 8] =
     ["composer.", "docker-compose.", "mkdocs.", "package-lock.", "package.json", "pnpm-", "renovate.json", "tsconfig."];
 
-/// A place that a word of a text may mean.
+/// A path that a word in a text may refer to.
 struct NamedPath {
     path: PathBuf,
-    /// True if a placeholder or a concatenation ends it in the middle of a name.
+    /// True if the path is only a prefix, because a placeholder or a concatenation follows in the middle of a name.
     is_cut: bool,
 }
 
 impl ChangedFiles {
-    /// Does the same as [`Self::reach_tool`], as if these canonical files had not changed.
+    /// Like [`Self::affects_tool_file`], but treats the canonical paths in `unrelated` as unchanged.
     pub(crate) fn reach_tool_without(&self, file: &Path, unrelated: &BTreeSet<PathBuf>) -> bool {
         self.has(file) || Self::named(self.list() - unrelated).reach_tool(file)
     }
 
-    /// Returns true if the file of a tool has changed, or anything that it may read or be called by.
+    /// Returns true if the file of a tool such as helmfile or Terraform has changed, or any file that it may read or be
+    /// included by.
     pub(crate) fn reach_tool(&self, file: &Path) -> bool {
-        let Ok(real) = fs::canonicalize(file) else { return true };
-        let folder = folder_of(&real);
-        if self.has(file) || self.reach_paths_in(&read(&real), &folder) || self.reach_parameters(&folder) {
+        let Ok(canonical_path) = fs::canonicalize(file) else { return true };
+        let folder = folder_of(&canonical_path);
+        if self.has(file) || self.reach_paths_in(&read(&canonical_path), &folder) || self.reach_parameters(&folder) {
             return true;
         }
         self.list().iter().any(|changed| {
-            let is_alike = changed.extension() == real.extension() && !has_ending(changed, &["yaml", "yml"]);
-            let is_caller =
-                || list_paths(&read(changed), &folder_of(changed)).iter().any(|named| real.starts_with(&named.path));
-            LANGUAGES.iter().any(|endings| has_ending(changed, endings) && has_ending(&real, endings))
+            let is_alike = changed.extension() == canonical_path.extension() && !has_ending(changed, &["yaml", "yml"]);
+            let is_caller = || {
+                list_paths(&read(changed), &folder_of(changed))
+                    .iter()
+                    .any(|named| canonical_path.starts_with(&named.path))
+            };
+            LANGUAGES.iter().any(|endings| has_ending(changed, endings) && has_ending(&canonical_path, endings))
                 || (is_alike && folder_of(changed) == folder)
                 || ((is_alike || is_parameters(changed)) && is_caller())
         })
     }
 
-    /// Returns true if a text in a canonical folder has the path of a changed file, or the start of one.
+    /// Returns true if `text` mentions the path of a changed file, or a prefix of that path. `folder` is the canonical
+    /// folder of the file that contains `text`.
     pub(super) fn reach_paths_in(&self, text: &str, folder: &Path) -> bool {
         let paths = list_paths(text, folder);
         self.list().iter().any(|changed| {
@@ -60,12 +66,12 @@ impl ChangedFiles {
         })
     }
 
-    /// Returns true if anything but prose has changed in these canonical folders.
+    /// Returns true if any file other than documentation has changed in these canonical folders.
     pub(crate) fn reach_folders(&self, folders: &[PathBuf]) -> bool {
         self.list().iter().any(|changed| !is_prose(changed) && folders.iter().any(|folder| changed.starts_with(folder)))
     }
 
-    /// Returns true if a file below a canonical folder has changed that may hold values or variables.
+    /// Returns true if a changed file below a canonical folder may contain values or variables.
     pub(super) fn reach_parameters(&self, folder: &Path) -> bool {
         self.list().iter().any(|changed| changed.starts_with(folder) && is_parameters(changed))
     }
@@ -82,9 +88,9 @@ fn is_parameters(file: &Path) -> bool {
         && !is_manifest()
 }
 
-/// Lists the places that the words of a text may mean, from its folder and from the top of the repository.
+/// Lists the paths that the words of `text` may refer to, both relative to `folder` and to the repository root.
 fn list_paths(text: &str, folder: &Path) -> Vec<NamedPath> {
-    let top = find_repository(folder).unwrap_or(folder);
+    let repository_root = find_repository(folder).unwrap_or(folder);
     let mut paths = Vec::new();
     // ytt writes its code in comments.
     let is_comment = |line: &str| line.starts_with("//") || (line.starts_with('#') && !line.starts_with("#@"));
@@ -97,7 +103,9 @@ fn list_paths(text: &str, folder: &Path) -> Vec<NamedPath> {
         let path = if word.starts_with('$') { word.split_once('/').unwrap_or_default().1 } else { word };
         if word.contains(['/', '.']) {
             let path = path.trim_matches(['/', '$']);
-            paths.extend([folder, top].map(|start| NamedPath { path: normalize(&start.join(path)), is_cut }));
+            paths.extend(
+                [folder, repository_root].map(|start| NamedPath { path: normalize(&start.join(path)), is_cut }),
+            );
         }
     }
     paths.retain(|named| !folder.starts_with(&named.path));
@@ -114,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_reaches_the_files_that_its_paths_begin() {
+    fn matches_changed_files_by_the_path_prefixes_in_a_text() {
         let text = r#"file("${path.module}/../values/redis-${var.env}.yaml") source = "../modules/kv" dir = "..""#;
         for (file, is_reached) in [
             ("values/redis-prod.yaml", true),

@@ -1,5 +1,5 @@
-//! Chooses what `--changed` reports: all findings of a reached workload, and of any other those that rest on a reached
-//! neighbour.
+//! Selects the findings that `--changed` reports: all findings of an affected workload, and those findings of other
+//! workloads that depend on an affected object.
 
 use std::collections::BTreeSet;
 
@@ -13,22 +13,23 @@ use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 
 pub(crate) struct ReachedWorkloads<'a> {
     policies: &'a Policies,
-    /// The reached Namespaces, if a policy selects by their labels.
+    /// The names of the Namespaces that a change affects; empty unless a policy selects by namespace labels.
     namespaces: BTreeSet<&'a str>,
-    /// The Services that reached clients name.
+    /// The Services that are used by Redis clients which a change affects.
     services: BTreeSet<String>,
 }
 
 impl<'a> ReachedWorkloads<'a> {
-    /// Returns `None` unless the project was read for some named files.
+    /// Returns `None` unless the report is limited to the files of `--changed`.
     pub(crate) fn new(project: &'a Project, policies: &'a Policies) -> Option<Self> {
         if !project.is_narrowed {
             return None;
         }
         let mut reached = Self { policies, namespaces: BTreeSet::new(), services: BTreeSet::new() };
         for set in project.sets() {
-            let namespaces =
-                set.documents_of_kind("Namespace").filter(|it| it.is_reached && policies.needs_namespaces());
+            let namespaces = set
+                .documents_of_kind("Namespace")
+                .filter(|document| document.is_reached && policies.needs_namespaces());
             reached.namespaces.extend(namespaces.map(|document| document.name.name.as_str()));
             for (service, summaries) in set.clients() {
                 if summaries.iter().any(|summary| is_reached_client(&NamedClient::read(summary), set)) {
@@ -43,25 +44,29 @@ impl<'a> ReachedWorkloads<'a> {
         self.has_whole(workload) || workload.judge(self.policies).iter().any(self.choose_findings(workload))
     }
 
-    /// Returns a test for the findings of a workload.
+    /// Returns a predicate that is true for the findings of `workload` that `--changed` reports.
     pub(crate) fn choose_findings(&self, workload: &ManifestWorkload) -> impl Fn(&Judged) -> bool {
-        let (is_whole, of_any_purpose) = (self.has_whole(workload), self.judge_without_client(workload));
+        let (is_whole, findings_as_cache) = (self.has_whole(workload), self.judge_without_client(workload));
         move |Judged { finding, .. }: &Judged| {
             let mut places = finding.related.iter().map(|related| &related.place).chain([&finding.at]);
             is_whole
                 || places.any(|place| workload.find_document(&place.object).is_some_and(|document| document.is_reached))
-                || of_any_purpose.as_ref().is_some_and(|others| !others.contains(&finding.fingerprint()))
+                || findings_as_cache.as_ref().is_some_and(|others| !others.contains(&finding.fingerprint()))
         }
     }
 
     fn has_whole(&self, workload: &ManifestWorkload) -> bool {
         let namespace = &workload.name().namespace;
         workload.list_documents().iter().any(|document| document.is_reached)
-            || workload.set().documents_of_kind("LimitRange").any(|it| it.is_reached && it.name.namespace == *namespace)
+            || workload
+                .set()
+                .documents_of_kind("LimitRange")
+                .any(|document| document.is_reached && document.name.namespace == *namespace)
             || self.namespaces.contains(namespace.as_str())
     }
 
-    /// If a reached client may give a server its purpose, lists the findings that even a cache would have.
+    /// Returns the fingerprints of the findings that the workload would have even as a cache; `None` unless its purpose
+    /// may be inferred from a client that a change affects.
     fn judge_without_client(&self, workload: &ManifestWorkload) -> Option<BTreeSet<String>> {
         let services = list_all_service_names(&workload.workload, workload.object(), workload.inventory());
         let has_client =
