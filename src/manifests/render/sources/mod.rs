@@ -1,4 +1,4 @@
-//! Finds the files that can be rendered, and guesses which of them hold Redis.
+//! Finds the charts and overlays that can be rendered, and estimates which of them contain Redis.
 
 pub(super) mod bundled;
 pub(super) mod find;

@@ -1,13 +1,15 @@
-//! Texts that are named after Redis and run none: dashboards, alerts, and the names of ConfigMaps and Secrets.
+//! Recognises YAML that mentions Redis but does not run it: dashboards, alerts, and the names of ConfigMaps and
+//! Secrets.
 //!
-//! The texts are in lower case, and may be templates, so they are read by lines.
+//! The input is in lower case. It may be a template, so it is read line by line instead of being parsed.
 
-/// Kinds that only watch a server. Their queries speak of `maxmemory`.
+/// The kinds that only monitor a server. Their queries may mention `maxmemory`.
 const WATCHING_KINDS: [&str; 7] =
     ["grafanadashboard", "podmonitor", "prometheusrule", "servicemonitor", "vmpodscrape", "vmrule", "vmservicescrape"];
-/// Kinds whose name says nothing, since a client of a managed Redis has them too.
+/// The kinds for which the name `redis` is no evidence of a server, because clients of a managed Redis have such
+/// objects too.
 const PASSIVE_KINDS: [&str; 4] = ["configmap", "externalsecret", "sealedsecret", "secret"];
-/// Parts of the keys under which a `name` is that of data.
+/// Substrings of the YAML keys under which a `name` refers to data, such as a Secret, and not to a program.
 const PASSIVE_KEYS: [&str; 4] = ["configmap", "secret", "dashboard", "datasource"];
 
 /// Returns true for a document that is a dashboard, an alert or a scrape target.
@@ -17,10 +19,10 @@ pub(crate) fn only_watches(document: &str) -> bool {
     WATCHING_KINDS.contains(&kind) || (document.contains("\"panels\"") && (is_json || kind == "configmap"))
 }
 
-/// Follows the keys above each line of a document.
+/// Tracks the parent keys of the current line while a YAML document is read line by line.
 pub(crate) struct Nesting<'a> {
     is_passive_kind: bool,
-    /// The last line and those above it, each as its indentation and its key.
+    /// The indentation and key of the current line and of each of its parents, outermost first.
     keys: Vec<(usize, &'a str)>,
 }
 
@@ -37,14 +39,14 @@ impl<'a> Nesting<'a> {
         self.keys.push((indentation, key));
     }
 
-    /// Returns true if a `name` in the last line is that of data, and not of a program.
+    /// Returns true if a `name` in the current line refers to data, such as a Secret, and not to a program.
     pub(crate) fn names_data(&self) -> bool {
         let mut nearest = self.keys.iter().rev().take(2);
         self.is_passive_kind || nearest.any(|(_, key)| PASSIVE_KEYS.iter().any(|part| key.contains(part)))
     }
 }
 
-/// Returns the kind of a document; empty if it has none, or several as a template may.
+/// Returns the `kind` of a document; an empty string if there is no `kind`, or several as in a template.
 fn find_kind(document: &str) -> &str {
     let mut kinds = document.lines().filter_map(|line| line.strip_prefix("kind:"));
     match (kinds.next(), kinds.next()) {

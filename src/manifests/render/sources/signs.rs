@@ -1,5 +1,5 @@
-//! Guesses from unrendered text whether a rendering holds Redis. The guess decides what is worth rendering and how much a
-//! failure matters; it never decides a finding.
+//! Estimates from unrendered text whether a chart or overlay contains Redis. The estimate decides what is worth
+//! rendering and how serious a failure to render is. It never decides a finding.
 
 use serde_json::Value;
 
@@ -7,20 +7,20 @@ use super::namesakes::{Nesting, only_watches};
 use crate::kubernetes::{ObjectRef, may_concern_redis};
 
 const SERVERS: [&str; 4] = ["redis", "valkey", "keydb", "dragonfly"];
-/// Parts of the names of programs that only work with a server.
+/// Substrings of the names of programs that work with a Redis server but are not servers themselves.
 const COMPANIONS: [&str; 5] = ["operator", "exporter", "insight", "commander", "proxy"];
 const SERVER_WORDS: [&str; 6] =
     ["redis-server", "redis-sentinel", "valkey-server", "keydb-server", "maxmemory", "containerport: 6379"];
-/// Keys whose value names a program.
+/// The YAML keys whose value may be the name of a program.
 const NAMING_KEYS: [&str; 7] = ["image", "repository", "name", "newname", "chart", "kind", "imagename"];
-/// Keys of chart values that configure a server, not a client.
+/// The keys of chart values that configure a Redis server, and not a client.
 const SERVER_KEYS: [&str; 7] = ["architecture", "image", "master", "persistence", "primary", "replica", "resources"];
-/// Keys that a bundled chart is likelier to have than a client.
+/// The keys of chart values that more likely configure a bundled Redis chart than a client.
 const BUNDLE_KEYS: [&str; 8] =
     ["auth", "commonConfiguration", "metrics", "nodeSelector", "replicaCount", "statefulSet", "storage", "tolerations"];
-/// Keys besides `enabled` that say whether a chart runs its own server.
+/// The keys besides `enabled` that switch a chart's own Redis server on or off.
 const SWITCHES: [&str; 3] = ["create", "deploy", "install"];
-/// Keys that tell a client where its server is.
+/// The keys of chart values that give a client the address of its server.
 const ADDRESS_KEYS: [&str; 8] = ["addr", "address", "endpoint", "host", "hostname", "hosts", "uri", "url"];
 
 /// The strength of the evidence for Redis, weakest first.
@@ -28,15 +28,15 @@ const ADDRESS_KEYS: [&str; 8] = ["addr", "address", "endpoint", "host", "hostnam
 pub(crate) enum Sign {
     #[default]
     Absent,
-    /// A comment or a number suggests it: worth rendering, but a failure does not count.
+    /// Only a comment or a number suggests Redis. The input is worth rendering, but a failure to render is ignored.
     Faint,
-    /// The chart or its values imply a server: a failure counts under ruleset 0.3.
+    /// The chart or its values imply a Redis server. A failure to render counts from ruleset 0.3 on.
     Implied,
-    /// Redis is mentioned, as a client would: a failure counts under `--strict`.
+    /// Redis is mentioned, as it would be by a client. A failure to render counts under `--strict`.
     Mention,
-    /// Both of these.
+    /// Both `Implied` and `Mention` apply.
     ImpliedMention,
-    /// A server is likely: a failure fails the run.
+    /// A Redis server is likely. A failure to render fails the run.
     Server,
 }
 
@@ -51,36 +51,37 @@ impl Sign {
     }
 
     fn of_document(document: &str) -> Self {
-        let mut sign = Self::Faint;
-        let mut nesting = Nesting::new(document);
+        let mut likelihood = Self::Faint;
+        let mut parent_keys = Nesting::new(document);
         for indented in document.lines() {
             let line = indented.split(" #").next().unwrap_or_default().trim();
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
-            nesting.enter(indented);
-            if SERVER_WORDS.iter().any(|word| line.contains(word)) || names_program(line, &nesting) {
+            parent_keys.enter(indented);
+            if SERVER_WORDS.iter().any(|word| line.contains(word)) || names_program(line, &parent_keys) {
                 return Self::Server;
             }
             if names_server(line) {
-                sign = Self::Mention;
+                likelihood = Self::Mention;
             }
         }
-        sign
+        likelihood
     }
 
-    /// Judges the name or address of a chart or remote base.
+    /// Estimates the likelihood of Redis from the name or address of a chart or remote base.
     pub(crate) fn of_name(name: &str) -> Self {
         if is_server(&name.to_ascii_lowercase()) { Self::Server } else { Self::Absent }
     }
 
-    /// Judges chart values: they may turn on a bundled Redis, or give a generic chart its image.
+    /// Estimates the likelihood of Redis from chart values, which may enable a bundled Redis or give a generic chart a
+    /// Redis image.
     pub(crate) fn of_values(values: &Value) -> Self {
         Self::of_level(values, true)
     }
 
-    fn of_level(values: &Value, is_top: bool) -> Self {
-        let mut sign = Self::Absent;
+    fn of_level(values: &Value, is_top_level: bool) -> Self {
+        let mut likelihood = Self::Absent;
         for (key, value) in values.as_object().into_iter().flatten() {
             let key = key.to_ascii_lowercase();
             let is_image = |image: &Value| image.as_str().is_some_and(|image| is_server(&image.to_ascii_lowercase()));
@@ -88,23 +89,24 @@ impl Sign {
                 return Self::Server;
             }
             if key == "image" && is_image(&value["name"]) {
-                sign = sign.max(Self::Implied);
+                likelihood = likelihood.max(Self::Implied);
             }
             let is_section = is_server(&key) && !key.contains("external");
             if value["enabled"] == false || (is_section && is_turned_off(value)) {
                 continue;
             }
             if is_section {
-                sign = sign.max(Self::of_section(value, is_top));
+                likelihood = likelihood.max(Self::of_section(value, is_top_level));
             }
-            sign = sign.max(Self::of_level(value, false));
+            likelihood = likelihood.max(Self::of_level(value, false));
         }
-        values.as_array().into_iter().flatten().map(|item| Self::of_level(item, false)).fold(sign, Self::max)
+        values.as_array().into_iter().flatten().map(|item| Self::of_level(item, false)).fold(likelihood, Self::max)
     }
 
-    /// Judges the values under a key such as `redis`, which may be a server's or a client's.
-    fn of_section(section: &Value, is_top: bool) -> Self {
-        // A client's `master` is a name or an address.
+    /// Estimates the likelihood of a server from the values under a key such as `redis`, which may also configure a
+    /// client.
+    fn of_section(section: &Value, is_top_level: bool) -> Self {
+        // In a client's values, `master` is a name or an address.
         let has_server_key = SERVER_KEYS.iter().any(|key| match section.get(key) {
             Some(value) if value.is_object() => !has_address(value),
             Some(_) => !["master", "primary", "replica"].contains(key),
@@ -117,16 +119,18 @@ impl Sign {
         let is_client = has_address(section) && !is_internal;
         if has_server_key || (is_enabled && !is_client) {
             Self::Server
-        } else if is_enabled && is_top {
+        } else if is_enabled && is_top_level {
             Self::Mention
-        } else if is_internal || (is_top && !is_client && BUNDLE_KEYS.iter().any(|key| section.get(key).is_some())) {
+        } else if is_internal
+            || (is_top_level && !is_client && BUNDLE_KEYS.iter().any(|key| section.get(key).is_some()))
+        {
             Self::Implied
         } else {
             Self::Absent
         }
     }
 
-    /// Adds that the chart bundles a server.
+    /// Returns the likelihood raised for a chart that is known to bundle a Redis server.
     pub(crate) fn with_bundle(self) -> Self {
         self.max(if self >= Self::Mention { Self::ImpliedMention } else { Self::Implied })
     }
@@ -137,7 +141,7 @@ impl Sign {
     }
 }
 
-/// Returns true if the values under a key such as `redis` turn the chart's own server off.
+/// Returns true if the values under a key such as `redis` disable the chart's own server.
 pub(crate) fn is_turned_off(section: &Value) -> bool {
     SWITCHES.iter().chain(&["enabled"]).any(|key| section[key] == false)
         || section["type"] == "external"
@@ -157,23 +161,25 @@ pub(crate) fn is_server(name: &str) -> bool {
     names_server(name) && !COMPANIONS.iter().any(|companion| name.contains(companion))
 }
 
-/// Returns true if a line such as `image: redis:7` names a server. Flow style puts several keys on one line.
-fn names_program(line: &str, nesting: &Nesting) -> bool {
+/// Returns true if a line such as `image: redis:7` names a Redis server. A line in YAML flow style may have several
+/// keys.
+fn names_program(line: &str, parent_keys: &Nesting) -> bool {
     for entry in line.split([',', '{', '[']) {
         let Some((key, value)) = entry.split_once(':') else { continue };
         let key = key.trim_matches([' ', '-', '"']);
         let value = value.trim_matches([' ', '"', '\'', '}', ']']);
         // Clients have names such as `redis-password` and `REDIS_URL`.
-        let is_match = if key == "name" { SERVERS.contains(&value) && !nesting.names_data() } else { is_server(value) };
+        let is_match =
+            if key == "name" { SERVERS.contains(&value) && !parent_keys.names_data() } else { is_server(value) };
         if is_match && NAMING_KEYS.contains(&key) {
             return true;
         }
     }
-    // `image: {{ .Values.image | default "redis:7" }}`
+    // This also matches a templated image, such as `image: {{ .Values.image | default "redis:7" }}`.
     line.split_once("image:").is_some_and(|(_, image)| image.trim_start().starts_with(['{', '"']) && is_server(image))
 }
 
-/// Returns true for the kinds that install a chart, say where one is, or patch a folder.
+/// Returns true for the GitOps kinds that install a chart, define a chart's source, or patch the manifests of a folder.
 pub(crate) fn describes_release(name: &ObjectRef) -> bool {
     match name.group() {
         "helm.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" | "helm.fluxcd.io" | "helm.cattle.io" => true,
@@ -188,7 +194,7 @@ mod tests {
     use super::Sign;
 
     #[test]
-    fn data_that_is_named_after_redis_is_no_server() {
+    fn does_not_take_data_named_after_redis_for_a_server() {
         for (text, is_server) in [
             ("configMapGenerator:\n- files: [a.json]\n  name: redis", false),
             ("valueFrom:\n  secretKeyRef: {name: redis}", false),

@@ -1,5 +1,5 @@
-//! Leaves out what nobody deploys: test data, archived folders, and copies of other people's charts. Whatever a command line,
-//! the settings or a deployer names stays in.
+//! Skips the folders that are not deployed: test data, archives, and copies of third-party charts. A folder is kept if
+//! the command line, plimsoll.toml or a GitOps object names it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,14 +22,16 @@ use crate::yaml::Diagnostic;
 
 const MAX_LISTED: usize = 5;
 
-/// The paths in one file of Flux, Argo CD, helmfile or Terraform. They are read from its text, which may be a template.
+/// The paths that one Flux, Argo CD, helmfile or Terraform file deploys. They are extracted from the file's text, which
+/// may be a template.
 struct Installation {
     paths: Vec<String>,
-    /// True if the folders below a path are deployed with it.
+    /// True if the subfolders of each path are deployed too.
     is_recursive: bool,
 }
 
-/// Searches paths with `find`. The result lists the folders that were left out and may define a server.
+/// Searches `paths` with `find`, and skips the folders that are not deployed. `undeployed` in the result lists the
+/// skipped folders that may define a Redis server.
 pub(crate) fn find_deployed(
     find: fn(&[PathBuf], &Excludes, &Boundary) -> Sources,
     paths: &[PathBuf],
@@ -68,7 +70,8 @@ pub(crate) fn find_deployed(
         }
         let mut folders = std::mem::take(&mut sources.undeployed);
         folders.retain(|folder| hides_server(folder, &sources, &excludes, &options.boundary));
-        // Without any release, a copy may be installed as it is, or be the publisher's own.
+        // If the repository has no releases, a copied chart may be installed as it is, or the repository may be its
+        // publisher's.
         if !installations.is_empty() {
             sources.copies = sources.charts.extract_if(.., |chart| is_unnamed_copy(chart)).collect();
             let with_server = sources.copies.iter().filter(|chart| chart.sign().is_likely());
@@ -78,7 +81,8 @@ pub(crate) fn find_deployed(
     }
 }
 
-/// Counts in one line the folders that were left out, except for the charts that a release installs.
+/// Returns one message that counts and names the skipped folders, except for charts that a release installs; `None` if
+/// there are no such folders.
 pub(crate) fn name_undeployed(folders: &[PathBuf], project: &Project) -> Option<Diagnostic> {
     let mut names = Vec::new();
     for folder in folders {
@@ -100,7 +104,7 @@ pub(crate) fn name_undeployed(folders: &[PathBuf], project: &Project) -> Option<
     Some(Diagnostic { message, ..Diagnostic::default() }.with_help("name a folder to include it"))
 }
 
-/// Returns true if a folder may define a server in a file that no overlay of the run reads.
+/// Returns true if a skipped folder may define a Redis server in a file that no overlay of the run reads.
 fn hides_server(folder: &Path, sources: &Sources, excludes: &Excludes, boundary: &Boundary) -> bool {
     let mut excludes = excludes.clone();
     excludes.skips_test_data = false;
@@ -121,8 +125,8 @@ fn read_installations(sources: &Sources, boundary: &Boundary) -> Vec<Installatio
     let read = map_in_parallel(&files, |file| Installation::read(&Named::new(file, boundary)?.read()?));
     let mut installations: Vec<Installation> = read.into_iter().flatten().collect();
     for chart in sources.charts.iter().filter(|chart| chart.may_install()) {
-        let parts = ChartFiles::list(&chart.folder, &["templates", "values.yaml"]).files;
-        let texts: Vec<String> = parts.iter().filter_map(|part| part.file.read()).collect();
+        let chart_files = ChartFiles::list(&chart.folder, &["templates", "values.yaml"]).files;
+        let texts: Vec<String> = chart_files.iter().filter_map(|chart_file| chart_file.file.read()).collect();
         installations.extend(Installation::read(&texts.join("\n")));
     }
     installations
@@ -136,35 +140,36 @@ impl Installation {
             return None;
         }
         let mut paths = Vec::new();
-        // The paths in the values of a release are not those of folders.
+        // A `path:` in the values of a Helm release does not refer to a deployed folder.
         if !mentions_deployer(text) {
             return Some(Self { paths, is_recursive: false });
         }
         for line in text.lines().filter(|line| !line.trim_start().starts_with('#')) {
             let Some((_, rest)) = line.split_once("path:") else { continue };
             if rest.trim_start().starts_with('*') {
-                continue; // An alias of YAML.
+                continue; // This is a YAML alias.
             }
             let path = rest.trim_start_matches([' ', '"', '\'']).split([' ', '"', '\'', ',', '}']).next();
             paths.extend(path.filter(|path| !path.is_empty() && !path.starts_with(['{', '/'])).map(str::to_owned));
         }
-        // Every repository has a top, so that path may be of another source.
+        // A path to the repository root fits every repository, so it may refer to another Flux source.
         if text.contains(FLUX_GROUP) && !text.contains("name: flux-system") {
             paths.retain(|path| !path.trim_matches(['.', '/']).is_empty());
         }
         Some(Self { paths, is_recursive: text.contains(FLUX_GROUP) || text.contains("recurse: true") })
     }
 
-    /// Returns true if it may deploy anything in a canonical folder. Without git, any folder above may be the top.
+    /// Returns true if any of the paths may deploy files in a canonical folder. Without git, each ancestor folder is
+    /// tried as the repository root.
     fn reaches(&self, folder: &Path) -> bool {
-        let tops = find_repository(folder).map_or_else(|| folder.ancestors().skip(1).collect(), |top| vec![top]);
-        self.paths.iter().any(|path| tops.iter().any(|top| self.leads_into(path, top, folder)))
+        let roots = find_repository(folder).map_or_else(|| folder.ancestors().skip(1).collect(), |root| vec![root]);
+        self.paths.iter().any(|path| roots.iter().any(|root| self.leads_into(path, root, folder)))
     }
 
-    fn leads_into(&self, path: &str, top: &Path, folder: &Path) -> bool {
-        let mut parts = path.split('/').filter(|part| !part.is_empty() && *part != ".");
-        let mut above = top.to_owned();
-        for name in folder.strip_prefix(top).unwrap_or(folder) {
+    fn leads_into(&self, deployed_path: &str, root: &Path, folder: &Path) -> bool {
+        let mut parts = deployed_path.split('/').filter(|part| !part.is_empty() && *part != ".");
+        let mut above = root.to_owned();
+        for name in folder.strip_prefix(root).unwrap_or(folder) {
             let is_entered = match parts.next() {
                 Some("**") => return true,
                 Some(part) => name == part || part.contains(['*', '{']),
