@@ -1,16 +1,16 @@
-//! The messages of the survey, with commands that can be pasted into a shell.
+//! Builds the messages about a Redis that is not judged, with commands that can be pasted into a shell.
 
 use crate::yaml::{Diagnostic, Location};
 
 pub(super) const PIPE: &str = "| plimsoll check -";
 
-/// Says that something is not judged, and by which command it would be.
+/// Returns a diagnostic at `location` whose help text suggests running `command`.
 pub(super) fn describe(location: &Location, message: String, command: &str) -> Diagnostic {
     let diagnostic = Diagnostic { message, help: Some(format!("run `{command}`")), ..Diagnostic::default() };
     diagnostic.with_location(&location.file, location.span)
 }
 
-/// Makes one word of a name or path from somebody's files.
+/// Quotes a name or path from the user's files as a single shell word.
 pub(super) fn quote(word: &str) -> String {
     let word = word.strip_prefix("./").filter(|rest| !rest.is_empty() && !rest.starts_with('-')).unwrap_or(word);
     if word.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./:=@+".contains(letter)) {

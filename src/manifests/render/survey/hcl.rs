@@ -1,18 +1,18 @@
-//! Reads the outline of a Terraform file line by line, as `terraform fmt` lays it out. No expression is evaluated, and what is
-//! not understood is skipped: the result only decides what is named.
+//! Reads the structure of a Terraform file line by line, assuming the layout of `terraform fmt`. Expressions are not
+//! evaluated and unknown syntax is skipped, because the result only decides which inputs are reported as not judged.
 
 use serde_json::{Map, Value};
 
-/// Deeper maps are skipped.
+/// Maps that are nested deeper than this limit are skipped.
 const MAX_DEPTH: usize = 32;
 
-/// A block at the top of a file.
+/// A top-level block of a Terraform file.
 pub(super) struct Block {
-    /// Such as `resource`, `helm_release` and `cache`.
+    /// The block's type and labels, such as `resource`, `helm_release` and `cache`.
     pub(super) labels: Vec<String>,
-    /// From 1.
+    /// The 1-based number of the block's first line.
     pub(super) line: usize,
-    /// The lines between its braces, without comments and heredocs.
+    /// The lines between the block's braces, without comments and heredocs.
     pub(super) lines: Vec<String>,
     pub(super) heredocs: Vec<String>,
 }
@@ -51,10 +51,10 @@ fn is_name(text: &str) -> bool {
 }
 
 impl Block {
-    /// Returns the attributes and inner blocks as nested maps. An expression is a string with its source text.
+    /// Returns the attributes and inner blocks as nested maps. An expression becomes a string with its source text.
     pub(super) fn outline(&self) -> Value {
         let mut open: Vec<(String, Map<String, Value>)> = vec![(String::new(), Map::new())];
-        // Maps on one line are taken apart too.
+        // Maps that are written on one line are split into several lines first.
         let text = self.lines.join("\n").replace("{ ", "{\n").replace(" }", "\n}").replace(", ", "\n");
         for line in text.lines().map(str::trim) {
             let (key, value) = line.split_once(['=', ':']).unwrap_or((line.trim_end_matches('{'), ""));
@@ -64,7 +64,7 @@ impl Block {
                 && let Some((name, map)) = open.pop()
                 && let Some((_, outer)) = open.last_mut()
             {
-                // Blocks may repeat.
+                // Inner blocks may repeat, so a repeated name gets a unique suffix.
                 let name = if outer.contains_key(&name) { format!("{name}#{}", outer.len()) } else { name };
                 outer.insert(name, Value::Object(map));
             }
@@ -77,7 +77,7 @@ impl Block {
         open.into_iter().next().map(|(_, map)| Value::Object(map)).unwrap_or_default()
     }
 
-    /// Lists the strings in quotes.
+    /// Lists the contents of the block's double-quoted strings.
     pub(super) fn list_strings(&self) -> impl Iterator<Item = &str> {
         self.lines.iter().flat_map(|line| line.split('"').skip(1).step_by(2))
     }
@@ -91,7 +91,8 @@ fn to_value(expression: &str) -> Value {
     }
 }
 
-/// Returns the text of an expression that is a string without interpolation.
+/// Returns the contents of a string literal; `None` for any other expression, or for a string with interpolation or
+/// escapes.
 pub(super) fn read_literal(expression: &str) -> Option<&str> {
     let text = expression.strip_prefix('"')?.strip_suffix('"')?;
     (!text.contains(['"', '\\']) && !text.contains("${")).then_some(text)

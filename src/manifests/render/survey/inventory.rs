@@ -1,4 +1,5 @@
-//! The files that are no manifests, and the facts about charts and values that all parts of the survey need.
+//! The shared state of the search for unrendered Redis: the files that are not manifests, and what is known about
+//! charts and values files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,7 +20,7 @@ use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::set::ManifestSet;
 use crate::yaml::Location;
 
-/// A larger file holds data.
+/// The size limit for a searched file. A larger file is assumed to contain data.
 pub(super) const MAX_BYTES: u64 = 1 << 20;
 
 pub(super) struct Inventory<'a> {
@@ -29,12 +30,13 @@ pub(super) struct Inventory<'a> {
     pub(super) files: Vec<Named>,
     /// The canonical paths of the values files that a release uses.
     pub(super) used: BTreeSet<PathBuf>,
-    /// The releases of helmfile and Terraform that install a chart of the repository.
+    /// The helmfile and Terraform releases that install a chart of the repository.
     pub(super) readers: Vec<HelmRelease>,
     pub(super) tool_values: ToolValues,
 }
 
-/// The values files of the releases that may run Redis, by the file of their tool. All paths are canonical.
+/// Maps each helmfile or Terraform file to the values files of its releases that may run Redis. All paths are
+/// canonical.
 #[derive(Default)]
 pub(super) struct ToolValues(pub(super) BTreeMap<PathBuf, BTreeSet<PathBuf>>);
 
@@ -45,15 +47,15 @@ impl ToolValues {
     }
 }
 
-/// A release of a tool that Plimsoll does not run.
+/// A Helm release that is defined for helmfile or Terraform, which Plimsoll does not run.
 pub(super) struct ToolRelease<'a> {
-    /// The file that defines it.
+    /// The file that defines the release.
     pub(super) file: &'a Named,
-    /// The address or path of its chart; its own name if that is computed.
+    /// The address or path of the chart; the name of the release if the chart is computed.
     pub(super) chart: String,
     pub(super) files: Vec<Named>,
     pub(super) inline: Vec<Layer>,
-    /// True if Helm gets just `files` and then `inline`, as they are written.
+    /// True if Helm receives exactly `files` and then `inline` as values, without templating or other inputs.
     pub(super) is_literal: bool,
 }
 
@@ -70,7 +72,7 @@ impl<'a> Inventory<'a> {
                 files.extend(Named::new(path, &options.boundary));
             }
         }
-        files.sort_by(|one, other| one.name.cmp(&other.name));
+        files.sort_by(|first, second| first.name.cmp(&second.name));
         Self {
             project,
             options,
@@ -101,12 +103,13 @@ impl<'a> Inventory<'a> {
         sets
     }
 
-    /// Returns a release as a reader of a chart of the repository, so that `fix` proves its edits for it too.
+    /// Converts a helmfile or Terraform release to a `HelmRelease`, so that `fix` also verifies its chart edits against
+    /// this release; `None` unless the chart is in the repository.
     pub(super) fn find_reader(&self, release: &ToolRelease, title: String, anchor: Location) -> Option<HelmRelease> {
         let chart =
             match self.folder_of(release.file)?.join(&release.chart).filter(|folder| folder.join(CHART).is_some()) {
                 Some(folder) => Chart::read(folder),
-                // Of a computed path, only the name is known.
+                // If the chart's path is computed, only the chart's name is known.
                 None if release.chart.contains(MASK) || !release.chart.contains('/') => {
                     let name = release.chart.rsplit('/').next()?;
                     self.charts.iter().find(|chart| chart.folder.real.ends_with(name))?.clone()
@@ -136,11 +139,11 @@ impl<'a> Inventory<'a> {
             return bundles_server(&release.chart, &values);
         };
         let is_on = !values.iter().any(|layer| turns_off(&layer.value));
-        // A copy of somebody else's chart is not rendered with its defaults.
-        let is_left_out =
-            self.options.follows_deployments() && self.charts.iter().all(|own| own.folder.real != chart.folder.real);
-        let is_unreached = self.options.changed.is_some() && self.list_renderings(&chart).is_empty();
-        let has_server = ((is_left_out || is_unreached) && chart.sign().is_likely())
+        // A copy of a third-party chart is not rendered with its defaults.
+        let is_skipped = self.options.follows_deployments()
+            && self.charts.iter().all(|known_chart| known_chart.folder.real != chart.folder.real);
+        let is_unaffected = self.options.changed.is_some() && self.list_renderings(&chart).is_empty();
+        let has_server = ((is_skipped || is_unaffected) && chart.sign().is_likely())
             || self.list_renderings(&chart).into_iter().any(holds_redis);
         depends_on_bundle(&chart, &values) || (is_on && has_server)
     }
@@ -150,7 +153,7 @@ pub(super) fn holds_redis(set: &ManifestSet) -> bool {
     !set.unjudged.is_empty() || !set.workloads().is_empty()
 }
 
-/// Reads a values file that may be a template of helmfile or Terraform.
+/// Reads a values file that may be a helmfile or Terraform template.
 pub(super) fn read_values(file: &Named) -> Vec<Layer> {
     parse_values(file, &file.read().unwrap_or_default())
 }

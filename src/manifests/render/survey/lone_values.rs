@@ -1,4 +1,5 @@
-//! Finds the values files of a Redis that no release among the files uses, as when a script runs `helm install`.
+//! Finds the Helm values files that configure a Redis but that no release in the repository uses, as when a script runs
+//! `helm install`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,26 +20,27 @@ use crate::manifests::render::trace::layer::Layer;
 use crate::workload::Chart as PublicChart;
 use crate::yaml::Diagnostic;
 
-/// Keys that the settings of a client don't have.
+/// The keys that occur in the values of a deployment, but not in the settings of a Redis client.
 const DEPLOYMENT_KEYS: [&str; 6] =
     ["architecture:", "commonConfiguration:", "persistence:", "replicaCount:", "resources:", "storageClass:"];
-/// Top keys of the values of Argo CD's chart, whose name is often written without its hyphen.
+/// The top-level keys in the values of the `argo-cd` chart, whose name is often written as `argocd`.
 const ARGO_KEYS: [&str; 3] = ["configs", "repoServer", "server"];
 
-/// Names the files. Those whose chart is at hand get one of the `entries`, and the others go into `unpaired`.
+/// Returns a message for each unused values file that may run Redis. If the file's chart is available, a plimsoll.toml
+/// entry is added to `entries`; otherwise the file is added to `unpaired`.
 pub(super) fn name_files(
-    inventory: &Inventory,
+    context: &Inventory,
     unpaired: &mut Vec<UnpairedValues>,
     entries: &mut BTreeMap<Arc<str>, ChartEntry>,
 ) -> Vec<Diagnostic> {
-    let mut found = Vec::new();
-    for file in inventory.list_unused() {
+    let mut diagnostics = Vec::new();
+    for file in context.list_unused() {
         let text = file.read().unwrap_or_default();
         let names = list_names(&file.name);
         let is_named_values =
             names.iter().any(|name| ["values", "helm", "override"].iter().any(|word| name.contains(word)));
         let may_be_values = is_named_values || DEPLOYMENT_KEYS.iter().any(|key| text.contains(key));
-        // The values in a chart's folder are that chart's.
+        // A values file inside a chart's folder belongs to that chart.
         if !may_be_values || file.real.ancestors().skip(1).any(|folder| folder.join(CHART).is_file()) {
             continue;
         }
@@ -49,29 +51,31 @@ pub(super) fn name_files(
         let is_of_server = is_of_server_chart(&values.value, &names, &text);
         if is_of_server || (is_named_values && turns_on_server(&values, &names)) {
             let charts = if is_of_server { PublicChart::guess(&values.value, &names.join("/")) } else { Vec::new() };
-            let chart = find_chart(inventory, &values.value);
-            found.push(ask_for_chart(chart.as_ref(), file, &charts));
+            let chart = find_chart(context, &values.value);
+            diagnostics.push(ask_for_chart(chart.as_ref(), file, &charts));
             if let Some(chart) = chart.filter(|chart| may_run_server(chart, &values)) {
-                entries.insert(file.label(), write_entry(inventory, &chart, file));
+                entries.insert(file.label(), write_entry(context, &chart, file));
             } else {
                 unpaired.push(UnpairedValues { file: file.label().trim_start_matches("./").to_owned(), charts });
             }
         }
     }
-    found
+    diagnostics
 }
 
-fn turns_on_server(values: &Layer, names: &[String]) -> bool {
+fn turns_on_server(values: &Layer, path_names: &[String]) -> bool {
     if Sign::of_values(&values.value).is_likely() {
         return true;
     }
     let is_argo = ARGO_KEYS.iter().any(|key| values.value.get(key).is_some());
-    let own = names.iter().take(2).map(|name| name.replace("values", "").trim_matches(['-', '_', '.']).to_owned());
-    let chart = own.into_iter().find(|name| !name.is_empty()).unwrap_or_default();
+    let chart_names =
+        path_names.iter().take(2).map(|name| name.replace("values", "").trim_matches(['-', '_', '.']).to_owned());
+    let chart = chart_names.into_iter().find(|name| !name.is_empty()).unwrap_or_default();
     bundles_server(if is_argo && chart == "argocd" { "argo-cd" } else { &chart }, std::slice::from_ref(values))
 }
 
-/// Returns false for a chart that only has the same keys. An entry with it would hide the server.
+/// Returns false for a chart that merely has the same keys as `values`. A plimsoll.toml entry with that chart would
+/// hide the real server.
 fn may_run_server(chart: &Chart, values: &Layer) -> bool {
     chart.sign().is_likely()
         || is_public_name(&chart.name)
@@ -79,29 +83,30 @@ fn may_run_server(chart: &Chart, values: &Layer) -> bool {
         || (Sign::of_values(&values.value) == Sign::Server && chart.sign() >= Sign::Mention)
 }
 
-fn write_entry(inventory: &Inventory, chart: &Chart, file: &Named) -> ChartEntry {
-    let entry = ChartEntry::new(&name_from_here(&chart.folder.name).to_string_lossy(), [file.label()]);
-    if inventory.options.boundary.holds(&chart.folder.real) {
+fn write_entry(context: &Inventory, chart: &Chart, values_file: &Named) -> ChartEntry {
+    let entry = ChartEntry::new(&name_from_here(&chart.folder.name).to_string_lossy(), [values_file.label()]);
+    if context.options.boundary.holds(&chart.folder.real) {
         return entry;
     }
     ChartEntry { name: Some(chart.name.clone()), ..entry }
 }
 
-fn ask_for_chart(chart: Option<&Chart>, file: &Named, guesses: &[&PublicChart]) -> Diagnostic {
-    let (chart, missing) = match (chart, guesses) {
+fn ask_for_chart(chart: Option<&Chart>, values_file: &Named, guessed_charts: &[&PublicChart]) -> Diagnostic {
+    let (chart, missing) = match (chart, guessed_charts) {
         (Some(chart), _) => (quote(&chart.folder.label()), "their chart".to_owned()),
         (None, [chart]) => (chart.folder(), format!("their chart's folder ({} makes one)", chart.pull_command())),
         (None, _) => ("CHART".to_owned(), "their chart's folder (helm pull --untar makes one)".to_owned()),
     };
     let message = format!("these Helm values may run Redis and are not judged until you name {missing}");
-    describe(&file.start(), message, &format!("plimsoll check {chart} --values {}", quote(&file.label())))
+    describe(&values_file.start(), message, &format!("plimsoll check {chart} --values {}", quote(&values_file.label())))
 }
 
-/// Finds the only chart that has all top keys of the values: in the repository, or else in the folders of `--charts`.
-fn find_chart(inventory: &Inventory, values: &Value) -> Option<Chart> {
-    let mut fitting = list_fitting(inventory.charts, values);
+/// Finds the only chart whose defaults have all top-level keys of `values`: in the repository, or else in the folders
+/// of `--charts`.
+fn find_chart(context: &Inventory, values: &Value) -> Option<Chart> {
+    let mut fitting = list_fitting(context.charts, values);
     if fitting.is_empty() {
-        let stored: Vec<Chart> = inventory.options.store.list_newest_folders().into_iter().map(Chart::read).collect();
+        let stored: Vec<Chart> = context.options.store.list_newest_folders().into_iter().map(Chart::read).collect();
         fitting = list_fitting(&stored, values);
     }
     if fitting.len() == 1 { fitting.pop() } else { None }

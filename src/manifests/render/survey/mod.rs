@@ -1,5 +1,6 @@
-//! Names the Redis that no rendering holds: the releases of helmfile and Terraform, a chart's Redis that its defaults turn
-//! off, values files that nothing uses, and other text files. Each message has the command that would judge it.
+//! Reports Redis servers that are in no rendering: in helmfile and Terraform releases, in charts that disable Redis by
+//! default, in unused values files, and in other text files. Each message includes a command with which the server
+//! would be judged.
 
 mod command;
 mod hcl;
@@ -23,10 +24,10 @@ use crate::manifests::files::{CHART, folder_of};
 use crate::manifests::unjudged_inputs::UnjudgedInput;
 use crate::rules::Ruleset;
 
-/// The sources that are looked at again after the rendering.
+/// The sources that are searched for unrendered Redis servers once rendering is done.
 pub(super) struct Survey {
     charts: Vec<Chart>,
-    /// The files of helmfile and Terraform.
+    /// The helmfile and Terraform files.
     tool_files: Vec<PathBuf>,
     unread_files: Vec<PathBuf>,
 }
@@ -40,32 +41,33 @@ impl Survey {
         }
     }
 
-    /// Adds what it finds to the project's unjudged inputs, and the readers of the repository's charts to its releases.
+    /// Searches for unrendered Redis servers and adds them to `project.unjudged`. Also adds to `project.releases` the
+    /// helmfile and Terraform releases that install a chart of the repository.
     pub(super) fn add_to(self, project: &mut Project, options: &RenderOptions) {
         let paths = [self.tool_files, std::mem::take(&mut project.plain.other_files)].concat();
-        let mut inventory = Inventory::new(project, options, &self.charts, &paths);
+        let mut context = Inventory::new(project, options, &self.charts, &paths);
         let mut unrelated = BTreeSet::new();
-        // These two mark the values files that they use.
-        let mut found = helmfile::name_releases(&mut inventory, &mut unrelated);
-        let of_helmfile = found.len();
-        found.extend(terraform::name_releases(&mut inventory));
-        let of_tools = found.len();
+        // The helmfile and Terraform searches run first, because they mark the values files that they use.
+        let mut diagnostics = helmfile::name_releases(&mut context, &mut unrelated);
+        let helmfile_count = diagnostics.len();
+        diagnostics.extend(terraform::name_releases(&mut context));
+        let tool_count = diagnostics.len();
         let (mut unpaired, mut turned_off, mut entries) = (Vec::new(), Vec::new(), BTreeMap::new());
         if !options.is_off {
-            turned_off = turned_off::name_charts(&inventory);
-            found.extend(lone_values::name_files(&inventory, &mut unpaired, &mut entries));
+            turned_off = turned_off::name_charts(&context);
+            diagnostics.extend(lone_values::name_files(&context, &mut unpaired, &mut entries));
         }
-        let others = other_files::name_files(&inventory, &self.unread_files, &found);
-        let Inventory { readers, tool_values, .. } = inventory;
+        let others = other_files::name_files(&context, &self.unread_files, &diagnostics);
+        let Inventory { readers, tool_values, .. } = context;
         project.tool_values = tool_values.0;
         project.unpaired = unpaired;
         project.releases.all.extend(readers);
-        for (index, note) in found.into_iter().enumerate() {
+        for (index, note) in diagnostics.into_iter().enumerate() {
             let file = note.file.as_deref();
-            let is_reached = if index < of_helmfile {
+            let is_reached = if index < helmfile_count {
                 let changed = options.changed.as_ref().zip(file);
                 changed.is_none_or(|(changed, file)| changed.reach_tool_without(Path::new(file), &unrelated))
-            } else if index < of_tools {
+            } else if index < tool_count {
                 options.reaches_tool(file)
             } else {
                 file.is_none_or(|file| is_changed(options, Path::new(file)))
@@ -89,7 +91,7 @@ impl Survey {
     }
 }
 
-/// Returns true if a values file has changed, or the folder of a `Chart.yaml`.
+/// Returns true if `file` has changed. For a `Chart.yaml`, any change in the chart's folder counts.
 fn is_changed(options: &RenderOptions, file: &Path) -> bool {
     match (&options.changed, std::fs::canonicalize(folder_of(file))) {
         (Some(changed), Ok(folder)) if file.ends_with(CHART) => changed.reach_folders(&[folder]),

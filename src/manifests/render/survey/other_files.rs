@@ -1,4 +1,4 @@
-//! Names the servers in text files that Plimsoll does not render: Jsonnet, CUE, templates, scripts and programs.
+//! Reports Redis servers in text files that Plimsoll does not render: Jsonnet, CUE, templates, scripts and programs.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,15 +13,15 @@ use crate::manifests::parallel::map_in_parallel;
 use crate::manifests::read_bounded::read_file;
 use crate::yaml::{Diagnostic, Location, Span};
 
-/// The endings of prose, records and spare copies.
+/// The file extensions of documentation, logs, backups and other files that are not deployed.
 const NOT_SOURCES: [&str; 22] = [
     "adoc", "backup", "bak", "diff", "disabled", "example", "golden", "html", "ipynb", "lock", "log", "markdown", "md",
     "mdx", "old", "org", "orig", "patch", "rst", "sample", "snap", "tfstate",
 ];
-/// The folders of other people's code.
+/// The names of folders that contain third-party code.
 const LIBRARIES: [&str; 4] = ["cue.mod", "node_modules", "site-packages", "vendor"];
 const JSONNET: [&str; 2] = ["jsonnet", "libsonnet"];
-/// The commands that print manifests, by the ending of the file that follows them.
+/// Pairs a file extension with the command that prints the manifests of such a file.
 const RENDERERS: [(&str, &str); 9] = [
     ("cue", "cue export --out yaml"),
     ("dhall", "dhall-to-yaml --file"),
@@ -33,7 +33,7 @@ const RENDERERS: [(&str, &str); 9] = [
     ("ncl", "nickel export --format yaml"),
     ("pkl", "pkl eval --format yaml"),
 ];
-/// The same for a manifest with any other ending, by the marks of its placeholders.
+/// Pairs a placeholder syntax with the command that renders a manifest template which uses that syntax.
 const TEMPLATE_ENGINES: [(&str, &str); 6] = [
     (".values", "helm template CHART --show-only"),
     ("#@", "ytt -f"),
@@ -44,16 +44,17 @@ const TEMPLATE_ENGINES: [(&str, &str); 6] = [
 ];
 const FROM_CLUSTER: &str = "kubectl get deployment,statefulset,service,configmap -n NAMESPACE -o yaml";
 
-/// `unread` holds the files with other endings, and `named` the messages of the survey so far.
-pub(super) fn name_files(inventory: &Inventory, unread: &[PathBuf], named: &[Diagnostic]) -> Vec<Diagnostic> {
-    let mut named: BTreeSet<&str> = named.iter().filter_map(|gap| gap.file.as_deref()).collect();
-    named.extend(inventory.project.unjudged.list_named());
-    let unused = inventory.files.iter().filter(|file| !inventory.used.contains(&file.real)).map(|file| &file.name);
-    let mut files: Vec<&PathBuf> = unread.iter().chain(unused).collect();
+/// Returns a message for each text file that may define a Redis server. `unread_files` are the files with unsupported
+/// extensions. Files that `reported` already mentions are skipped.
+pub(super) fn name_files(context: &Inventory, unread_files: &[PathBuf], reported: &[Diagnostic]) -> Vec<Diagnostic> {
+    let mut named: BTreeSet<&str> = reported.iter().filter_map(|gap| gap.file.as_deref()).collect();
+    named.extend(context.project.unjudged.list_named());
+    let unused = context.files.iter().filter(|file| !context.used.contains(&file.real)).map(|file| &file.name);
+    let mut files: Vec<&PathBuf> = unread_files.iter().chain(unused).collect();
     files.retain(|file| is_source(file) && !named.contains(&*file.to_string_lossy()));
     files.sort();
     files.dedup();
-    // Most runs have no such file, and compile no pattern.
+    // Most runs have no file that mentions Redis, so the regular expressions are compiled only after this filter.
     let related = map_in_parallel(&files, |file| read_related(file).map(|_| *file));
     let mut related: Vec<&PathBuf> = related.into_iter().flatten().collect();
     related.retain(|file| !is_in_chart(file));
@@ -79,14 +80,15 @@ fn is_source(file: &Path) -> bool {
     !is_test && !is_library && !stem.starts_with("readme") && !has_ending(file, &NOT_SOURCES)
 }
 
-/// The files of a chart are judged by its rendering. A chart at the top of a repository does not own all of it.
+/// Returns true if a file belongs to a chart, and so is judged through the chart's rendering. A chart at the repository
+/// root does not own every file below it.
 fn is_in_chart(file: &Path) -> bool {
     let is_values = has_ending(file, &["yaml", "yml"]);
     let mut parts = file.ancestors().filter(|part| is_values || part.ends_with("files") || part.ends_with("templates"));
     parts.any(|part| part.with_file_name(CHART).is_file())
 }
 
-/// Returns the text of a file in lower case, if it has a word of Redis.
+/// Returns the text of a file in lower case; `None` unless it is a small text file that mentions Redis.
 fn read_related(file: &Path) -> Option<String> {
     fs::metadata(file).ok().filter(|metadata| metadata.is_file() && metadata.len() <= MAX_BYTES)?;
     let mut bytes = read_file(file).ok().filter(|bytes| !bytes.contains(&0))?;
@@ -97,24 +99,25 @@ fn read_related(file: &Path) -> Option<String> {
     Some(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Returns true if another part of the run speaks for a line.
-fn is_covered(file: &Path, line: &ServerLine, named: &BTreeSet<&str>) -> bool {
+/// Returns true if another part of the run already reports or judges the server that `line` defines.
+fn is_covered(file: &Path, line: &ServerLine, reported_files: &BTreeSet<&str>) -> bool {
     match line.form {
         Form::Object => false,
         Form::Release => has_ending(file, &["tf", "tofu"]),
-        // It passes values that are named, or installs a chart of the repository.
+        // A command is covered if it passes a values file that is already reported, or installs a chart of the
+        // repository.
         Form::Command => line.text.split([' ', '"', '\'', '=']).filter(|word| word.contains(['/', '.'])).any(|word| {
             let name = Path::new(word).file_name();
-            named.iter().any(|named| Path::new(named).file_name() == name)
+            reported_files.iter().any(|reported| Path::new(reported).file_name() == name)
                 || file.ancestors().skip(1).any(|folder| folder.join(word).join(CHART).is_file())
         }),
     }
 }
 
-fn choose_command(file: &Path, text: &str, form: Form, others: &[&PathBuf]) -> String {
+fn choose_command(file: &Path, text: &str, form: Form, other_files: &[&PathBuf]) -> String {
     let name = quote(&file.to_string_lossy());
     if has_ending(file, &JSONNET) {
-        return choose_jsonnet_command(file, others);
+        return choose_jsonnet_command(file, other_files);
     }
     if let Some((_, renderer)) = RENDERERS.iter().find(|(ending, _)| has_ending(file, &[ending])) {
         return format!("{renderer} {name}");
@@ -130,12 +133,15 @@ fn choose_command(file: &Path, text: &str, form: Form, others: &[&PathBuf]) -> S
     format!("{} {name}", engine.map_or("cat", |(_, engine)| engine))
 }
 
-/// A library is rendered through a file that imports it.
-fn choose_jsonnet_command(file: &Path, others: &[&PathBuf]) -> String {
+/// Returns the command that renders a Jsonnet file. A library is rendered through one of `other_files` that imports it.
+fn choose_jsonnet_command(file: &Path, other_files: &[&PathBuf]) -> String {
     let main = if has_ending(file, &["jsonnet"]) {
         Some(file)
     } else {
-        others.iter().map(|other| other.as_path()).find(|other| has_ending(other, &["jsonnet"]) && imports(other, file))
+        other_files
+            .iter()
+            .map(|other| other.as_path())
+            .find(|other| has_ending(other, &["jsonnet"]) && imports(other, file))
     };
     match main {
         Some(main) if main.with_file_name("spec.json").is_file() => {

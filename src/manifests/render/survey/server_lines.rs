@@ -1,34 +1,36 @@
-//! Finds the line that defines a Redis on Kubernetes, in a text of any language. Like a sign, it only decides what is named.
+//! Finds the lines that define a Redis server on Kubernetes, in a text of any language. This heuristic only decides
+//! which files are reported as not judged, and never a finding.
 
 use regex::Regex;
 
 use crate::manifests::render::sources::signs::is_server;
 
-/// Words in the names of images and charts that only work with a server.
+/// The words that mark an image or chart name as a Redis client or tool, and not a server.
 const CLIENT_WORDS: [&str; 8] = ["backup", "benchmark", "cli", "client", "dump", "metrics", "tools", "ui"];
-/// The number of lines from an image on in which its container's command is expected.
+/// The number of lines, starting at a container's image, that are searched for the container's command.
 const COMMAND_LINES: usize = 8;
 
-/// The way in which a text defines a server.
+/// The kind of construct with which a text defines a Redis server.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Form {
-    /// As a workload, or a resource of an operator.
+    /// A workload, or the custom resource of an operator.
     Object,
-    /// As a release in a configuration or program.
+    /// A Helm release in a configuration file or a program.
     Release,
-    /// By a command of Helm or kubectl.
+    /// A `helm` or `kubectl` command line.
     Command,
 }
 
 pub(super) struct ServerLine {
-    /// From 1.
+    /// The 1-based line number.
     pub(super) number: usize,
     pub(super) form: Form,
-    /// With its continuation lines, in lower case.
+    /// The line joined with its continuation lines, in lower case.
     pub(super) text: String,
 }
 
-/// Patterns over text in lower case. The first group of one, if it has any, holds the name of a program.
+/// The regular expressions that find Redis servers in lower-case text. In `programs`, `charts` and `commands`, the
+/// first capture group is the name of the image or chart.
 pub(super) struct Patterns {
     workload: Regex,
     programs: Vec<Regex>,
@@ -68,7 +70,8 @@ impl Patterns {
         })
     }
 
-    /// Lists the lines that define a server. `is_for_kubernetes` says that the language shows it, and the text need not.
+    /// Lists the lines that define a Redis server. If `is_for_kubernetes` is true, the file's language implies
+    /// Kubernetes, so the text need not mention Kubernetes or Helm.
     pub(super) fn find(&self, text: &str, is_for_kubernetes: bool) -> Vec<ServerLine> {
         let lines: Vec<&str> = text.lines().map(without_comment).collect();
         let has_api = ["apiversion", "kubernetes", "k8s"].iter().any(|word| text.contains(word));
@@ -95,12 +98,12 @@ impl Patterns {
         servers
     }
 
-    /// Returns true for the image or command of a server. `rest` holds the lines from this one on.
-    fn starts_server(&self, line: &str, rest: &[&str]) -> bool {
+    /// Returns true if `line` has the image or command of a Redis server. `following_lines` begins with `line` itself.
+    fn starts_server(&self, line: &str, following_lines: &[&str]) -> bool {
         if !names_server(&self.programs, line) {
             return self.start.is_match(line);
         }
-        let container = rest.get(..COMMAND_LINES).unwrap_or(rest).join(" ");
+        let container = following_lines.get(..COMMAND_LINES).unwrap_or(following_lines).join(" ");
         !self.client.is_match(container.split("probe").next().unwrap_or_default())
     }
 }
@@ -109,7 +112,7 @@ fn without_comment(line: &str) -> &str {
     let line = line.trim();
     let is_comment =
         ["# ", "##", "//", "/*", "* ", "-- ", "{#", "echo ", "@echo "].iter().any(|mark| line.starts_with(mark));
-    // A definition of CUE begins with `#` too.
+    // A CUE definition also begins with `#`, and is not a comment.
     if is_comment || (line.starts_with('#') && !line.ends_with('{')) { "" } else { line }
 }
 

@@ -1,4 +1,4 @@
-//! Finds the Helm releases and workloads of Terraform that may run Redis.
+//! Finds the Helm releases and Kubernetes workloads in Terraform files that may run Redis.
 
 use std::sync::Arc;
 
@@ -13,111 +13,115 @@ use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::trace::layer::Layer;
 use crate::yaml::{Diagnostic, Location, Position, Span};
 
-/// Bounds a chain of variables and locals.
+/// The maximum number of Terraform variables and locals that are followed to resolve one expression.
 const MAX_STEPS: usize = 4;
-/// The endings of values files and their templates.
+/// The extensions of values files and their templates.
 const VALUES: [&str; 6] = ["yaml", "yml", "tpl", "tftpl", "tmpl", "template"];
-/// The resources of the Kubernetes provider that run Pods, with their kinds.
+/// The resource types of Terraform's Kubernetes provider that run Pods, each with its kind for `kubectl get`.
 const WORKLOADS: [(&str, &str); 2] =
     [("kubernetes_deployment", "deployment"), ("kubernetes_stateful_set", "statefulset")];
 
-/// The blocks of one folder, each with its file.
+/// A Terraform module: the top-level blocks of one folder, each with its file.
 struct Module<'a> {
     blocks: Vec<(&'a Named, Block)>,
 }
 
-pub(super) fn name_releases(inventory: &mut Inventory) -> Vec<Diagnostic> {
-    let (mut found, mut used) = (Vec::new(), Vec::new());
+pub(super) fn name_releases(context: &mut Inventory) -> Vec<Diagnostic> {
+    let (mut diagnostics, mut used) = (Vec::new(), Vec::new());
     let mut readers = Vec::new();
-    let mut files: Vec<&Named> =
-        inventory.files.iter().filter(|file| has_ending(&file.name, &["tf", "tofu"])).collect();
-    files.sort_by(|one, other| one.name.parent().cmp(&other.name.parent()));
-    for of_folder in files.chunk_by(|one, other| one.name.parent() == other.name.parent()) {
+    let mut files: Vec<&Named> = context.files.iter().filter(|file| has_ending(&file.name, &["tf", "tofu"])).collect();
+    files.sort_by(|first, second| first.name.parent().cmp(&second.name.parent()));
+    for module_files in files.chunk_by(|first, second| first.name.parent() == second.name.parent()) {
         let mut module = Module { blocks: Vec::new() };
-        for file in of_folder {
+        for file in module_files {
             module.blocks.extend(read_blocks(&file.read().unwrap_or_default()).into_iter().map(|block| (*file, block)));
         }
         for (file, block) in &module.blocks {
             let start = Position { line: block.line, ..Position::START };
             let location = Location { file: file.label(), span: Span::at(start) };
-            let (command, release) = match module.read_release(inventory, file, block) {
-                Some(release) => (module.write_command(inventory, block, &release), Some(release)),
+            let (command, release) = match module.read_release(context, file, block) {
+                Some(release) => (module.write_command(context, block, &release), Some(release)),
                 None => (module.read_workload(block).unwrap_or_default(), None),
             };
             let address = block.labels.join(".").replacen("resource.", "", 1);
             if let Some(release) = &release {
-                readers.extend(inventory.find_reader(release, address.clone(), location.clone()));
+                readers.extend(context.find_reader(release, address.clone(), location.clone()));
             }
             let is_suspect = match &release {
-                Some(release) => inventory.is_suspect(release),
+                Some(release) => context.is_suspect(release),
                 None => !command.is_empty(),
             };
             if is_suspect {
                 used.extend(release.iter().flat_map(|release| &release.files).map(|values| values.real.clone()));
                 if let Some(release) = &release {
-                    inventory.tool_values.add(release);
+                    context.tool_values.add(release);
                 }
                 let message = format!("{address} may run Redis and is not judged: Plimsoll does not run Terraform");
-                found.push(describe(&location, message, &format!("{command} {PIPE}")));
+                diagnostics.push(describe(&location, message, &format!("{command} {PIPE}")));
             }
         }
     }
-    inventory.readers.extend(readers);
-    inventory.used.extend(used);
-    found
+    context.readers.extend(readers);
+    context.used.extend(used);
+    diagnostics
 }
 
 impl Module<'_> {
-    /// Reads a `helm_release`, or the call of a module that takes a chart.
-    fn read_release<'a>(&self, inventory: &Inventory, file: &'a Named, block: &Block) -> Option<ToolRelease<'a>> {
+    /// Reads a `helm_release` resource, or a `module` block with a `chart` input; `None` for any other block.
+    fn read_release<'a>(&self, context: &Inventory, file: &'a Named, block: &Block) -> Option<ToolRelease<'a>> {
         let is_release = block.labels.get(1).is_some_and(|kind| kind == "helm_release");
         if !block.labels.first().is_some_and(|word| word == "module" || (word == "resource" && is_release)) {
             return None;
         }
-        let outline = block.outline();
-        if (!is_release && outline.get("chart").is_none()) || outline["count"] == "0" {
+        let attributes = block.outline();
+        if (!is_release && attributes.get("chart").is_none()) || attributes["count"] == "0" {
             return None;
         }
-        let chart = self.resolve(&outline["chart"]).or_else(|| self.resolve(&outline["name"]));
+        let chart = self.resolve(&attributes["chart"]).or_else(|| self.resolve(&attributes["name"]));
         let chart = chart.or_else(|| block.labels.last().cloned())?;
-        let folder = inventory.folder_of(file)?;
+        let folder = context.folder_of(file)?;
         let paths = block.list_strings().filter(|path| has_ending(path.as_ref(), &VALUES));
         let files = paths.filter_map(|path| folder.join(to_relative(path))).collect();
         let mut inline: Vec<Layer> = block.heredocs.iter().flat_map(|text| parse_values(file, text)).collect();
         let mut values = Vec::new();
-        collect_values(&outline, &mut values);
+        collect_values(&attributes, &mut values);
         inline.extend(values.into_iter().map(|value| Layer::new(Arc::new(value), None)));
         let mut release = ToolRelease { file, chart, files, inline, is_literal: false };
-        release.is_literal = is_release && self.list_arguments(inventory, block, &release).is_some();
+        release.is_literal = is_release && self.list_arguments(context, block, &release).is_some();
         Some(release)
     }
 
-    /// Returns the command that prints a workload of the Kubernetes provider, if its image is a server's.
+    /// Returns the `kubectl get` command that prints a workload of the Kubernetes provider; `None` unless the workload
+    /// has a Redis server image.
     fn read_workload(&self, block: &Block) -> Option<String> {
         let [word, resource, _] = block.labels.as_slice() else { return None };
         let (_, kind) = WORKLOADS.iter().find(|(start, _)| word == "resource" && resource.starts_with(start))?;
-        let outline = block.outline();
-        let pod = outline.pointer("/spec/template/spec")?.as_object()?;
+        let attributes = block.outline();
+        let pod = attributes.pointer("/spec/template/spec")?.as_object()?;
         let mut containers = pod.iter().filter(|(key, _)| key.starts_with("container"));
         containers.find(|(_, container)| {
             let image = self.resolve(&container["image"]).unwrap_or_else(|| container["image"].to_string());
             Sign::of_name(image.rsplit('/').next().unwrap_or_default()) == Sign::Server
         })?;
-        Some(format!("kubectl get {kind},service,configmap -n {} -o yaml", self.name_namespace(&outline["metadata"])))
+        Some(format!(
+            "kubectl get {kind},service,configmap -n {} -o yaml",
+            self.name_namespace(&attributes["metadata"])
+        ))
     }
 
-    /// Writes `helm template` if the files say all that it needs; else the command that asks the cluster.
-    fn write_command(&self, inventory: &Inventory, block: &Block, release: &ToolRelease) -> String {
-        let outline = block.outline();
-        let name = self.resolve(&outline["name"]).map_or_else(|| "NAME".to_owned(), |name| quote(&name));
-        // A module's inputs mean what its author likes.
+    /// Returns a `helm template` command if the Terraform files give all its arguments; otherwise a `helm get manifest`
+    /// command.
+    fn write_command(&self, context: &Inventory, block: &Block, release: &ToolRelease) -> String {
+        let attributes = block.outline();
+        let name = self.resolve(&attributes["name"]).map_or_else(|| "NAME".to_owned(), |name| quote(&name));
+        // The inputs of a module have no fixed meaning, so they can't be turned into Helm arguments.
         if block.labels.first().is_some_and(|word| word == "module") {
-            let namespace = self.resolve(&outline["namespace"]);
+            let namespace = self.resolve(&attributes["namespace"]);
             let namespace = namespace.map_or_else(|| "NAMESPACE".to_owned(), |name| quote(&name));
             return format!("helm get manifest {name} -n {namespace}");
         }
-        let namespace = self.name_namespace(&outline);
-        match self.list_arguments(inventory, block, release) {
+        let namespace = self.name_namespace(&attributes);
+        match self.list_arguments(context, block, release) {
             Some(arguments) if name != "NAME" && namespace != "NAMESPACE" => {
                 format!("helm template {name} {} -n {namespace}", arguments.join(" "))
             }
@@ -125,20 +129,20 @@ impl Module<'_> {
         }
     }
 
-    /// Lists the chart and its values as arguments of Helm; `None` if Terraform computes any.
-    fn list_arguments(&self, inventory: &Inventory, block: &Block, release: &ToolRelease) -> Option<Vec<String>> {
-        let (outline, text) = (block.outline(), block.lines.join("\n"));
+    /// Lists the Helm arguments for the chart and its values; `None` if Terraform computes any of them.
+    fn list_arguments(&self, context: &Inventory, block: &Block, release: &ToolRelease) -> Option<Vec<String>> {
+        let (attributes, text) = (block.outline(), block.lines.join("\n"));
         let is_computed = ["templatefile", "encode(", "<<"].iter().any(|word| text.contains(word))
-            || outline.as_object()?.keys().any(|key| key.starts_with("set") || key.starts_with("dynamic"))
+            || attributes.as_object()?.keys().any(|key| key.starts_with("set") || key.starts_with("dynamic"))
             || text.matches("file(").count() != release.files.len()
-            || outline.get("values").is_some() == release.files.is_empty();
+            || attributes.get("values").is_some() == release.files.is_empty();
         if is_computed {
             return None;
         }
-        let chart = self.resolve(&outline["chart"])?;
+        let chart = self.resolve(&attributes["chart"])?;
         let repository =
-            if outline["repository"].is_null() { String::new() } else { self.resolve(&outline["repository"])? };
-        // An address may hold a password.
+            if attributes["repository"].is_null() { String::new() } else { self.resolve(&attributes["repository"])? };
+        // A chart URL may contain a password, which must not be printed.
         if chart.contains(['@', '?']) || repository.contains(['@', '?']) {
             return None;
         }
@@ -149,11 +153,11 @@ impl Module<'_> {
         } else if chart.contains("://") {
             vec![quote(&chart)]
         } else {
-            let folder = inventory.folder_of(release.file)?.join(std::path::Path::new(&repository).join(&chart))?;
+            let folder = context.folder_of(release.file)?.join(std::path::Path::new(&repository).join(&chart))?;
             vec![quote(&folder.label())]
         };
-        if !outline["version"].is_null() {
-            arguments.push(format!("--version {}", quote(&self.resolve(&outline["version"])?)));
+        if !attributes["version"].is_null() {
+            arguments.push(format!("--version {}", quote(&self.resolve(&attributes["version"])?)));
         }
         arguments.extend(release.files.iter().map(|file| format!("-f {}", quote(&file.label()))));
         Some(arguments)
@@ -166,7 +170,7 @@ impl Module<'_> {
         }
     }
 
-    /// Follows an expression to a string: through the default of a variable, a local, or the name of a namespace.
+    /// Resolves an expression to a string by following variable defaults, locals and the names of namespace resources.
     fn resolve(&self, expression: &Value) -> Option<String> {
         let mut expression = expression.as_str()?.to_owned();
         for _ in 0..MAX_STEPS {
@@ -194,9 +198,10 @@ fn to_relative(path: &str) -> String {
     path.replace("${path.module}", ".").replace("${path.root}", ".")
 }
 
-/// Collects the values of `yamlencode`, and of each `set` under its keys.
-fn collect_values(outline: &Value, values: &mut Vec<Value>) {
-    for (key, inner) in outline.as_object().into_iter().flatten().filter(|(_, inner)| inner.is_object()) {
+/// Collects into `values` the chart values of a release block: the maps passed to `yamlencode`, and each `set` block
+/// nested under its dotted name.
+fn collect_values(attributes: &Value, values: &mut Vec<Value>) {
+    for (key, inner) in attributes.as_object().into_iter().flatten().filter(|(_, inner)| inner.is_object()) {
         match (inner["name"].as_str().and_then(read_literal), inner.get("value")) {
             (Some(path), Some(value)) => {
                 values.push(path.rsplit('.').fold(value.clone(), |value, key| json!({key: value})));

@@ -1,5 +1,5 @@
-//! Finds the charts whose renderings have no Redis, although other values turn one on. Those values are tried with Helm, so a
-//! setting that only concerns a client names nothing.
+//! Finds the charts that render no Redis, although other values would enable one. Those values are tried with Helm, so
+//! that a setting which only configures a client is not reported.
 
 use std::path::Path;
 
@@ -23,12 +23,12 @@ use crate::manifests::unjudged_inputs::UnjudgedInput;
 use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
-/// Bounds the renderings of one chart, for its files and for its keys.
+/// The maximum number of values files, and separately of `--set` keys, that are tried for one chart.
 const MAX_TRIES: usize = 3;
-/// The folders of values that nobody deploys.
+/// The names of folders with sample values, which are not deployed.
 const SAMPLES: [&str; 5] = ["ci", "example", "examples", "test", "tests"];
 
-/// The result of a rendering with other values.
+/// The result of rendering a chart with trial values.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Outcome {
     Redis,
@@ -36,42 +36,42 @@ enum Outcome {
     Failed,
 }
 
-/// The parts of a chart that define a server.
+/// The evidence that a chart defines a Redis server, and the value keys that may enable the server.
 #[derive(Default)]
 struct Definition {
-    /// True if a dependency is a Redis chart, or a workload's template is named after a server.
+    /// True if a dependency is a Redis chart, or a workload's template is named after a Redis server.
     is_clear: bool,
-    /// The keys that may decide whether it is rendered.
+    /// The key paths of the chart values that may decide whether the server is rendered.
     switches: Vec<Vec<String>>,
 }
 
-pub(super) fn name_charts(inventory: &Inventory) -> Vec<UnjudgedInput> {
-    let options = inventory.options;
-    let mut found = Vec::new();
-    for chart in inventory
+pub(super) fn name_charts(context: &Inventory) -> Vec<UnjudgedInput> {
+    let options = context.options;
+    let mut inputs = Vec::new();
+    for chart in context
         .charts
         .iter()
         .filter(|chart| !chart.is_library && (options.renders_all || options.is_changed(&chart.folder.real)))
     {
-        // Whoever gives values has said what is deployed.
+        // If the user gave values for the chart, those values describe what is deployed.
         let has_values = !options.typed.files.is_empty()
             || !options.typed.set.is_empty()
             || options.charts.iter().any(|(folder, _)| *folder == chart.folder.real);
         let is_vendored = options.vendored.iter().any(|folder| chart.folder.real.starts_with(folder));
-        if !has_values && !is_vendored && !inventory.project.unjudged.names(&chart.file().label()) {
-            found.extend(name_chart(inventory, &inventory.project.releases.tools, chart));
+        if !has_values && !is_vendored && !context.project.unjudged.names(&chart.file().label()) {
+            inputs.extend(name_chart(context, &context.project.releases.tools, chart));
         }
     }
-    found
+    inputs
 }
 
-fn name_chart(inventory: &Inventory, tools: &Tools, chart: &Chart) -> Option<UnjudgedInput> {
+fn name_chart(context: &Inventory, tools: &Tools, chart: &Chart) -> Option<UnjudgedInput> {
     let to_input = |diagnostic: Diagnostic, entry: Option<ChartEntry>| UnjudgedInput {
         entry,
         ..UnjudgedInput::unsupported(diagnostic, Ruleset::V0_3)
     };
-    let renderings = inventory.list_renderings(chart);
-    // Without a rendering nothing shows that it is off, and its release is named already.
+    let renderings = context.list_renderings(chart);
+    // Without a rendering there is no evidence that Redis is disabled, and the chart's release is already reported.
     let is_unrendered = renderings.is_empty() && chart.sign() == Sign::Server;
     if is_unrendered || renderings.iter().copied().any(holds_redis) {
         return None;
@@ -79,7 +79,7 @@ fn name_chart(inventory: &Inventory, tools: &Tools, chart: &Chart) -> Option<Unj
     let (location, definition) = (chart.file().start(), Definition::read(chart));
     let command = format!("plimsoll check {}", quote(&chart.folder.label()));
     let is_found = |outcome: Outcome| outcome == Outcome::Redis || (outcome == Outcome::Failed && definition.is_clear);
-    let files = list_values_files(inventory, chart, &definition);
+    let files = list_values_files(context, chart, &definition);
     if let Some(file) =
         files.iter().take(MAX_TRIES).find(|file| is_found(try_values(tools, chart, Values::File(Named::clone(file)))))
     {
@@ -90,7 +90,7 @@ fn name_chart(inventory: &Inventory, tools: &Tools, chart: &Chart) -> Option<Unj
         let diagnostic = describe(&location, message, &format!("{command} --values {}", quote(&file.label())));
         return Some(to_input(diagnostic, Some(ChartEntry::new(&chart.folder.label(), [file.label()]))));
     }
-    // A release that leaves it off runs none.
+    // If the chart is rendered only through releases that keep Redis disabled, no Redis runs.
     if !renderings.iter().filter_map(|set| set.origin()).any(|origin| *origin.anchor() == location) {
         return None;
     }
@@ -109,10 +109,10 @@ fn name_chart(inventory: &Inventory, tools: &Tools, chart: &Chart) -> Option<Unj
     definition.is_clear.then(|| to_input(describe(&location, message, "").with_help(help), None))
 }
 
-/// Lists the unused values files in a chart's folder that seem to turn Redis on, production's first.
-fn list_values_files<'a>(inventory: &'a Inventory, chart: &Chart, definition: &Definition) -> Vec<&'a Named> {
+/// Lists the unused values files in a chart's folder that seem to enable Redis. Files for production come first.
+fn list_values_files<'a>(context: &'a Inventory, chart: &Chart, definition: &Definition) -> Vec<&'a Named> {
     let mut files = Vec::new();
-    for file in inventory.list_unused().filter(|file| file.real.starts_with(&chart.folder.real)) {
+    for file in context.list_unused().filter(|file| file.real.starts_with(&chart.folder.real)) {
         if name_in_chart(chart, file).iter().any(|folder| SAMPLES.iter().any(|sample| folder == *sample)) {
             continue;
         }
@@ -142,10 +142,11 @@ fn try_values(tools: &Tools, chart: &Chart, values: Values) -> Outcome {
     if holds_redis(&set) || lacks_server || releases.any(installs_server) { Outcome::Redis } else { Outcome::NoRedis }
 }
 
-/// Returns true if the chart or the values of a release suggest a server. Values may be a string of YAML.
-fn installs_server(value: &Value) -> bool {
-    let Some(fields) = value.as_object() else {
-        return value.as_array().is_some_and(|items| items.iter().any(installs_server));
+/// Returns true if the chart or the values of a release object suggest a Redis server. The values may be a string of
+/// YAML.
+fn installs_server(release: &Value) -> bool {
+    let Some(fields) = release.as_object() else {
+        return release.as_array().is_some_and(|items| items.iter().any(installs_server));
     };
     fields.iter().any(|(key, value)| match (key.as_str(), value.as_str()) {
         ("chart", Some(chart)) => is_server(chart),
@@ -167,7 +168,7 @@ impl Definition {
             definition.switches.extend(first.map(|path| path.trim().split('.').map(str::to_owned).collect::<Vec<_>>()));
         }
         let mut templates = ChartFiles::list(&chart.folder, &["templates"]).files;
-        templates.sort_by(|one, other| one.path.cmp(&other.path));
+        templates.sort_by(|first, second| first.path.cmp(&second.path));
         for template in templates.iter().filter(|template| !template.path.starts_with("templates/tests")) {
             let text = template.file.read().unwrap_or_default();
             let is_named = is_server(&template.path.to_string_lossy().to_ascii_lowercase());
@@ -176,7 +177,7 @@ impl Definition {
                 continue;
             }
             definition.is_clear |= is_named && text.contains("containers:");
-            // The condition around a whole object stands before its kind.
+            // A template condition around a whole object comes before the object's `kind:` line.
             let mut conditions = Vec::new();
             for line in text.lines() {
                 if line.starts_with("{{") && line.contains("if ") {
