@@ -1,5 +1,5 @@
-//! Runs `kustomize`, `kubectl` and `helm`: without plugins, without input, for a limited time, and offline unless they
-//! are to download.
+//! Runs `kustomize`, `kubectl` and `helm` without plugins, without standard input and with a time limit. They run
+//! offline unless the call is a download.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
@@ -32,36 +32,38 @@ use crate::manifests::render::obstacle::{Obstacle, summarize};
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::Sign;
 
-/// Long enough to clone a large remote base.
+/// The time limit for one run of a tool, which is long enough to clone a large remote base.
 const TIME_LIMIT: Duration = Duration::from_mins(5);
 const POLL: Duration = Duration::from_millis(5);
 
-/// The variable that keeps Helm from changing the user's own copies of indexes.
+/// The environment variable that redirects Helm's repository cache, so that Helm does not change the user's own index
+/// files.
 const INDEX_FOLDER: &str = "HELM_REPOSITORY_CACHE";
 
-/// A remote chart on this machine.
+/// A remote chart that is available as a local folder.
 #[derive(Debug, Clone)]
 pub(crate) struct Pulled {
     pub(crate) folder: Named,
     pub(crate) version: String,
-    /// `None` if it is the wanted chart. Completes "assuming …".
+    /// The text after "assuming" in messages, if this chart stands in for another version or publisher; `None` if it is
+    /// the requested chart.
     pub(crate) assumption: Option<String>,
 }
 
-/// The results of slow work, each made once while other threads wait for it.
+/// A cache in which each result is computed once, while other threads that need the result wait.
 pub(crate) type Once<K, V> = Mutex<BTreeMap<K, Arc<OnceLock<Result<V, Obstacle>>>>>;
 
-/// The reach of a program.
+/// The network access that an external program gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
     Offline,
-    /// The network, with the user's environment and credentials.
+    /// The program may use the network, with the user's environment and credentials.
     Download,
 }
 
-/// One run of Kustomize.
+/// The settings for one run of Kustomize.
 pub(crate) struct Build<'a> {
-    /// A temporary folder.
+    /// The temporary folder with the kustomization to build.
     pub(crate) folder: &'a Path,
     pub(crate) access: Access,
     pub(crate) uses_helm: bool,
@@ -69,22 +71,22 @@ pub(crate) struct Build<'a> {
     pub(crate) may_leave_folder: bool,
 }
 
-/// The programs and temporary files of one run.
+/// Runs Helm and Kustomize, and owns the temporary files and download caches of one Plimsoll run.
 #[derive(Default)]
 pub(crate) struct Tools {
     pub(crate) allows_download: bool,
     downloads: Downloads,
     store: ChartStore,
-    /// For every chart, unless its release says otherwise.
+    /// The Kubernetes version and API versions that Helm assumes for every chart, unless its release overrides them.
     capabilities: Capabilities,
     scratch: OnceLock<io::Result<TempDir>>,
     pulled: Once<RemoteChart, Pulled>,
     unpacked: Once<PathBuf, Named>,
-    /// By the arguments of `helm pull`, since an address has several spellings.
+    /// The downloaded charts, keyed by the arguments of `helm pull` because a chart's address has several spellings.
     downloaded: Once<Vec<String>, StoredChart>,
-    /// The user's name for a repository, by its address.
+    /// Maps the URL of a chart repository to the name that the user gave it with `helm repo add`.
     aliases: Once<String, Option<String>>,
-    /// The servers that ran out of time. They are not asked again.
+    /// The chart servers that timed out. They are not contacted again.
     silent_hosts: Mutex<BTreeSet<String>>,
 }
 
@@ -98,7 +100,7 @@ impl Tools {
         Self { allows_download, downloads, store, capabilities, ..Self::default() }
     }
 
-    /// Returns the canonical folder of all temporary files, which only this user can read.
+    /// Returns the canonical folder for all temporary files, which only the current user can read.
     fn scratch(&self) -> io::Result<&Path> {
         let scratch = self.scratch.get_or_init(|| {
             let folder = tempfile::Builder::new().prefix("plimsoll-").tempdir_in(fs::canonicalize(env::temp_dir())?)?;
@@ -117,19 +119,19 @@ impl Tools {
     /// Builds a folder with `kustomize`, or else with `kubectl`.
     pub(crate) fn kustomize(&self, build: &Build) -> Result<String, Obstacle> {
         let (program, verb) = find_kustomize()?;
-        let (mut command, mut others) = (Command::new(program), Vec::new());
+        let (mut command, mut child_programs) = (Command::new(program), Vec::new());
         command.arg(verb).arg(build.folder).env("TMPDIR", self.scratch()?);
         if build.may_leave_folder {
             command.arg("--load-restrictor=LoadRestrictionsNone");
         }
         if build.uses_helm {
-            others.push(find_helm()?);
+            child_programs.push(find_helm()?);
             let guard =
                 env::current_exe().map_err(|error| Obstacle::Failed(format!("plimsoll can't find itself: {error}")))?;
             command.args(["--enable-helm", "--helm-command"]).arg(guard).env(GUARD, self.scratch()?);
             command.env(CAPABILITIES, self.capabilities.arguments().join("\n"));
         }
-        self.run(&mut command, build.access, &others, TIME_LIMIT)
+        self.run(&mut command, build.access, &child_programs, TIME_LIMIT)
     }
 
     /// Runs `helm template` with these arguments.
@@ -139,7 +141,8 @@ impl Tools {
         self.run(&mut command, Access::Offline, &[], TIME_LIMIT)
     }
 
-    /// Downloads charts side by side, if that is allowed. [`Self::pull`] has the results.
+    /// Downloads charts in parallel, if downloads are allowed. [`Self::find_or_download_chart`] then returns the cached
+    /// results.
     pub(crate) fn prefetch(&self, charts: impl Iterator<Item = RemoteChart>) {
         if self.allows_download {
             let distinct = Vec::from_iter(charts.collect::<BTreeSet<_>>());
@@ -147,7 +150,7 @@ impl Tools {
         }
     }
 
-    /// Finds a chart among those at hand, or downloads it; once in a run.
+    /// Finds a remote chart among the local copies, or downloads it. The result is cached for the run.
     pub(crate) fn pull(&self, wanted: &RemoteChart) -> Result<Pulled, Obstacle> {
         make_once(&self.pulled, wanted.clone(), || {
             let Choice { chart, fit, .. } = self.choose(wanted)?;
@@ -174,7 +177,7 @@ impl Tools {
         if let Some(source) = wanted.unread_source() {
             return match choice {
                 Some(choice) if choice.fit != Fit::Namesake => Ok(choice),
-                // The name of a team's own source says nothing of its publisher.
+                // The name of a team's private chart source is no evidence of who publishes the chart.
                 Some(choice) if Sign::of_name(&wanted.name) == Sign::Absent => {
                     Ok(Choice { fit: Fit::OtherVersion, ..choice })
                 }
@@ -185,9 +188,9 @@ impl Tools {
             return choice.ok_or_else(|| Obstacle::Download(format!("chart {}", wanted.title())));
         }
         let range = Range::parse(&wanted.version);
-        // A range may mean a newer chart than the last download.
+        // A version range may match a newer chart than the cached download.
         let is_fixed = wanted.has_digest() || range.as_ref().is_some_and(Range::is_exact);
-        if let Some(choice) = choice.filter(|it| it.fit <= Fit::Anonymous && (is_fixed || !it.is_cached)) {
+        if let Some(choice) = choice.filter(|choice| choice.fit <= Fit::Anonymous && (is_fixed || !choice.is_cached)) {
             return Ok(choice);
         }
         let fit = if range.is_some() || is_fixed { Fit::Wanted } else { Fit::OtherVersion };
@@ -200,7 +203,7 @@ impl Tools {
             self.helm_pull(wanted).map_err(|obstacle| self.downloads.explain(wanted, obstacle, self.is_silent(wanted)))
         })?;
         self.unpack(&chart.place)?;
-        let _ = self.store.keep(wanted, &chart); // A run needs no cache, and a home may be read-only.
+        let _ = self.store.keep(wanted, &chart); // The cache is optional, and the home folder may be read-only.
         Ok(chart)
     }
 
@@ -219,14 +222,15 @@ impl Tools {
         list_archives(&folder).pop().ok_or_else(|| Obstacle::Failed("the download holds no chart".to_owned()))
     }
 
-    /// Finds the name that `helm repo add` gave a repository, and fetches its index. Helm logs in only under that name.
+    /// Finds the name that `helm repo add` gave the chart's repository, and fetches the repository's index. Helm uses
+    /// stored credentials only with that name.
     fn find_alias(&self, wanted: &RemoteChart) -> Result<Option<String>, Obstacle> {
         let address = wanted.repository.trim_end_matches('/');
         if !address.starts_with("http") || wanted.name.is_empty() {
             return Ok(None);
         }
         make_once(&self.aliases, address.to_owned(), || {
-            // Helm fails if the user has added none.
+            // `helm repo list` fails if the user has added no repository.
             let listed = self.run(
                 Command::new(find_helm()?).args(["repo", "list", "--output=json"]),
                 Access::Download,
@@ -240,7 +244,7 @@ impl Tools {
             let alias = text(entry, "/name");
             let mut command = Command::new(find_helm()?);
             command.env(INDEX_FOLDER, self.scratch()?).args(["repo", "update", "--", alias]);
-            // `helm pull` gives a clearer cause, such as a refused login.
+            // An error is ignored here, because `helm pull` later reports a clearer cause, such as a refused login.
             let has_index = self.ask_server(&mut command, wanted).is_ok()
                 && self.scratch()?.join(format!("{alias}-index.yaml")).is_file();
             Ok(if has_index { Some(alias.to_owned()) } else { None })
@@ -263,41 +267,42 @@ impl Tools {
         self.silent_hosts.lock().unwrap_or_else(PoisonError::into_inner).contains(wanted.host())
     }
 
-    /// Returns the folder of a chart that may be packaged.
-    pub(crate) fn unpack(&self, place: &Named) -> Result<Named, Obstacle> {
-        if place.real.is_dir() {
-            return Ok(place.clone());
+    /// Returns the folder of a chart. If `chart_path` is an archive, it is first unpacked into a temporary folder.
+    pub(crate) fn unpack(&self, chart_path: &Named) -> Result<Named, Obstacle> {
+        if chart_path.real.is_dir() {
+            return Ok(chart_path.clone());
         }
-        make_once(&self.unpacked, place.real.clone(), || {
+        make_once(&self.unpacked, chart_path.real.clone(), || {
             let folder = self.new_folder()?.keep();
-            let failed = |error| Obstacle::Failed(format!("{}: {}", place.label(), describe_bad_archive(&error)));
-            archive::unpack(&place.real, &folder).map_err(failed)?;
+            let failed = |error| Obstacle::Failed(format!("{}: {}", chart_path.label(), describe_bad_archive(&error)));
+            archive::unpack(&chart_path.real, &folder).map_err(failed)?;
             let unpacked = Named::new(&folder, &Boundary::of_folder(folder.clone()));
             unpacked.ok_or_else(|| failed(io::ErrorKind::NotFound.into()))
         })
     }
 
-    /// Returns the output of a command. `others` are the programs that it will start itself.
+    /// Runs a command and returns its standard output. `child_programs` are the programs that the command itself will
+    /// start.
     fn run(
         &self,
         command: &mut Command,
         access: Access,
-        others: &[PathBuf],
-        limit: Duration,
+        child_programs: &[PathBuf],
+        time_limit: Duration,
     ) -> Result<String, Obstacle> {
         let program = Path::new(command.get_program()).file_stem().unwrap_or_default().display().to_string();
-        // Files need no reader threads, and can't fill up as pipes do.
+        // The output goes to files, which need no reader threads and can't fill up as pipes do.
         let (stdout, stderr) = (tempfile::tempfile()?, tempfile::tempfile()?);
         command.stdin(Stdio::null()).stdout(stdout.try_clone()?).stderr(stderr.try_clone()?);
         // A kuberc file could add --enable-alpha-plugins.
         command.env("HELM_PLUGINS", self.scratch()?.join("no-plugins")).env("KUBERC", "off");
         let started = match access {
-            Access::Offline => spawn_offline(command, self.scratch()?, others),
+            Access::Offline => spawn_offline(command, self.scratch()?, child_programs),
             Access::Download => command.env("GIT_TERMINAL_PROMPT", "0").env_remove("HELM_DEBUG").spawn(),
         };
         let mut child = started.map_err(|error| Obstacle::Failed(format!("{program} can't be started: {error}")))?;
         let status =
-            wait(&mut child, &stdout, limit).map_err(|error| Obstacle::Failed(format!("{program} {error}")))?;
+            wait(&mut child, &stdout, time_limit).map_err(|error| Obstacle::Failed(format!("{program} {error}")))?;
         if status.success() {
             return Ok(read_back(stdout)?);
         }
@@ -311,7 +316,7 @@ impl Tools {
     }
 }
 
-/// Returns the program that builds kustomizations, and its command for that.
+/// Returns the path of `kustomize` or else `kubectl`, with its subcommand for building a kustomization.
 pub(crate) fn find_kustomize() -> Result<(PathBuf, &'static str), Obstacle> {
     match find_program("kustomize") {
         Some(kustomize) => Ok((kustomize, "build")),
@@ -324,23 +329,23 @@ fn find_helm() -> Result<PathBuf, Obstacle> {
 }
 
 pub(crate) fn make_once<K: Ord, V: Clone>(
-    results: &Once<K, V>,
+    cache: &Once<K, V>,
     key: K,
-    make: impl FnOnce() -> Result<V, Obstacle>,
+    compute: impl FnOnce() -> Result<V, Obstacle>,
 ) -> Result<V, Obstacle> {
-    let result = Arc::clone(results.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default());
-    result.get_or_init(make).clone()
+    let result = Arc::clone(cache.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default());
+    result.get_or_init(compute).clone()
 }
 
-/// Waits for a program, and ends it if it runs too long or prints too much.
-fn wait(child: &mut Child, stdout: &File, limit: Duration) -> io::Result<ExitStatus> {
+/// Waits for a child process, and kills it if it runs too long or prints too much.
+fn wait(child: &mut Child, stdout: &File, time_limit: Duration) -> io::Result<ExitStatus> {
     let start = Instant::now();
-    let why = loop {
+    let reason = loop {
         if let Some(status) = child.try_wait()? {
             return Ok(status);
         }
-        if start.elapsed() > limit {
-            break format!("did not finish in {} seconds", limit.as_secs());
+        if start.elapsed() > time_limit {
+            break format!("did not finish in {} seconds", time_limit.as_secs());
         }
         if stdout.metadata()?.len() > MAX_OUTPUT {
             break format!("printed more than {} MiB", MAX_OUTPUT >> 20);
@@ -349,7 +354,7 @@ fn wait(child: &mut Child, stdout: &File, limit: Duration) -> io::Result<ExitSta
     };
     child.kill()?;
     child.wait()?;
-    Err(io::Error::other(why))
+    Err(io::Error::other(reason))
 }
 
 fn read_back(mut file: File) -> io::Result<String> {

@@ -1,4 +1,4 @@
-//! Starts a rendering tool without the user's environment and without a network.
+//! Starts Helm or Kustomize without the user's environment and without network access.
 
 use std::env;
 use std::ffi::{OsStr, OsString};
@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::thread;
 
-/// No connection to port 0 succeeds. Go asks no proxy for loopback, so the socket filter is the better barrier.
+/// A proxy address that always fails, because no connection to port 0 succeeds. Go bypasses proxies for loopback
+/// addresses, so the seccomp socket filter is the stronger barrier.
 const DEAD_PROXY: &str = "http://0.0.0.0:0";
-/// Helm and Kustomize end soon, and by default spend a sixth of their time collecting garbage.
+/// The value of `GOGC`. Helm and Kustomize are short-lived, and by default spend a sixth of their time collecting
+/// garbage.
 const GARBAGE_PERCENT: &str = "400";
-/// The variables by which a version manager's shim or a snap finds the real program.
+/// The environment variables that a version manager's shim or a snap needs to find the real program.
 const LAUNCHER_VARIABLES: [&str; 3] = ["HOME", "ASDF_DATA_DIR", "MISE_DATA_DIR"];
 
 /// Finds a program on `PATH`.
@@ -21,27 +23,29 @@ pub(crate) fn find_program(name: &str) -> Option<PathBuf> {
     list_search_path().into_iter().map(|folder| folder.join(&name)).find(|file| is_program(file))
 }
 
-/// Starts a command in `scratch`, which is its home too. `others` are the programs that it will start itself.
-pub(crate) fn spawn_offline(command: &mut Command, scratch: &Path, others: &[PathBuf]) -> io::Result<Child> {
-    let own: Vec<(OsString, OsString)> =
+/// Starts a command offline, with `temp_root` as its working and home folder. `child_programs` are the programs that
+/// the command itself will start.
+pub(crate) fn spawn_offline(command: &mut Command, temp_root: &Path, child_programs: &[PathBuf]) -> io::Result<Child> {
+    let explicit_variables: Vec<(OsString, OsString)> =
         command.get_envs().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect();
-    command.env_clear().envs(own).current_dir(scratch);
+    command.env_clear().envs(explicit_variables).current_dir(temp_root);
     command.env("PATH", env::join_paths(list_search_path()).unwrap_or_default());
-    command.env("HOME", scratch).env("TMPDIR", scratch).env("GIT_ALLOW_PROTOCOL", "none");
+    command.env("HOME", temp_root).env("TMPDIR", temp_root).env("GIT_ALLOW_PROTOCOL", "none");
     command.env("HTTP_PROXY", DEAD_PROXY).env("HTTPS_PROXY", DEAD_PROXY);
     command.env("GOGC", GARBAGE_PERCENT);
-    let programs = [others, &[PathBuf::from(command.get_program())]].concat();
+    let programs = [child_programs, &[PathBuf::from(command.get_program())]].concat();
     let has_snap = programs.iter().any(|program| is_snap(program));
     if has_snap || programs.iter().any(|program| is_shim(program)) {
         for name in LAUNCHER_VARIABLES {
             command.envs(env::var_os(name).map(|value| (name, value)));
         }
     }
-    // A snap starts through a privileged program, which can't run under a filter.
+    // A snap starts through a privileged launcher, which can't run under a seccomp filter.
     if has_snap {
         return command.spawn();
     }
-    // A filter stays with its thread and that thread's children.
+    // A seccomp filter stays on the thread that installs it and on that thread's children, so a separate thread starts
+    // the command.
     thread::scope(|scope| {
         let starter = thread::Builder::new().spawn_scoped(scope, || {
             let _ = forbid_internet_sockets(); // Without seccomp, the other barriers remain.
@@ -51,7 +55,7 @@ pub(crate) fn spawn_offline(command: &mut Command, scratch: &Path, others: &[Pat
     })
 }
 
-/// Lists the folders of `PATH`. A relative one would find a program of the checked repository.
+/// Lists the absolute folders of `PATH`. A relative folder could find a program in the checked repository.
 fn list_search_path() -> Vec<PathBuf> {
     env::split_paths(&env::var_os("PATH").unwrap_or_default()).filter(|folder| folder.is_absolute()).collect()
 }

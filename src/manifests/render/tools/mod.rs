@@ -1,4 +1,4 @@
-//! Runs Helm and Kustomize on a copy of files that are not trusted.
+//! Runs Helm and Kustomize on temporary copies of untrusted files.
 
 pub(super) mod command;
 pub(super) mod confine;

@@ -1,5 +1,5 @@
-//! The temporary copy that Helm or Kustomize renders. It has no links, and only files from inside the boundary, so a tool
-//! can neither read nor change anything else through it.
+//! Creates the temporary copy that Helm or Kustomize renders. The copy has no symlinks and only files that Plimsoll may
+//! read, so a tool can't read or change any other file through it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,42 +16,44 @@ use crate::manifests::render::chart_store::archive_limits::{
 use crate::manifests::render::obstacle::Obstacle;
 use crate::manifests::render::sources::paths::{Named, NotFound};
 
-/// Bounds one copy: a few links can repeat a folder without end.
+/// The maximum number of files and folders in one copy. A few symlinks can repeat a folder endlessly.
 const MAX_ENTRIES: usize = 100_000;
 const MAX_BYTES: u64 = 1 << 30;
-/// A smaller template is not searched for a schema.
+/// The size in bytes above which a template is searched for a CRD schema to drop.
 const LARGE_TEMPLATE: u64 = 32 << 10;
 
 /// The files of a chart, as Helm would load them.
 #[derive(Default)]
 pub(crate) struct ChartFiles {
     pub(crate) files: Vec<ChartFile>,
-    /// The first reason why the list is not whole.
+    /// The first error that made the list incomplete; `None` if the list is complete.
     pub(crate) refusal: Option<Obstacle>,
     entries: usize,
 }
 
 pub(crate) struct ChartFile {
-    /// The path in the chart.
+    /// The path relative to the chart's folder.
     pub(crate) path: PathBuf,
     pub(crate) file: Named,
 }
 
 impl ChartFiles {
-    /// Lists the files under these entries of a chart's folder; all if none is given.
-    pub(crate) fn list(chart: &Named, only: &[&str]) -> Self {
+    /// Lists the files of a chart under the top-level entries in `only_entries`, or all files if `only_entries` is
+    /// empty.
+    pub(crate) fn list(chart: &Named, only_entries: &[&str]) -> Self {
         let mut listed = Self::default();
-        listed.add_folder(&mut vec![chart.clone()], Path::new(""), only, &read_helmignore(chart));
+        listed.add_folder(&mut vec![chart.clone()], Path::new(""), only_entries, &read_helmignore(chart));
         listed
     }
 
-    /// Adds the last of `entered`, which are the folders from the chart's down to `path`.
-    fn add_folder(&mut self, entered: &mut Vec<Named>, path: &Path, only: &[&str], ignored: &Gitignore) {
-        let Some(folder) = entered.last().cloned() else { return };
+    /// Recursively adds the files of the last folder in `folder_stack`, which contains the folders from the chart's
+    /// root down to `path`.
+    fn add_folder(&mut self, folder_stack: &mut Vec<Named>, path: &Path, only_entries: &[&str], ignored: &Gitignore) {
+        let Some(folder) = folder_stack.last().cloned() else { return };
         for entry in fs::read_dir(&folder.real).into_iter().flatten().flatten() {
             let (name, is_folder) = (entry.file_name(), entry.path().is_dir());
             let path = path.join(&name);
-            let is_wanted = only.is_empty() || only.iter().any(|own| name == *own);
+            let is_wanted = only_entries.is_empty() || only_entries.iter().any(|entry_name| name == *entry_name);
             if !is_wanted || name == ".git" || ignored.matched(&path, is_folder).is_ignore() {
                 continue;
             }
@@ -62,14 +64,14 @@ impl ChartFiles {
             }
             match folder.find_entry(&entry) {
                 Ok(file) if file.real.is_file() => self.files.push(ChartFile { path, file }),
-                Ok(_) if is_folder && entered.len() > MAX_FOLDER_DEPTH => {
+                Ok(_) if is_folder && folder_stack.len() > MAX_FOLDER_DEPTH => {
                     self.refusal.get_or_insert_with(|| Obstacle::Unsupported(Excess::FolderDepth.to_string()));
                 }
-                // A link to a folder above would repeat everything.
-                Ok(below) if is_folder && !entered.iter().any(|above| above.real.starts_with(&below.real)) => {
-                    entered.push(below);
-                    self.add_folder(entered, &path, &[], ignored);
-                    entered.pop();
+                // A symlink to an ancestor folder is skipped, because it would repeat every file.
+                Ok(below) if is_folder && !folder_stack.iter().any(|above| above.real.starts_with(&below.real)) => {
+                    folder_stack.push(below);
+                    self.add_folder(folder_stack, &path, &[], ignored);
+                    folder_stack.pop();
                 }
                 Err(NotFound::Outside) => {
                     self.refusal.get_or_insert(Obstacle::Outside(format!(
@@ -83,10 +85,11 @@ impl ChartFiles {
     }
 }
 
-/// Reads `.helmignore`, so that the files which Helm skips are neither copied nor refused. Helm applies it to the copy.
+/// Reads `.helmignore`, so that the files which Helm skips are neither copied nor rejected. Helm itself also applies
+/// `.helmignore` to the copy.
 fn read_helmignore(chart: &Named) -> Gitignore {
     let text = chart.join(".helmignore").and_then(|file| file.read()).unwrap_or_default();
-    // Helm's negation is not git's.
+    // Helm interprets `!` patterns differently from git, so no file is ignored if there is such a pattern.
     if text.lines().any(|line| line.trim().starts_with('!')) {
         return Gitignore::empty();
     }
@@ -97,40 +100,40 @@ fn read_helmignore(chart: &Named) -> Gitignore {
     builder.build().unwrap_or_else(|_| Gitignore::empty())
 }
 
-/// Writes the files of one rendering.
+/// Copies the input files of one rendering into a temporary folder.
 #[derive(Default)]
 pub(crate) struct Copier {
-    /// True if an empty chart may take the place of a dependency that must be downloaded.
+    /// True if an empty chart may replace a dependency that would have to be downloaded.
     pub(crate) may_leave_out: bool,
-    /// The reasons for those.
+    /// For each dependency that an empty chart replaced, the reason why the dependency is unavailable.
     pub(crate) left_out: Vec<Obstacle>,
-    /// True if templates may lose the schemas of custom resources, which Helm is slow to parse.
+    /// True if the CRD schemas, which Helm is slow to parse, may be removed from templates.
     pub(crate) drops_schemas: bool,
-    /// Texts that are written in place of files, by canonical path.
+    /// The edited contents that are written instead of the original files, keyed by canonical path.
     pub(crate) edited: BTreeMap<PathBuf, Arc<str>>,
     entries: usize,
     bytes: u64,
 }
 
 impl Copier {
-    pub(crate) fn copy_chart(&mut self, chart: &Named, to: &Path) -> Result<(), Obstacle> {
+    pub(crate) fn copy_chart(&mut self, chart: &Named, destination: &Path) -> Result<(), Obstacle> {
         let listed = ChartFiles::list(chart, &[]);
         if let Some(refusal) = listed.refusal {
             return Err(refusal);
         }
-        fs::create_dir_all(to)?;
+        fs::create_dir_all(destination)?;
         for ChartFile { path, file } in &listed.files {
             if is_packaged_subchart(path) {
                 check_archive(&file.real).map_err(|excess| Obstacle::Failed(format!("{}: {excess}", file.label())))?;
             }
-            self.copy_file(file, &to.join(path))?;
+            self.copy_file(file, &destination.join(path))?;
         }
         Ok(())
     }
 
-    pub(crate) fn copy_file(&mut self, file: &Named, to: &Path) -> Result<(), Obstacle> {
+    pub(crate) fn copy_file(&mut self, file: &Named, destination: &Path) -> Result<(), Obstacle> {
         if let Some(text) = self.edited.get(&file.real) {
-            return Ok(io::Write::write_all(&mut create(to)?, text.as_bytes())?);
+            return Ok(io::Write::write_all(&mut create(destination)?, text.as_bytes())?);
         }
         let opened = fs::File::open(&file.real);
         let mut from = opened.map_err(|error| Obstacle::Failed(format!("{} can't be read: {error}", file.label())))?;
@@ -142,17 +145,17 @@ impl Copier {
         }
         if self.drops_schemas
             && size > LARGE_TEMPLATE
-            && to.iter().any(|folder| folder == "templates")
+            && destination.iter().any(|folder| folder == "templates")
             && let Some(text) = file.read().as_deref().and_then(drop_schema_of_template)
         {
-            return Ok(io::Write::write_all(&mut create(to)?, text.as_bytes())?);
+            return Ok(io::Write::write_all(&mut create(destination)?, text.as_bytes())?);
         }
-        io::copy(&mut from, &mut create(to)?)?;
+        io::copy(&mut from, &mut create(destination)?)?;
         Ok(())
     }
 }
 
-/// Creates a file with the folders above it.
+/// Creates a file and its missing parent folders.
 pub(crate) fn create(file: &Path) -> io::Result<fs::File> {
     match fs::File::create(file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
