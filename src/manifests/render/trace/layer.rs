@@ -1,4 +1,4 @@
-//! A piece of YAML that went into a rendering, able to say where each of its values is written.
+//! A piece of YAML that is an input of a rendering, and that can locate each of its values in the user's files.
 
 use std::sync::Arc;
 
@@ -7,23 +7,23 @@ use serde_json::Value;
 use crate::manifests::render::sources::paths::Named;
 use crate::yaml::{Inside, Location, Part, Wanted, find_spans, read_part, split_parts};
 
-/// A line of a string and maybe a column, both from 1.
+/// A line inside a string value, and optionally a column. Both are 1-based.
 pub(crate) type Line = (usize, Option<usize>);
 
-/// Something that holds written values.
+/// A source of YAML, such as a file or an object, that can find the location at which a value is written.
 pub(crate) trait Written: Send + Sync {
     fn locate(&self, keys: &[String], line: Option<Line>) -> Option<Location>;
 }
 
-/// A document, or a part of one.
+/// A YAML document or a subtree of a document, together with its source.
 #[derive(Clone)]
 pub(crate) struct Layer {
     pub(crate) value: Arc<Value>,
-    /// The keys that the value is assigned to, as by `--set a.b=…` or a JSON patch.
+    /// The key path that the value is assigned to, as by `--set a.b=…` or a JSON patch.
     pub(crate) target: Vec<String>,
-    /// `None` for the command line.
+    /// The source that the value is written in; `None` for a value from the command line.
     written: Option<Arc<dyn Written>>,
-    /// The keys from the root of `written` to the value.
+    /// The key path from the root of `source` to the value.
     above: Vec<String>,
 }
 
@@ -32,22 +32,22 @@ impl Layer {
         Self { value, target: Vec::new(), written, above: Vec::new() }
     }
 
-    /// Reads the documents of a file. The items of a list at the top are one layer each.
+    /// Reads the documents of a file. Each item of a top-level list becomes a separate layer.
     pub(crate) fn of_file(file: &Named) -> Vec<Self> {
         file.read().map(|text| parse(&text, &Holder::File(file.label()))).unwrap_or_default()
     }
 
-    /// Reads the documents of a file's text, or of a draft of it.
+    /// Parses the documents in `text`, which is the original or edited content of `file`.
     pub(crate) fn of_text(text: &str, file: Arc<str>) -> Vec<Self> {
         parse(text, &Holder::File(file))
     }
 
-    /// Reads the YAML inside this string; empty if it is no string.
+    /// Parses the YAML that is embedded in this string value; empty if the value is not a string.
     pub(crate) fn embedded(&self) -> Vec<Self> {
         self.value.as_str().map(|text| parse(text, &Holder::String(self.clone()))).unwrap_or_default()
     }
 
-    /// Returns the part under keys that are separated by `/`; `None` if it is absent or null.
+    /// Returns the subtree at a `/`-separated key path; `None` if it is absent or null.
     pub(crate) fn below(&self, path: &str) -> Option<Self> {
         self.below_keys(&path.split('/').map(str::to_owned).collect::<Vec<_>>())
     }
@@ -70,17 +70,17 @@ impl Layer {
         self.value.pointer(&format!("/{path}")).and_then(scalar).unwrap_or_default()
     }
 
-    /// Returns the keys from the root of its document to the value.
+    /// Returns the key path from the root of the document to this value.
     pub(crate) fn keys(&self) -> &[String] {
         &self.above
     }
 
-    /// Sets the keys that the value is assigned to.
+    /// Sets `target`, the key path that the value is assigned to, by splitting `path` at `separator`.
     pub(crate) fn assigned_to(self, path: &str, separator: char) -> Self {
         Self { target: path.split(separator).filter(|key| !key.is_empty()).map(str::to_owned).collect(), ..self }
     }
 
-    /// Returns a layer with another value, written in the same place.
+    /// Returns a layer with a different value and the same source location.
     pub(crate) fn with_value(&self, value: Value) -> Self {
         Self { value: Arc::new(value), ..self.clone() }
     }
@@ -90,7 +90,7 @@ impl Layer {
     }
 }
 
-/// Returns the value under a key or index.
+/// Returns the child of a map by its key, or of an array by its index.
 pub(crate) fn child<'a>(value: &'a Value, key: &str) -> Option<&'a Value> {
     match value {
         Value::Array(items) => items.get(key.parse::<usize>().ok()?),
@@ -114,11 +114,11 @@ pub(crate) fn scalar(value: &Value) -> Option<String> {
 #[derive(Clone)]
 enum Holder {
     File(Arc<str>),
-    /// A string in other YAML, such as an inline patch.
+    /// A string value inside other YAML, such as an inline patch.
     String(Layer),
 }
 
-/// One document of a text.
+/// One document of a multi-document YAML text.
 struct InText {
     text: Arc<str>,
     part: Part,

@@ -1,5 +1,5 @@
-//! Finds the chart value or JSON patch that a rendered value came from. Templates may rename and move values, so the search
-//! goes by the value, and the keys around it decide between candidates. A tie finds nothing.
+//! Finds the chart value or JSON patch that a rendered value came from. Templates may rename and move values, so the
+//! search compares values, and uses the surrounding keys to choose between candidates. A tie gives no result.
 
 use std::cmp::Reverse;
 
@@ -8,22 +8,22 @@ use serde_json::Value;
 use super::layer::{Layer, Line, child, find, scalar};
 use crate::yaml::Location;
 
-/// Shorter keys are part of too many words.
+/// The minimum key length for substring matches. Shorter keys occur inside too many words.
 const MIN_WORD: usize = 3;
-/// Keys that are around every field.
+/// The keys that are in the path of almost every field, and so don't help to tell fields apart.
 const COMMON_KEYS: [&str; 4] = ["spec", "template", "containers", "data"];
 
-/// A rendered value and its surroundings.
+/// A value in a rendered object whose source is searched for, with the keys and names around it.
 pub(crate) struct Sought<'a> {
     pub(crate) value: &'a Value,
-    /// The scalar, or the wanted line of it, trimmed; empty for a list or map.
+    /// The trimmed text of the scalar, or of its relevant line; empty for a list or map.
     pub(crate) text: String,
-    /// The last keys above it, without indices.
+    /// The keys on the path to the value, without list indices and `COMMON_KEYS`.
     pub(crate) fields: Vec<String>,
-    /// The directive, flag or variable that it is the value of.
+    /// The normalized name of the directive, flag or environment variable that has this value.
     directive: String,
     container: String,
-    /// The name of the object and, in a ConfigMap, the key.
+    /// The normalized name of the object, followed by the data key if the object is a ConfigMap.
     owner: String,
 }
 
@@ -36,7 +36,8 @@ impl<'a> Sought<'a> {
         let whole = scalar(value).unwrap_or_default();
         let text = match line {
             Some((line, _)) => whole.lines().nth(line.saturating_sub(1)),
-            // A flag in a start script has no line. Of those that charts pass on, findings are about this one.
+            // A flag inside a start script has no line number. Among the flags that charts pass through, findings
+            // concern `--maxmemory`.
             None => whole.lines().rfind(|line| line.contains("--maxmemory") && !line.contains("--maxmemory-")),
         };
         let text = text.unwrap_or(&whole).trim();
@@ -61,7 +62,8 @@ impl<'a> Sought<'a> {
         })
     }
 
-    /// Returns the line of `candidate` that holds the value: 0 if it is the whole candidate.
+    /// Returns the 1-based line of `candidate` that contains the rendered value, or 0 if the whole candidate matches;
+    /// `None` if there is no match.
     fn find_in(&self, candidate: &Value) -> Option<usize> {
         let Some(written) = scalar(candidate) else {
             return (candidate == self.value && child_count(candidate) > 0).then_some(0);
@@ -85,7 +87,8 @@ impl<'a> Sought<'a> {
         (is_word || is_phrase).then_some(0)
     }
 
-    /// Rates the keys of a candidate; `None` if they make a coincidence likely.
+    /// Scores how well a candidate's keys fit: first the rendered field, then its container and object. Returns `None`
+    /// if the match is likely a coincidence.
     fn rate(&self, keys: &[String], candidate: &Value) -> Option<(usize, usize)> {
         let keys: Vec<String> = keys.iter().filter(|key| !is_index(key)).map(|key| simplify(key)).collect();
         let fields: Vec<String> = self.fields.iter().map(|field| simplify(field)).collect();
@@ -106,7 +109,7 @@ impl<'a> Sought<'a> {
     }
 }
 
-/// The chance that equal text is a coincidence.
+/// A rating of how distinctive a value is. The more common a value, the more likely a match is a coincidence.
 enum Rarity {
     /// A directive, a flag or a size in Redis' units.
     Unique,
@@ -136,15 +139,17 @@ struct Candidate<'a> {
     line: usize,
 }
 
-/// Returns the location of the best candidate. The first layer has the highest precedence.
-pub(crate) fn find_value(layers: &[Layer], sought: &Sought) -> Option<Location> {
+/// Returns the location of the value in `layers` that the rendered value most likely came from. The first layer has the
+/// highest precedence.
+pub(crate) fn find_value(layers: &[Layer], rendered_value: &Sought) -> Option<Location> {
     let mut candidates = Vec::new();
     for (rank, layer) in layers.iter().enumerate() {
-        let mut found = Vec::new();
-        collect(&layer.value, &mut Vec::new(), sought, &mut found);
-        for (keys, line) in found {
+        let mut matches = Vec::new();
+        collect(&layer.value, &mut Vec::new(), rendered_value, &mut matches);
+        for (keys, line) in matches {
             let path = [layer.target.as_slice(), &keys].concat();
-            let Some((field, owner)) = find(&layer.value, &keys).and_then(|value| sought.rate(&path, value)) else {
+            let Some((field, owner)) = find(&layer.value, &keys).and_then(|value| rendered_value.rate(&path, value))
+            else {
                 continue;
             };
             if !layers.iter().take(rank).any(|higher| overrides(higher, &path)) {
@@ -160,21 +165,22 @@ pub(crate) fn find_value(layers: &[Layer], sought: &Sought) -> Option<Location> 
     best.layer.locate(&best.keys, (best.line > 0).then_some((best.line, None)))
 }
 
-/// Returns the location of the value under `path`, if it holds the sought one.
-pub(crate) fn find_value_at(layers: &[Layer], path: &[String], sought: &Sought) -> Option<Location> {
+/// Returns the location of the value at `path` in the first layer that sets it; `None` unless that value contains the
+/// rendered value.
+pub(crate) fn find_value_at(layers: &[Layer], path: &[String], rendered_value: &Sought) -> Option<Location> {
     for layer in layers {
         let Some(keys) = path.strip_prefix(layer.target.as_slice()) else { continue };
         if let Some(value) = find(&layer.value, keys) {
-            let line = sought.find_in(value)?;
+            let line = rendered_value.find_in(value)?;
             return layer.locate(keys, (line > 0).then_some((line, None)));
         }
     }
     None
 }
 
-fn collect(value: &Value, keys: &mut Vec<String>, sought: &Sought, found: &mut Vec<(Vec<String>, usize)>) {
-    if let Some(line) = sought.find_in(value) {
-        found.push((keys.clone(), line));
+fn collect(value: &Value, keys: &mut Vec<String>, rendered_value: &Sought, matches: &mut Vec<(Vec<String>, usize)>) {
+    if let Some(line) = rendered_value.find_in(value) {
+        matches.push((keys.clone(), line));
         return;
     }
     let names: Vec<String> = match value {
@@ -184,7 +190,7 @@ fn collect(value: &Value, keys: &mut Vec<String>, sought: &Sought, found: &mut V
     for name in names {
         let Some(below) = child(value, &name) else { continue };
         keys.push(name);
-        collect(below, keys, sought, found);
+        collect(below, keys, rendered_value, matches);
         keys.pop();
     }
 }
@@ -215,6 +221,7 @@ fn simplify(key: &str) -> String {
     letters.to_ascii_lowercase().trim_end_matches('s').to_owned()
 }
 
-fn are_related(one: &str, other: &str) -> bool {
-    one.len().min(other.len()) >= MIN_WORD && (one.contains(other) || other.contains(one))
+fn are_related(first_key: &str, second_key: &str) -> bool {
+    first_key.len().min(second_key.len()) >= MIN_WORD
+        && (first_key.contains(second_key) || second_key.contains(first_key))
 }

@@ -1,4 +1,4 @@
-//! Traces a place in a rendering back to the files of the user.
+//! Traces a place in a rendered object back to the user's files.
 
 pub(super) mod layer;
 pub(super) mod matching;
