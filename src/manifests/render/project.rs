@@ -1,5 +1,5 @@
-//! The plain manifests of a run, and its renderings. Each rendering is a set of its own, since two overlays may give one
-//! name to different objects.
+//! The plain manifests of a run and the renderings of its charts and overlays. Each rendering is a separate
+//! `ManifestSet`, because two overlays may give the same name to different objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -24,27 +24,29 @@ pub(crate) struct Project {
     pub(crate) overlays: Overlays,
     pub(crate) releases: HelmReleases,
     pub(super) boundary: Boundary,
-    /// The values files of a Redis for which no chart was found.
+    /// The Helm values files that configure a Redis and for which no chart was found.
     pub(crate) unpaired: Vec<UnpairedValues>,
-    /// True if only what some named files reach is reported.
+    /// True if the report is limited to the workloads that the files of `--changed` affect.
     pub(super) is_narrowed: bool,
-    /// True if there were overlays or charts, rendered or not.
+    /// True if the project has overlays or charts, whether or not they were rendered.
     pub(crate) has_sources: bool,
     /// The canonical paths of the charts and values files of all releases, rendered or not.
     pub(super) inputs: BTreeSet<PathBuf>,
     pub(super) helmfile_releases: PlainReleases,
-    /// The values files of the unjudged releases in each file of helmfile or Terraform. All paths are canonical.
+    /// Maps each helmfile or Terraform file to the values files of its releases that are not judged. All paths are
+    /// canonical.
     pub(super) tool_values: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
 }
 
 impl Project {
-    /// Builds an overlay as if the drafts were written. The error is a sentence.
+    /// Builds an overlay with the edited file contents in `drafts` instead of those on disk. Returns the built YAML, or
+    /// an error message.
     pub(crate) fn build_again(&self, overlay: &Overlay, drafts: Drafts) -> Result<String, String> {
         let drafts = self.overlays.drafts.clone().into_iter().chain(drafts).collect();
         overlay.with_drafts(drafts).build(&self.releases.tools).map(|built| built.text).map_err(explain)
     }
 
-    /// Lists the plain set, then the renderings.
+    /// Returns the set of plain manifests, followed by the set of each rendering.
     pub(crate) fn sets(&self) -> impl Iterator<Item = &ManifestSet> {
         std::iter::once(&self.plain).chain(&self.renderings)
     }

@@ -1,4 +1,5 @@
-//! The order in which a project is read: plain manifests and overlays, the releases in them, and then the other charts.
+//! Reads and renders a project in order: the plain manifests and overlays, then the Helm releases that they define,
+//! then the remaining charts.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -32,7 +33,7 @@ use crate::manifests::set::ManifestSet;
 use crate::rules::ruleset::reads_helmfiles;
 use crate::yaml::Diagnostic;
 
-/// The levels of releases that other releases install, as in Argo CD's app of apps.
+/// The maximum depth of releases that install other releases, as in Argo CD's app of apps.
 const MAX_NESTING: usize = 4;
 
 pub(super) struct Run<'a> {
@@ -45,21 +46,22 @@ pub(super) struct Run<'a> {
     pub(super) has_sources: bool,
     /// The folders of the charts that releases install.
     installed: BTreeSet<PathBuf>,
-    /// The releases of earlier levels: an app of apps may list itself.
+    /// The release objects that were handled at earlier nesting levels. They are skipped later, because an app of apps
+    /// may list itself.
     installers: HashSet<ObjectRef>,
-    /// The kustomizations that are not built, and may still generate the values of a release.
+    /// The kustomization files that are not built, but may still generate the values of a release.
     unbuilt: Vec<Named>,
     pub(super) inputs: BTreeSet<PathBuf>,
     pub(super) helmfile_releases: PlainReleases,
-    /// The jobs that are rendered only if a change reaches them or their neighbours.
+    /// The Helm jobs that are postponed. Each is rendered only if a change affects it or a related release.
     pub(super) waiting: Vec<Job>,
     pub(super) identities: Identities,
-    /// For the folder of each chart so far, whether it may make releases.
+    /// Caches, for each chart folder, true if the chart may define further releases.
     installing: BTreeMap<PathBuf, bool>,
 }
 
 impl<'a> Run<'a> {
-    /// Reads and renders all but the jobs that can wait.
+    /// Reads and renders all sources, except for the Helm jobs that can be postponed.
     pub(super) fn start(sources: Sources, options: &'a RenderOptions) -> Self {
         let Sources { files, overlays, inner, charts, copies, tool_files, errors, links_out, absent, .. } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
@@ -92,17 +94,17 @@ impl<'a> Run<'a> {
             identities: Identities::new(),
             installing: BTreeMap::new(),
         };
-        let of_helmfiles = run.read_helmfiles(&tool_files);
+        let helmfile_jobs = run.read_helmfiles(&tool_files);
         run.mark_plain();
         run.add_overlays(built);
-        // Releases come first: a chart that one installs is not rendered with its defaults too.
-        run.render(of_helmfiles);
+        // Releases are rendered first, so that a chart that a release installs is not also rendered with its defaults.
+        run.render(helmfile_jobs);
         let next = run.render_nested(0);
         let (installing, others): (Vec<Chart>, Vec<Chart>) = charts.into_iter().partition(Chart::may_install);
-        let written = run.installers.clone();
+        let declared_releases = run.installers.clone();
         run.render_installing(&installing);
         let next = run.render_nested(next);
-        let next = run.render_unreached(&installing, written, next);
+        let next = run.render_unreached(&installing, declared_releases, next);
         run.render_others(&others, &copies, &tool_files);
         run.render_stored();
         run.render_nested(next);
@@ -110,12 +112,12 @@ impl<'a> Run<'a> {
         run
     }
 
-    /// Lists the plain set, then the renderings.
+    /// Returns the set of plain manifests, followed by the set of each rendering.
     pub(super) fn sets(&self) -> impl Iterator<Item = &ManifestSet> {
         std::iter::once(&self.plain).chain(self.renderer.renderings.iter().map(|(set, _)| set))
     }
 
-    /// Renders some of the waiting jobs. Returns false if none was wanted.
+    /// Renders the postponed jobs for which `is_wanted` is true. Returns false if there was no such job.
     pub(super) fn render_waiting(&mut self, is_wanted: impl Fn(&Job, &Tools) -> bool) -> bool {
         let jobs: Vec<Job> = self.waiting.extract_if(.., |job| is_wanted(job, &self.renderer.tools)).collect();
         let (has_jobs, next) = (!jobs.is_empty(), self.renderer.renderings.len() + 1);
@@ -135,7 +137,8 @@ impl<'a> Run<'a> {
             self.installed.extend(folder_of_job(job).cloned());
             if let Some(changed) = &options.changed {
                 job.trail = changed.trace_job(job);
-                // With two states, the identity shows whether the release's own entry has changed.
+                // If two checkouts are compared, `identity` already shows whether the release's entry in the helmfile
+                // has changed.
                 job.trail.is_changed |= changed.are_named() && changed.has(Path::new(&*job.location.file));
                 job.trail.identity += &changed.shorten(Path::new(&*job.location.file));
             }
@@ -146,7 +149,7 @@ impl<'a> Run<'a> {
 
     fn mark_plain(&mut self) {
         let Some(changed) = &self.options.changed else { return };
-        // A comparison of plain manifests alone needs no marks, and there may be very many.
+        // Comparing only the plain manifests of two checkouts needs no marking, and there may be very many files.
         let has_releases = INSTALLERS.iter().any(|kind| self.plain.documents_of_kind(kind).next().is_some());
         if changed.are_named() || self.has_sources || has_releases {
             let mut files = BTreeMap::new();
@@ -159,43 +162,53 @@ impl<'a> Run<'a> {
     fn add_overlays(&mut self, built: Vec<Built>) {
         let changed = self.options.changed.as_deref();
         for built in built {
-            let trail = changed.map(|changed| changed.trace_overlay(&built.overlay)).unwrap_or_default();
-            let reach = changed.map(|changed| OverlayReach::new(changed, &built.overlay));
-            self.identities.insert(trail.identity.clone());
-            self.renderer.unrendered.extend(built.list_unrendered(&self.renderer.tools, &trail, reach.as_ref()));
+            let change_status = changed.map(|changed| changed.trace_overlay(&built.overlay)).unwrap_or_default();
+            let overlay_changes = changed.map(|changed| OverlayReach::new(changed, &built.overlay));
+            self.identities.insert(change_status.identity.clone());
+            self.renderer.unrendered.extend(built.list_unrendered(
+                &self.renderer.tools,
+                &change_status,
+                overlay_changes.as_ref(),
+            ));
             let Ok(mut set) = built.result else { continue };
-            if let Some(reach) = &reach {
-                set.mark_reached(|document| trail.is_changed || reach.has_object(document));
+            if let Some(overlay_changes) = &overlay_changes {
+                set.mark_reached(|document| change_status.is_changed || overlay_changes.has_object(document));
             }
-            self.renderer.renderings.push((set, trail));
+            self.renderer.renderings.push((set, change_status));
         }
     }
 
-    /// Renders the releases in the sets from `first` on, and those that they install. Returns the number of the next set.
-    fn render_nested(&mut self, mut first: usize) -> usize {
+    /// Renders the releases in the manifest sets from `first_set_index` on, and the releases that those install.
+    /// Returns the index of the first set that was not searched.
+    fn render_nested(&mut self, mut first_set_index: usize) -> usize {
         for _ in 0..=MAX_NESTING {
             let next = self.renderer.renderings.len() + 1;
-            self.render_releases(first);
-            first = next;
+            self.render_releases(first_set_index);
+            first_set_index = next;
         }
-        first
+        first_set_index
     }
 
-    /// Renders the releases in the sets from `first` on. The plain set is number 0.
-    fn render_releases(&mut self, first: usize) {
+    /// Renders the releases in the manifest sets from `first_set_index` on. The set of plain manifests has index 0.
+    fn render_releases(&mut self, first_set_index: usize) {
         let rendered = self.renderer.renderings.iter().map(|(set, _)| set);
         let sets: Vec<&ManifestSet> = std::iter::once(&self.plain).chain(rendered).collect();
         let owners =
             LazyCell::new(|| Owners::new(&sets, &self.overlays, &self.renderer.releases, &self.options.boundary));
         let (mut jobs, mut names) = (Vec::new(), Vec::new());
-        for set in sets.iter().skip(first) {
+        for set in sets.iter().skip(first_set_index) {
             let documents = INSTALLERS.iter().flat_map(|kind| set.documents_of_kind(kind));
             for document in documents.filter(|document| !self.installers.contains(&document.name)) {
                 let nearest: Vec<&ManifestSet> = std::iter::once(*set).chain(sets.iter().copied()).collect();
                 names.push(document.name.clone());
                 for mut job in self.read_releases(document, set, &nearest) {
-                    // While their findings fail no run, those on the chart's defaults must stay.
-                    let is_assumed = job.release.invocation.as_ref().is_ok_and(|it| !it.caveats.stand_ins.is_empty());
+                    // If the ruleset is too old for this release's findings to fail a run, the chart must still be
+                    // rendered with its defaults.
+                    let is_assumed = job
+                        .release
+                        .invocation
+                        .as_ref()
+                        .is_ok_and(|invocation| !invocation.caveats.stand_ins.is_empty());
                     let since = if is_assumed {
                         job.release.since
                     } else {
@@ -218,43 +231,57 @@ impl<'a> Run<'a> {
         self.render(jobs);
     }
 
-    /// Renders charts that may make releases. One that another of them installs is left to that release.
+    /// Renders the charts that may define further releases. A chart that another of these charts installs is rendered
+    /// only through that release.
     fn render_installing(&mut self, charts: &[Chart]) {
         let mut jobs = self.list_jobs(charts);
         if jobs.len() > 1 {
             self.renderer.run_helm(&jobs);
             let mut installed = BTreeSet::new();
             for job in &jobs {
-                let own = folder_of_job(job);
-                let Some(Ok(set)) =
-                    own.filter(|own| !installed.contains(*own)).map(|_| self.renderer.read_rendering(job))
+                let chart_folder = folder_of_job(job);
+                let Some(Ok(set)) = chart_folder
+                    .filter(|chart_folder| !installed.contains(*chart_folder))
+                    .map(|_| self.renderer.read_rendering(job))
                 else {
                     continue;
                 };
                 for document in INSTALLERS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
                     let releases = self.read_releases(document, &set, &[&set, &self.plain]);
-                    installed.extend(releases.iter().filter_map(folder_of_job).filter(|it| Some(*it) != own).cloned());
+                    installed.extend(
+                        releases
+                            .iter()
+                            .filter_map(folder_of_job)
+                            .filter(|folder| Some(*folder) != chart_folder)
+                            .cloned(),
+                    );
                 }
             }
             self.installed.extend(installed);
             let wanted: Vec<PathBuf> = self.list_jobs(charts).iter().filter_map(folder_of_job).cloned().collect();
             jobs.retain(|job| folder_of_job(job).is_some_and(|folder| wanted.contains(folder)));
         }
-        let mut all = Vec::new();
+        let mut expanded_jobs = Vec::new();
         for job in jobs {
             let is_in_settings = self.options.charts.iter().any(|(folder, _)| folder_of_job(&job) == Some(folder));
             if is_in_settings || job.release.invocation.as_ref().is_ok_and(|invocation| !invocation.values.is_empty()) {
-                all.push(job);
+                expanded_jobs.push(job);
             } else {
-                all.extend(job.list_environments(!self.options.follows_deployments()));
+                expanded_jobs.extend(job.list_environments(!self.options.follows_deployments()));
             }
         }
-        self.render(all);
+        self.render(expanded_jobs);
     }
 
-    /// Renders the environments of the charts whose releases all failed, as when a script gives a bootstrap chart its values.
-    /// Only the `written` releases keep others of their names from being rendered. Returns the number of the next set.
-    fn render_unreached(&mut self, charts: &[Chart], written: HashSet<ObjectRef>, next: usize) -> usize {
+    /// Renders each chart whose releases all failed with the values files of its environments, as is needed if a script
+    /// gives a bootstrap chart its values. Of the releases seen so far, only `declared_releases` keep another release
+    /// of the same name from being rendered. Returns the index of the next manifest set.
+    fn render_unreached(
+        &mut self,
+        charts: &[Chart],
+        declared_releases: HashSet<ObjectRef>,
+        next_set_index: usize,
+    ) -> usize {
         let mut jobs = Vec::new();
         for chart in charts.iter().filter(|chart| self.renderer.failed.contains(&chart.folder.real)) {
             let mut rendered = self.renderer.renderings.iter().filter_map(|(set, _)| set.origin()?.chart.as_ref());
@@ -264,21 +291,22 @@ impl<'a> Run<'a> {
             }
         }
         jobs.retain(|job| job.release.since.is_some());
-        let guessed = std::mem::replace(&mut self.installers, written);
+        let guessed = std::mem::replace(&mut self.installers, declared_releases);
         self.render(jobs);
-        let next = self.render_nested(next);
+        let next_set_index = self.render_nested(next_set_index);
         self.installers = guessed;
-        next
+        next_set_index
     }
 
-    /// Renders the charts that make no releases, and those `copies` of public charts for which there are values.
+    /// Renders the charts that define no releases, and the `copies` of public charts for which a values file was found.
     fn render_others(&mut self, charts: &[Chart], copies: &[Chart], tool_files: &[PathBuf]) {
         let files = [self.plain.other_files.as_slice(), tool_files].concat();
         let pairs = pair_with_charts(&files, &self.inputs, &[charts, copies].concat(), &self.options.boundary);
         let choice = ChartJobs { options: self.options, installed: &self.installed };
         let mut jobs = Vec::new();
         for chart in charts.iter().chain(copies.iter().filter(|copy| pairs.contains_key(&copy.folder.real))) {
-            // A release says more than a guess, even if the ruleset does not count it yet.
+            // A release is better evidence than guessed values files, even if the ruleset does not count the release
+            // yet.
             if self.inputs.contains(&chart.folder.real) {
                 jobs.extend(choice.list(std::slice::from_ref(chart)));
             } else {
@@ -288,7 +316,8 @@ impl<'a> Run<'a> {
         self.render(jobs);
     }
 
-    /// Renders the charts of `--charts` outside the repository, for which the settings name values among the files.
+    /// Renders the `--charts` charts outside the repository that plimsoll.toml configures, either without values files
+    /// or with a values file of this run.
     fn render_stored(&mut self) {
         let options = self.options;
         let mut folders = options.store.list_newest_folders();
@@ -346,8 +375,9 @@ fn list_kustomizations<'a>(overlays: impl Iterator<Item = &'a Overlay>) -> Vec<N
     by_path.into_values().cloned().collect()
 }
 
-/// Returns true if a job may make releases, which only its rendering shows. `known` holds the answers for charts.
-fn may_make_releases(job: &Job, known: &mut BTreeMap<PathBuf, bool>) -> bool {
+/// Returns true if the chart of a job may define further releases, which only rendering can confirm. `cache` stores the
+/// result for each chart folder.
+fn may_make_releases(job: &Job, cache: &mut BTreeMap<PathBuf, bool>) -> bool {
     let has_source = |text: String| text.contains("repoURL") || text.contains("sourceRef");
     let may_install = |folder: Named| {
         folder.join("values.yaml").and_then(|file| file.read()).is_some_and(has_source)
@@ -355,7 +385,7 @@ fn may_make_releases(job: &Job, known: &mut BTreeMap<PathBuf, bool>) -> bool {
     };
     let chart = job.release.chart.as_ref().and_then(ChartSource::local);
     chart.is_some_and(|chart| {
-        *known
+        *cache
             .entry(chart.folder.real.clone())
             .or_insert_with(|| chart.list_local_folders().into_iter().any(may_install))
     }) || job.release.invocation.as_ref().is_ok_and(|invocation| has_source(invocation.read_values()))

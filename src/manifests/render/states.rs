@@ -1,5 +1,5 @@
-//! Reads one state of a project, or two that are compared. If changed files are known, it renders only the releases that
-//! they reach, and the neighbours of those.
+//! Reads a project, or two checkouts of a project for comparison. If the changed files are known, only the affected
+//! Helm releases and their related releases are rendered.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,7 +15,7 @@ use super::survey::Survey;
 use super::tools::command::Tools;
 use crate::manifests::document::Document;
 
-/// Reads and renders the sources, and names those that may hold a Redis which no rendering shows.
+/// Reads and renders the sources, and records the inputs that may contain a Redis which no rendering shows.
 pub(crate) fn read_project(sources: Sources, options: &RenderOptions) -> Project {
     let survey = Survey::new(&sources);
     let mut run = Run::start(sources, options);
@@ -28,7 +28,7 @@ pub(crate) fn read_project(sources: Sources, options: &RenderOptions) -> Project
     project
 }
 
-/// Does the same for the present state and an earlier one, and returns them in this order.
+/// Reads and renders the new and the old checkout of a project, and returns the projects in that order.
 pub(crate) fn read_both(
     sources: [Sources; 2],
     new_options: &RenderOptions,
@@ -37,7 +37,7 @@ pub(crate) fn read_both(
     let [new_survey, old_survey] = sources.each_ref().map(Survey::new);
     let [new_sources, old_sources] = sources;
     let mut new = Run::start(new_sources, new_options);
-    // `helm dependency build` writes charts that git does not hold.
+    // `helm dependency build` writes charts that are not in git, so the old checkout takes them from the new one.
     let rendered =
         new.renderer.releases.iter().filter_map(|release| Some(&release.invocation.local_chart()?.folder.real));
     let charts: BTreeSet<_> = rendered.chain(new.waiting.iter().filter_map(folder_of_job)).cloned().collect();
@@ -63,35 +63,39 @@ fn render_for_named(run: &mut Run) {
             break facts.folders;
         }
     };
-    let is_deployed = |it: &Document| {
-        folders.iter().any(|folder| fs::canonicalize(&*it.file).is_ok_and(|file| file.starts_with(folder)))
+    let is_deployed = |document: &Document| {
+        folders.iter().any(|folder| fs::canonicalize(&*document.file).is_ok_and(|file| file.starts_with(folder)))
     };
     for set in run.renderer.renderings.iter_mut().map(|(set, _)| set).chain([&mut run.plain]) {
         set.mark_reached(is_deployed);
     }
 }
 
-/// Returns the identities of the new state and of the old.
+/// Renders the affected and related releases of both checkouts. Returns the input identities of the new checkout, then
+/// of the old.
 fn render_for_both(new: &mut Run, old: &mut Run) -> [Identities; 2] {
     loop {
-        let (of_new, of_old) = (new.identities.clone(), old.identities.clone());
-        let mut has_rendered = render_reached(new, Some(&of_old));
-        has_rendered |= render_reached(old, Some(&of_new));
+        let (new_identities, old_identities) = (new.identities.clone(), old.identities.clone());
+        let mut has_rendered = render_reached(new, Some(&old_identities));
+        has_rendered |= render_reached(old, Some(&new_identities));
         if !has_rendered && !new.waiting.is_empty() {
             let neighbours = Neighbours::between(&gather_facts(new, true), &gather_facts(old, true));
             has_rendered |= new.render_waiting(|job, _| neighbours.has(job));
             has_rendered |= old.render_waiting(|job, _| neighbours.has(job));
         }
         if !has_rendered {
-            return [of_new, of_old];
+            return [new_identities, old_identities];
         }
     }
 }
 
-/// Returns false if no job was reached.
-fn render_reached(run: &mut Run, other: Option<&Identities>) -> bool {
-    let has_rendered = run.render_waiting(|job, _| job.trail.is_reached(other));
-    for (set, _) in run.renderer.renderings.iter_mut().filter(|(_, trail)| trail.is_reached(other)) {
+/// Renders the postponed jobs that a change affects, and marks the objects of affected renderings. Returns false if no
+/// job was rendered.
+fn render_reached(run: &mut Run, other_checkout: Option<&Identities>) -> bool {
+    let has_rendered = run.render_waiting(|job, _| job.trail.is_reached(other_checkout));
+    for (set, _) in
+        run.renderer.renderings.iter_mut().filter(|(_, change_status)| change_status.is_reached(other_checkout))
+    {
         set.mark_reached(|_| true);
     }
     has_rendered
@@ -105,7 +109,7 @@ fn gather_facts(run: &Run, is_compared: bool) -> SharedFacts {
     facts
 }
 
-/// Returns true if it takes neither Helm nor a download to know that a job can't be rendered.
+/// Returns true if a job is known to be unrenderable without running Helm or downloading a chart.
 fn fails_at_once(job: &Job, tools: &Tools) -> bool {
     job.release.invocation.is_err()
         || (is_external(job)

@@ -1,4 +1,4 @@
-//! The overlays, charts and releases that were not rendered, and how much each of them matters.
+//! Reports the overlays, charts and releases that could not be rendered, and rates how serious each failure is.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -11,37 +11,44 @@ use crate::yaml::{Diagnostic, Location};
 
 pub(super) const PART_TITLE: &str = "a part of the overlay";
 
-/// One of them.
+/// An overlay, chart or release that could not be rendered.
 pub(super) struct Unrendered {
-    /// Such as `the overlay` or `HelmRelease queue/redis`.
+    /// The name in messages, such as `the overlay` or `HelmRelease queue/redis`.
     pub(super) title: String,
     pub(super) location: Location,
     pub(super) sign: Sign,
     pub(super) obstacle: Obstacle,
-    /// The advice for a failure that other values may mend.
+    /// The advice for a failure that different chart values may fix.
     pub(super) advice: Option<String>,
     /// True for a release whose chart is not in the repository.
     pub(super) is_external: bool,
     /// True for a release whose chart is in the repository, or was found elsewhere.
     pub(super) has_chart: bool,
-    /// True if it only mentions Redis as a client does.
+    /// True if the input mentions Redis only as a client would.
     pub(super) is_client: bool,
-    /// The ruleset that has to be named before it fails a run.
+    /// The first ruleset under which this input can fail a run; `None` if that follows from the evidence for Redis
+    /// alone.
     pub(super) since: Option<Ruleset>,
     pub(super) trail: Trail,
 }
 
-/// Lists them as unjudged inputs. Those that wait for one tool and one ruleset share a line.
-pub(super) fn list_unrendered(mut all: Vec<Unrendered>) -> UnjudgedInputs {
-    // Several overlays may lack the same part.
+/// Converts unrendered inputs to `UnjudgedInputs`. Inputs that lack the same tool and have the same first ruleset share
+/// one message.
+pub(super) fn list_unrendered(mut inputs_to_report: Vec<Unrendered>) -> UnjudgedInputs {
+    // Several overlays may lack the same part, which is reported only once.
     let mut parts = HashSet::new();
-    all.retain(|one| {
-        one.title != PART_TITLE || parts.insert((one.location.file.clone(), one.obstacle.clone(), one.sign.is_likely()))
+    inputs_to_report.retain(|unrendered| {
+        unrendered.title != PART_TITLE
+            || parts.insert((
+                unrendered.location.file.clone(),
+                unrendered.obstacle.clone(),
+                unrendered.sign.is_likely(),
+            ))
     });
-    all.sort_by_key(|unrendered| unrendered.since);
+    inputs_to_report.sort_by_key(|unrendered| unrendered.since);
     let mut inputs = UnjudgedInputs::default();
-    for of_ruleset in all.chunk_by(|left, right| left.since == right.since) {
-        let mut added = fold_by_tool(of_ruleset);
+    for same_ruleset in inputs_to_report.chunk_by(|first, second| first.since == second.since) {
+        let mut added = fold_by_tool(same_ruleset);
         added.sort_by_key(|input| input.level != MessageLevel::Error);
         for mut input in added {
             if input.level == MessageLevel::Error && input.since > Ruleset::FIRST {
@@ -53,10 +60,10 @@ pub(super) fn list_unrendered(mut all: Vec<Unrendered>) -> UnjudgedInputs {
     inputs
 }
 
-fn fold_by_tool(all: &[Unrendered]) -> Vec<UnjudgedInput> {
+fn fold_by_tool(unrendered_inputs: &[Unrendered]) -> Vec<UnjudgedInput> {
     let mut inputs = Vec::new();
     let mut by_tool: BTreeMap<&str, Vec<&Unrendered>> = BTreeMap::new();
-    for unrendered in all {
+    for unrendered in unrendered_inputs {
         match unrendered.obstacle {
             Obstacle::MissingTool(tool) if unrendered.is_related() => {
                 by_tool.entry(tool).or_default().push(unrendered);
@@ -70,11 +77,11 @@ fn fold_by_tool(all: &[Unrendered]) -> Vec<UnjudgedInput> {
             _ => inputs.push(unrendered.to_input(0)),
         }
     }
-    for waiting in by_tool.into_values() {
+    for lacking_tool in by_tool.into_values() {
         if let Some(worst) =
-            waiting.iter().rev().max_by_key(|unrendered| (unrendered.sign.is_likely(), unrendered.sign))
+            lacking_tool.iter().rev().max_by_key(|unrendered| (unrendered.sign.is_likely(), unrendered.sign))
         {
-            let mut line = worst.to_input(waiting.len() - 1);
+            let mut line = worst.to_input(lacking_tool.len() - 1);
             line.is_reported &= !worst.is_reported_singly();
             inputs.push(line);
         }
@@ -83,7 +90,7 @@ fn fold_by_tool(all: &[Unrendered]) -> Vec<UnjudgedInput> {
 }
 
 impl Unrendered {
-    /// Makes one of an overlay, or of a part of it.
+    /// Returns the record for an overlay, or a part of an overlay, that could not be rendered.
     pub(super) fn new(title: &str, location: Location, sign: Sign, obstacle: Obstacle, trail: Trail) -> Self {
         let is_client = sign == Sign::Mention;
         Self {
@@ -100,11 +107,12 @@ impl Unrendered {
         }
     }
 
-    /// `others` is the number of further inputs that its line counts.
-    fn to_input(&self, others: usize) -> UnjudgedInput {
+    /// Converts this input to an `UnjudgedInput`. `more_count` is the number of further inputs that its message stands
+    /// for.
+    fn to_input(&self, more_count: usize) -> UnjudgedInput {
         let evidence = match self.sign {
             Sign::Server | Sign::Implied | Sign::ImpliedMention => RedisEvidence::Server,
-            Sign::Mention if self.is_client && others == 0 => RedisEvidence::Client,
+            Sign::Mention if self.is_client && more_count == 0 => RedisEvidence::Client,
             Sign::Mention => RedisEvidence::Mention,
             Sign::Faint | Sign::Absent => RedisEvidence::Absent,
         };
@@ -127,7 +135,7 @@ impl Unrendered {
         };
         let is_reported = self.sign.is_likely() || self.is_reported_singly();
         UnjudgedInput {
-            diagnostic: self.describe(others),
+            diagnostic: self.describe(more_count),
             evidence,
             cause,
             since,
@@ -143,12 +151,14 @@ impl Unrendered {
         self.sign >= Sign::Implied
     }
 
-    /// Returns true if reports name it even where it shares a line, or only mentions Redis.
+    /// Returns true if reports list this input separately, even if it shares a message with others or only mentions
+    /// Redis.
     fn is_reported_singly(&self) -> bool {
         self.since.is_none() && self.is_related() && !self.is_error()
     }
 
-    /// A release that can't be rendered offline is normal, like a resource of an unsupported operator.
+    /// Returns true for a release with an external chart that can't be rendered offline. That is normal, like a
+    /// resource of an unsupported operator.
     fn is_expected(&self) -> bool {
         self.is_external && !matches!(self.obstacle, Obstacle::MissingTool(_) | Obstacle::Failed(_))
     }
@@ -157,26 +167,26 @@ impl Unrendered {
         self.sign == Sign::Server && !self.is_expected()
     }
 
-    fn describe(&self, others: usize) -> Diagnostic {
+    fn describe(&self, more_count: usize) -> Diagnostic {
         let (reason, help) = match &self.obstacle {
             Obstacle::MissingTool(tool) => (format!("{tool} was not found on PATH"), Some("install it")),
-            Obstacle::Download(what) if what.starts_with("chart ") => {
-                (format!("{what} must be downloaded"), Some("pass --allow-download or --charts DIR"))
+            Obstacle::Download(subject) if subject.starts_with("chart ") => {
+                (format!("{subject} must be downloaded"), Some("pass --allow-download or --charts DIR"))
             }
-            Obstacle::Download(what) => (format!("{what} must be downloaded"), Some("pass --allow-download")),
+            Obstacle::Download(subject) => (format!("{subject} must be downloaded"), Some("pass --allow-download")),
             Obstacle::MissingSource(source) => {
                 (format!("{source} is not among the files"), Some("name its file too, and pass --allow-download"))
             }
-            Obstacle::Outside(what) => (
-                format!("{what} leads out of the repository"),
+            Obstacle::Outside(subject) => (
+                format!("{subject} leads out of the repository"),
                 Some("name that folder on the command line too; without git, name the top of the project"),
             ),
-            Obstacle::Unsupported(why) => {
-                (why.clone(), self.advice.as_deref().or(Some("pipe its rendering to `plimsoll check -`")))
+            Obstacle::Unsupported(reason) => {
+                (reason.clone(), self.advice.as_deref().or(Some("pipe its rendering to `plimsoll check -`")))
             }
-            Obstacle::Failed(why) => (why.clone(), self.advice.as_deref()),
+            Obstacle::Failed(reason) => (reason.clone(), self.advice.as_deref()),
         };
-        let more = if others == 0 { String::new() } else { format!(" (and {others} more)") };
+        let more = if more_count == 0 { String::new() } else { format!(" (and {more_count} more)") };
         let verdict = match self.sign {
             Sign::Server | Sign::Implied | Sign::ImpliedMention => "may run Redis and is not judged",
             Sign::Mention => "mentions Redis and is not judged",
@@ -193,7 +203,7 @@ mod tests {
     use super::*;
     use crate::yaml::{Position, Span};
 
-    fn without_helm(title: &str, sign: Sign, since: Option<Ruleset>) -> Unrendered {
+    fn unrendered_without_helm(title: &str, sign: Sign, since: Option<Ruleset>) -> Unrendered {
         Unrendered {
             trail: Trail::default(),
             title: title.to_owned(),
@@ -209,9 +219,11 @@ mod tests {
     }
 
     #[test]
-    fn releases_that_lack_one_tool_share_a_line_and_are_reported_singly() {
-        let inputs =
-            list_unrendered(vec![without_helm("a", Sign::Implied, None), without_helm("b", Sign::Mention, None)]);
+    fn groups_releases_that_lack_one_tool_but_reports_each() {
+        let inputs = list_unrendered(vec![
+            unrendered_without_helm("a", Sign::Implied, None),
+            unrendered_without_helm("b", Sign::Mention, None),
+        ]);
         let lines = inputs.list_messages(&[MessageLevel::Note, MessageLevel::Warning]);
         assert!(matches!(&*lines, [line] if line.message.starts_with("a (and 1 more)")), "{lines:?}");
         let rulesets: Vec<Ruleset> = inputs.list_passed_over().iter().map(|input| input.since).collect();
@@ -219,10 +231,12 @@ mod tests {
     }
 
     #[test]
-    fn a_server_of_a_later_ruleset_is_no_error_and_keeps_its_ruleset() {
+    fn does_not_fail_on_a_server_of_a_later_ruleset() {
         let later = Ruleset((0, 5));
-        let inputs =
-            list_unrendered(vec![without_helm("a", Sign::Server, Some(later)), without_helm("b", Sign::Server, None)]);
+        let inputs = list_unrendered(vec![
+            unrendered_without_helm("a", Sign::Server, Some(later)),
+            unrendered_without_helm("b", Sign::Server, None),
+        ]);
         assert!(matches!(&*inputs.list_messages(&[MessageLevel::Error]), [line] if line.message.starts_with("b may")));
         assert!(matches!(&*inputs.list_passed_over(), [input] if input.since == later));
     }
