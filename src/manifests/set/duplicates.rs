@@ -1,4 +1,4 @@
-//! Finds the names that one folder defines more than once.
+//! Finds the objects that are defined more than once in the same folder.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -9,13 +9,14 @@ use crate::manifests::keep::may_be_redis;
 use crate::manifests::name_index::NameIndex;
 use crate::yaml::Diagnostic;
 
-/// What a folder holds is applied together, or is two stages of one application: all of one name are judged, each as if it
-/// counted. The same name in two folders is another cluster's, or another stage's.
+/// Returns warnings about objects that are defined more than once in one folder. The files of a folder are applied
+/// together, or are two environments of one application, so every definition is still judged. The same name in two
+/// folders belongs to another cluster or environment.
 pub(super) fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<Diagnostic> {
-    let namesakes = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
+    let same_named = by_name.find_shared().into_iter().filter_map(|index| documents.get(index));
     let mut last: HashMap<(&str, &ObjectRef), &Document> = HashMap::new();
     let (mut repeats, mut unrelated) = (Vec::new(), Vec::new());
-    for document in namesakes.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
+    for document in same_named.rev().filter(|document| document.is_named && !document.name.kind.ends_with("Secret")) {
         match last.entry((folder(&document.file), &document.name)) {
             Entry::Vacant(free) => drop(free.insert(document)),
             Entry::Occupied(winner) => {
@@ -45,7 +46,7 @@ fn concerns_server(document: &Document) -> bool {
         || (document.name.kind == "Service" && may_concern_redis(object.to_string().as_bytes()))
 }
 
-/// The folder that a file is in.
+/// Returns the parent folder of a file path; an empty string if the path has no `/`.
 pub(in crate::manifests) fn folder(file: &str) -> &str {
     file.rsplit_once('/').map_or("", |(folder, _)| folder)
 }

@@ -1,4 +1,4 @@
-//! Answers the engine's look-ups from a set.
+//! Implements `Inventory` for a `ManifestSet`, so that the engine's look-ups are answered from the manifests.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use crate::manifests::clients::read_client;
 use crate::manifests::document::Document;
 use crate::manifests::lists::Lists;
 
-/// As nobody in particular sees them: of several objects of one name it means the first.
+/// Answers look-ups without regard to the requesting workload's file: if several objects share a name, the first is
+/// returned.
 impl Inventory for ManifestSet {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         match lookup {
@@ -25,11 +26,11 @@ impl Inventory for ManifestSet {
 }
 
 impl ManifestSet {
-    /// What a look-up sees that finds nothing here.
+    /// Returns the result, absent or unknown, of a look-up that matches no object in this set.
     pub(in crate::manifests) fn not_found(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         match self.unseen.as_ref().and_then(|unseen| unseen.why(lookup)) {
-            Some(why) => Seen::Unknown(format!("{}: {why}", lookup.needs())),
-            // Another chart, or the cluster, may hold what a workload is configured by.
+            Some(reason) => Seen::Unknown(format!("{}: {reason}", lookup.needs())),
+            // A workload's ConfigMap or Secret may come from another chart, or already exist in the cluster.
             None if self.unseen.is_none() && is_configuration(lookup) => Seen::Unknown(lookup.needs()),
             None if self.is_partial && matches!(lookup, Lookup::Object(name) if name.kind == "Service") => {
                 Seen::Unknown(lookup.needs())
@@ -38,19 +39,19 @@ impl ManifestSet {
         }
     }
 
-    /// All objects of a kind in a namespace.
+    /// Returns all objects of `kind` in the namespace of `lookup`.
     pub(in crate::manifests) fn list(&self, kind: &'static Kind, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         if *kind == Kind::CLIENTS {
             return self.clients().get(lookup.namespace()).map_or(Seen::Absent, |clients| Seen::Found(clients));
         }
         if self.unseen.as_ref().is_some_and(|unseen| unseen.why(lookup).is_some()) {
-            return self.not_found(lookup); // Part of a list is none.
+            return self.not_found(lookup); // An incomplete list counts as unknown.
         }
         let Some(list) = self.lists.get(kind) else { return Seen::Absent };
         list.get_or_init(|| self.index_lists(kind)).get(lookup.namespace(), &self.documents)
     }
 
-    /// Returns the clients of all Services. It is built only when a rule asks.
+    /// Returns the index of the Redis clients of all Services. The index is built on first use.
     pub(crate) fn clients(&self) -> &ClientIndex {
         self.clients.get_or_init(|| {
             let documents = self.documents.iter();
@@ -77,7 +78,8 @@ impl ManifestSet {
         lists
     }
 
-    /// Returns false for a document that a later one of its file replaces, or that the last of its name repeats.
+    /// Returns false if a later document of the same file replaces `document`, or if the last document with its name is
+    /// an identical copy.
     fn is_listed(&self, document: &Document) -> bool {
         let near = self.namesakes.find_near(&document.name, &document.file);
         let mut near = near.filter_map(|index| self.documents.get(index)).filter(|_| document.is_named);

@@ -1,4 +1,4 @@
-//! The documents of a run or of one rendering, indexed by name and kind.
+//! The plain manifests of a run, or the objects of one rendering, indexed by name and kind.
 
 mod duplicates;
 mod inventory;
@@ -29,49 +29,49 @@ use crate::rules::Ruleset;
 use crate::workload::RenderingFacts;
 use crate::yaml::Diagnostic;
 
-/// A note on how a rendering may differ from what the cluster gets.
+/// A note on how a rendering may differ from the objects that are really deployed.
 pub(crate) struct Caveat {
     pub(crate) note: Diagnostic,
-    /// Its words without the name of the release.
+    /// The text of the note without the name of the release.
     pub(crate) topic: String,
 }
 
-/// All manifests together.
+/// A set of Kubernetes objects that are judged together: plain manifests, one rendering, or objects of a cluster.
 pub(crate) struct ManifestSet {
-    /// What could not be read.
+    /// The errors for files and documents that could not be read.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// How many of the `diagnostics`, from the first, are of documents that may hold Redis.
+    /// The number of leading `diagnostics` that concern documents which may contain Redis.
     pub(crate) unread_redis: usize,
-    /// Remarks that fail no run, such as a duplicate key or an assumed namespace.
+    /// The messages that don't fail a run, such as for a duplicate key or an assumed namespace.
     pub(crate) notes: Vec<Diagnostic>,
-    /// What is not judged as it is.
+    /// The objects that may run Redis, but are skipped or judged under another API version.
     pub(crate) unjudged: Vec<Unjudged>,
-    /// Names that are defined more than once in one folder.
+    /// The warnings about objects that are defined more than once in one folder.
     pub(crate) repeats: Vec<Diagnostic>,
-    /// The files without a Kubernetes object.
+    /// The files that contain no Kubernetes object.
     pub(crate) other_files: Vec<PathBuf>,
-    /// How many Kubernetes objects were read.
+    /// The number of Kubernetes objects that were read.
     pub(crate) objects: usize,
-    /// Whether a path that was named is not there, or may not be read.
+    /// True if a path that the user named does not exist or can't be read.
     pub(crate) absent: bool,
-    /// Those of a rendering that may differ from the cluster's.
+    /// The assumptions that were made for a rendering, which may not be true in the cluster.
     pub(super) assumptions: Vec<Assumption>,
-    /// True if it was built without a part that may hold any object.
+    /// True if the set was rendered without one of its inputs, so any object may be missing.
     pub(super) is_partial: bool,
-    /// The ruleset that has to be named before it fails a run.
+    /// The first ruleset under which this rendering can fail a run; `None` if every ruleset can.
     pub(super) since: Option<Ruleset>,
-    /// Those that hold for all its workloads.
+    /// The facts about the rendering that apply to all of its workloads.
     pub(super) facts: RenderingFacts,
     pub(crate) caveats: Vec<Caveat>,
     documents: Vec<Document>,
-    /// Several documents have one name where folders hold the same application.
+    /// The documents by name. Several documents share a name if several folders contain the same application.
     by_name: NameIndex,
     namesakes: NamesakeIndex,
-    /// The indices of `documents` by kind, in their order.
+    /// The indices into `documents` for each kind, in ascending order.
     by_kind: HashMap<String, Vec<usize>>,
-    /// For objects of a cluster, what was not read of it; nothing for manifests, which are all that there is.
+    /// The kinds and namespaces that were not read from a cluster; `None` for manifests, which are taken as complete.
     unseen: Option<Unseen>,
-    /// The objects of each kind by their namespaces, once somebody asks for them.
+    /// The objects of each kind, grouped by namespace on first use.
     lists: HashMap<&'static Kind, OnceLock<Lists>>,
     clients: OnceLock<ClientIndex>,
     /// The indices of the Services that may select a Redis, by namespace.
@@ -81,18 +81,18 @@ pub(crate) struct ManifestSet {
 }
 
 impl ManifestSet {
-    /// Reads files and folders, and standard input for `-`. Objects that name no namespace get this one.
-    pub(crate) fn read(paths: &[PathBuf], namespace: Option<&str>) -> Self {
-        Self::new(Manifests::read_chosen(paths, choose), namespace)
+    /// Reads files and folders, and standard input for `-`. Objects without a namespace get `default_namespace`.
+    pub(crate) fn read(paths: &[PathBuf], default_namespace: Option<&str>) -> Self {
+        Self::new(Manifests::read_chosen(paths, choose), default_namespace)
     }
 
-    /// Objects that were read already, as a set.
+    /// Builds a set from documents that were already read.
     pub(crate) fn of_documents(documents: Vec<Document>) -> Self {
         Self::index(Manifests { documents, ..Manifests::default() })
     }
 
-    fn new(mut manifests: Manifests, namespace: Option<&str>) -> Self {
-        manifests.fill_namespaces(namespace);
+    fn new(mut manifests: Manifests, default_namespace: Option<&str>) -> Self {
+        manifests.fill_namespaces(default_namespace);
         Self::index(manifests)
     }
 
@@ -101,9 +101,9 @@ impl ManifestSet {
         manifests.documents.iter_mut().for_each(Document::unfold_plan);
         let Manifests { documents, mut diagnostics, unread_redis, unjudged, other_files, objects, absent, .. } =
             manifests;
-        let (of_redis, others) = diagnostics.split_at_mut(unread_redis);
-        for diagnostics in [of_redis, others] {
-            diagnostics.sort_by(|one, other| place_of(one).cmp(&place_of(other)));
+        let (redis_diagnostics, others) = diagnostics.split_at_mut(unread_redis);
+        for diagnostics in [redis_diagnostics, others] {
+            diagnostics.sort_by(|first, second| place_of(first).cmp(&place_of(second)));
         }
         let by_name = NameIndex::new(documents.iter().map(|document| &document.name));
         let repeats = find_repeats(&documents, &by_name);
@@ -143,13 +143,17 @@ impl ManifestSet {
         }
     }
 
-    /// Reads the files that a search found; `errors` are those of the search.
-    pub(super) fn read_listed(files: &[PathBuf], errors: Vec<Diagnostic>, namespace: Option<&str>) -> Self {
-        Self::new(Manifests { diagnostics: errors, ..Manifests::default() }.read_listed(files, Some(choose)), namespace)
+    /// Reads the files that a folder search found. `errors` are the errors of that search.
+    pub(super) fn read_listed(files: &[PathBuf], errors: Vec<Diagnostic>, default_namespace: Option<&str>) -> Self {
+        Self::new(
+            Manifests { diagnostics: errors, ..Manifests::default() }.read_listed(files, Some(choose)),
+            default_namespace,
+        )
     }
 
-    /// Reads the output of Kustomize or Helm. Its lines mean nothing to the user, so messages point at the anchor.
-    pub(super) fn of_rendering(text: &str, origin: Origin, namespace: Option<&str>) -> Self {
+    /// Parses the output of Kustomize or Helm. The user never sees that output, so messages point at the chart, overlay
+    /// or release instead.
+    pub(super) fn of_rendering(text: &str, origin: Origin, default_namespace: Option<&str>) -> Self {
         let anchor = origin.anchor();
         let mut manifests = Manifests::parse(&anchor.file, &drop_schemas(text));
         manifests.documents.iter_mut().for_each(|document| document.line = anchor.span.start.line);
@@ -157,10 +161,10 @@ impl ManifestSet {
         for diagnostic in manifests.diagnostics.iter_mut().chain(&mut manifests.notes).chain(&mut manifests.skipped) {
             diagnostic.span = Some(anchor.span);
         }
-        Self { origin: Some(Arc::new(origin)), ..Self::new(manifests, namespace) }
+        Self { origin: Some(Arc::new(origin)), ..Self::new(manifests, default_namespace) }
     }
 
-    /// Returns the file of the overlay, release or chart that it was rendered from.
+    /// Returns the file of the overlay, release or chart that this set was rendered from; `None` for plain manifests.
     pub(crate) fn anchor_file(&self) -> Option<&str> {
         Some(&self.origin.as_ref()?.anchor().file)
     }
@@ -169,26 +173,27 @@ impl ManifestSet {
         self.origin.as_ref()
     }
 
-    /// Returns the objects that were kept, which for a rendering are all, and the messages about them.
+    /// Converts the set into its documents and messages. A rendering has kept all its objects; other sets may have kept
+    /// only some.
     pub(crate) fn into_manifests(self) -> Manifests {
         let notes = self.list_notes();
         let Self { documents, diagnostics, unjudged, objects, .. } = self;
         Manifests { documents, diagnostics, notes, unjudged, objects, ..Manifests::default() }
     }
 
-    /// The documents of a kind, in the order of the files.
+    /// Returns the documents of a kind, in file order.
     pub(super) fn documents_of_kind(&self, kind: &str) -> impl Iterator<Item = &Document> + use<'_> {
         let indices = self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice);
         indices.iter().filter_map(|index| self.documents.get(*index))
     }
 
-    /// Lists the Services that may select a Redis. Others are not read again.
+    /// Lists the Services that may select a Redis Pod. Other Services are not parsed again.
     pub(super) fn services(&self) -> impl Iterator<Item = &Document> {
         let pods = RedisPods::of(self.candidates());
         self.documents_of_kind("Service").filter(move |service| pods.may_concern(service))
     }
 
-    /// Lists those of one namespace.
+    /// Lists the Services in `namespace` that may select a Redis Pod.
     pub(super) fn services_in(&self, namespace: &str) -> impl Iterator<Item = &Document> + use<'_> {
         let by_namespace = self.services.get_or_init(|| {
             let mut indices: HashMap<String, Vec<usize>> = HashMap::new();
@@ -200,67 +205,69 @@ impl ManifestSet {
         by_namespace.get(namespace).into_iter().flatten().filter_map(|index| self.documents.get(*index))
     }
 
-    /// Objects of a cluster, of which `objects` were read and these were kept.
-    pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, objects: usize, unseen: Unseen) -> Self {
-        Self::of_cluster_documents(kept.into_iter().map(Document::of_cluster).collect(), objects, unseen)
+    /// Builds a set from the `kept` objects of a cluster. `object_count` is the number of all objects that were read.
+    pub(crate) fn of_cluster(kept: Vec<Arc<Value>>, object_count: usize, unseen: Unseen) -> Self {
+        Self::of_cluster_documents(kept.into_iter().map(Document::of_cluster).collect(), object_count, unseen)
     }
 
-    /// The same for objects that may be [packed](Document::packed).
-    pub(crate) fn of_cluster_documents(documents: Vec<Document>, objects: usize, unseen: Unseen) -> Self {
+    /// Builds a set from the documents of a cluster, which may be stored as serialized JSON to save memory.
+    pub(crate) fn of_cluster_documents(documents: Vec<Document>, object_count: usize, unseen: Unseen) -> Self {
         let unjudged = find_unjudged_owners(documents.iter().map(Document::peek));
-        let set = Self::index(Manifests { documents, unjudged, objects, ..Manifests::default() });
+        let set = Self::index(Manifests { documents, unjudged, objects: object_count, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
 
-    /// Marks further documents as reached by a change.
-    pub(super) fn mark_reached(&mut self, mut is_reached: impl FnMut(&Document) -> bool) {
+    /// Marks the documents for which `is_affected` is true as affected by a change. Documents that are already marked
+    /// stay marked.
+    pub(super) fn mark_reached(&mut self, mut is_affected: impl FnMut(&Document) -> bool) {
         for document in self.documents.iter_mut().filter(|document| !document.is_reached) {
-            document.is_reached = is_reached(document);
+            document.is_reached = is_affected(document);
         }
     }
 
-    /// Frees the trees of packed objects. They are built again on demand.
+    /// Frees the parsed JSON of the objects that are also stored in serialized form. They are parsed again on demand.
     pub(crate) fn forget_trees(&mut self) {
         self.documents.iter_mut().for_each(Document::forget_tree);
         self.lists.values_mut().filter_map(OnceLock::get_mut).for_each(Lists::forget_trees);
     }
 
-    /// The same as saved objects of a cluster: of a kind of which it holds none nobody knows whether there are any.
+    /// Treats the set as a dump of a cluster. If the dump has no object of a kind, objects of that kind are unknown
+    /// instead of absent.
     pub(crate) fn into_saved(self) -> Self {
         let saved: BTreeSet<&Kind> = self.documents.iter().filter_map(|document| Kind::of(&document.name)).collect();
-        // Most namespaces have no quota, and lists say nothing of a kind without objects.
+        // ResourceQuotas still count as absent: most namespaces have none, and a dump does not record an empty kind.
         let missing = Kind::all().iter().filter(|kind| !saved.contains(kind) && **kind != Kind::RESOURCE_QUOTA);
         let kinds = missing.map(|kind| (kind, format!("no {} were saved", kind.plural))).collect();
         Self { unseen: Some(Unseen { kinds, namespaces: Vec::new() }), ..self }
     }
 
-    /// Lists the namespaces that its objects name.
+    /// Lists the namespaces of all objects in the set.
     pub(crate) fn list_used_namespaces(&self) -> BTreeSet<&str> {
         let names = self.documents.iter().map(|document| &document.name);
         names.chain(self.unjudged.iter().map(|unjudged| &unjudged.name)).map(|name| name.namespace.as_str()).collect()
     }
 
-    /// Whether its objects are those of a cluster, and not of files that somebody edits.
+    /// Returns true if the objects come from a cluster, and not from the user's manifest files.
     pub(crate) fn is_of_cluster(&self) -> bool {
         self.unseen.is_some()
     }
 
-    /// All objects of a kind, in the order of the files.
+    /// Returns all objects of a kind, in file order.
     pub(crate) fn of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Value> {
         self.documents_of_kind(kind).map(|document| &**document.value()).filter(|object| !object.is_null())
     }
 
-    /// Lists the Pods that may run Redis. Others are not read again.
+    /// Lists the Pods that may run Redis. Other Pods are not parsed again.
     pub(crate) fn redis_pods(&self) -> impl Iterator<Item = &Arc<Value>> {
         self.candidates().filter(|document| document.name.kind == "Pod").map(Document::value)
     }
 
-    /// The labels of the Namespaces among the manifests, by which a policy may match.
+    /// Returns the labels of each Namespace among the manifests, which a policy may select by.
     pub(crate) fn namespaces(&self) -> BTreeMap<String, Labels> {
         self.of_kind("Namespace").filter_map(namespace_labels).collect()
     }
 
-    /// The documents that may hold a Redis workload: their trees were kept.
+    /// Returns the workloads and operator resources that may run Redis. Their parsed JSON was kept in memory.
     pub(super) fn candidates(&self) -> impl Iterator<Item = &Document> {
         let kept = self.documents.iter().filter(|document| document.is_kept());
         kept.filter(|document| {
@@ -268,13 +275,14 @@ impl ManifestSet {
         })
     }
 
-    /// The documents of a name.
+    /// Returns all documents with this name.
     pub(super) fn named(&self, name: &ObjectRef) -> impl Iterator<Item = &Document> {
         let alike = self.by_name.find_candidates(name).filter_map(|index| self.documents.get(index));
         alike.filter(move |document| document.name == *name)
     }
 
-    /// The document of a name that is nearest to a file; of several as near, the last.
+    /// Returns the document with this name that is nearest to `file` in the folder tree. On a tie, the last document
+    /// wins.
     pub(super) fn find_nearest(&self, name: &ObjectRef, file: &str) -> Option<&Document> {
         let mut named = self.named(name);
         let first = named.next()?;
@@ -285,31 +293,31 @@ impl ManifestSet {
         near.find(|document| document.name == *name)
     }
 
-    /// Finds the first document of a name.
+    /// Returns the ID of the first document with this name.
     pub(crate) fn find_position(&self, name: &ObjectRef) -> Option<DocumentId> {
         self.id_of(self.named(name).next()?)
     }
 }
 
-/// The position of a document in its set.
+/// The index of a document in its `ManifestSet`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct DocumentId(usize);
 
-/// Access for `fix`, which changes objects between two readings of the workloads.
+/// The methods for `plimsoll fix`, which changes objects and then reads the workloads again.
 impl ManifestSet {
-    /// Reads a text that is in memory; `file` is its name in diagnostics.
-    pub(crate) fn of_text(file: &str, text: &str, namespace: Option<&str>) -> Self {
-        Self::new(Manifests::parse(file, text), namespace)
+    /// Parses manifests from `text`. `file` is the file name in diagnostics.
+    pub(crate) fn of_text(file: &str, text: &str, default_namespace: Option<&str>) -> Self {
+        Self::new(Manifests::parse(file, text), default_namespace)
     }
 
-    /// Returns a set with the same documents and origin, to be compared with this one.
+    /// Returns a new set with the same documents and origin, for a comparison with this set.
     pub(crate) fn copy(&self) -> Self {
         let (assumptions, facts, origin) = (self.assumptions.clone(), self.facts.clone(), self.origin.clone());
         let Self { is_partial, since, .. } = *self;
         Self { assumptions, is_partial, since, facts, origin, ..Self::of_documents(self.documents.clone()) }
     }
 
-    /// Returns the file and the name of the resource that an object of an overlay's rendering was made from.
+    /// Returns the file and the name of the resource from which Kustomize built the object `rendered`.
     pub(crate) fn find_base(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
         self.origin.as_ref()?.find_base(rendered)
     }
@@ -336,7 +344,7 @@ impl ManifestSet {
         self.by_kind.get(kind).map_or(&[] as &[usize], Vec::as_slice).iter().copied().map(DocumentId)
     }
 
-    /// Gives a document another object of the same name, and returns the one that it had.
+    /// Replaces a document's object with `object`, which must have the same name. Returns the previous object.
     pub(crate) fn replace(&mut self, id: DocumentId, object: Arc<Value>) -> Option<Arc<Value>> {
         let document = self.documents.get_mut(id.0)?;
         let old = Arc::clone(document.value());

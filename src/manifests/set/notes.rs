@@ -1,4 +1,4 @@
-//! The messages on the parts of a set that are not read or not judged.
+//! The messages about the files and objects of a `ManifestSet` that could not be read or are not judged.
 
 use super::ManifestSet;
 use crate::manifests::unjudged::{Reason, Unjudged, name_unjudged};
@@ -8,22 +8,27 @@ use crate::rules::Ruleset;
 use crate::yaml::Diagnostic;
 
 impl ManifestSet {
-    /// Lists its notes, and then its caveats.
+    /// Lists the set's notes, followed by its caveats about the rendering.
     pub(crate) fn list_notes(&self) -> Vec<Diagnostic> {
         self.notes.iter().chain(self.caveats.iter().map(|caveat| &caveat.note)).cloned().collect()
     }
 
-    /// Takes out the unread and unjudged parts that no change reaches, and forgets the notes on such files.
-    pub(in crate::manifests) fn take_unchanged(&mut self, is_reached: impl Fn(&str) -> bool) -> Vec<UnjudgedInput> {
+    /// Removes and returns the unreadable documents and unjudged objects that no change affects. Also drops the notes
+    /// about unaffected files.
+    pub(in crate::manifests) fn take_unchanged(
+        &mut self,
+        is_file_affected: impl Fn(&str) -> bool,
+    ) -> Vec<UnjudgedInput> {
         let (reached, unchanged) = std::mem::take(&mut self.unjudged).into_iter().partition(|object: &Unjudged| {
             let rendered = self.origin.iter().flat_map(|_| &self.documents);
-            let own = rendered.filter(|it| it.name.kind == object.name.kind && it.name.name == object.name.name);
-            own.map(|document| document.is_reached).max().unwrap_or_else(|| is_reached(&object.file))
+            let matching = rendered
+                .filter(|document| document.name.kind == object.name.kind && document.name.name == object.name.name);
+            matching.map(|document| document.is_reached).max().unwrap_or_else(|| is_file_affected(&object.file))
         });
         self.unjudged = unchanged;
         let mut inputs = self.list_passed_over();
         self.unjudged = reached;
-        let is_kept = |note: &Diagnostic| note.file.as_deref().is_none_or(&is_reached);
+        let is_kept = |note: &Diagnostic| note.file.as_deref().is_none_or(&is_file_affected);
         let unread_redis = std::mem::take(&mut self.unread_redis);
         for (index, unread) in std::mem::take(&mut self.diagnostics).into_iter().enumerate() {
             if is_kept(&unread) {
@@ -57,7 +62,8 @@ impl ManifestSet {
         inputs
     }
 
-    /// Takes out all that would fail a run before the ruleset of this rendering is named.
+    /// Removes and returns the unjudged objects and unreadable Redis documents of a rendering that has a minimum
+    /// ruleset, so that they fail no run under an earlier ruleset.
     pub(in crate::manifests) fn take_dated_inputs(&mut self) -> Vec<UnjudgedInput> {
         let Some(since) = self.since else { return Vec::new() };
         let mut inputs = Vec::new();
@@ -72,7 +78,8 @@ impl ManifestSet {
         inputs
     }
 
-    /// Warns that Plimsoll objects among the manifests have no effect, which is easy to miss.
+    /// Returns a warning for each Plimsoll object, such as a policy, among the manifests. Such objects have no effect
+    /// there, which is easy to miss.
     pub(crate) fn find_own_objects(&self) -> Vec<Diagnostic> {
         let mut diagnostics = Vec::new();
         for document in self.documents.iter().filter(|document| document.name.group() == policy::GROUP) {
