@@ -1,4 +1,4 @@
-//! Completes policies with the facts that only the whole repository shows.
+//! Adds to the policies the facts that can only be gathered from the whole repository.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,28 +11,29 @@ use crate::policy::{Declaration, Policies, RepositoryPurposes};
 use crate::rules::ruleset;
 use crate::yaml::Diagnostic;
 
-/// Adds the labels of Namespaces, the purposes that plimsoll.toml and deploying objects declare, the clients and the NetworkPolicies.
-/// Also returns the mistakes in declarations.
+/// Returns the policies with these facts added: Namespace labels, the purposes that plimsoll.toml and GitOps objects
+/// declare, Redis clients and NetworkPolicies. Also returns diagnostics for invalid purpose declarations.
 pub(crate) fn complete_policies<'a>(
     policies: Policies,
     sets: impl IntoIterator<Item = &'a ManifestSet>,
-    from_settings: &[Declaration],
+    declared_purposes: &[Declaration],
     boundary: &Boundary,
 ) -> (Policies, Vec<Diagnostic>) {
-    let mut repository = RepositoryPurposes { declarations: from_settings.to_vec(), ..RepositoryPurposes::default() };
+    let mut repository =
+        RepositoryPurposes { declarations: declared_purposes.to_vec(), ..RepositoryPurposes::default() };
     let mut namespaces = BTreeMap::new();
     let mut mistakes = Vec::new();
-    let infers = policies.any(|policy| ruleset::follows_purposes(policy.ruleset));
+    let infers_purposes = policies.any(|policy| ruleset::follows_purposes(policy.ruleset));
     for set in sets {
         namespaces.extend(set.namespaces());
         mistakes.extend(add_deployed_purposes(&mut repository.declarations, set, boundary));
         if set.origin().is_none() {
             for policy in set.documents_of_kind("NetworkPolicy").filter(|policy| !policy.value().is_null()) {
-                let of_file = repository.network_policies.entry(Arc::clone(&policy.file)).or_default();
-                of_file.push(Arc::clone(policy.value()));
+                let file_policies = repository.network_policies.entry(Arc::clone(&policy.file)).or_default();
+                file_policies.push(Arc::clone(policy.value()));
             }
         }
-        if infers {
+        if infers_purposes {
             add_clients(&mut repository, set);
         }
     }

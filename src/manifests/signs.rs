@@ -1,37 +1,39 @@
-//! Classifies a text without a parser: for documents that don't parse, and for those that are too large to try.
+//! Classifies YAML or JSON text without parsing it, for documents that fail to parse or are too large to parse.
 
 use crate::kubernetes::may_concern_redis;
 
-/// The keys at the top of a document.
+/// For each key in `MANIFEST_KEYS`, true if the key occurs at the top level of a document.
 #[derive(Debug, Default, Clone, Copy)]
 struct TopKeys([bool; KEYS.len()]);
 
 const KEYS: [&str; 5] = ["apiVersion", "kind", "metadata", "items", "spec"];
 
-/// Words that only the templates of Helm charts hold.
+/// The strings that occur only in Helm chart templates.
 const HELM_WORDS: [&str; 9] =
     [".Values", ".Release", ".Chart", ".Capabilities", ".Files", "{{-", "{{ include ", "{{ template ", "{{/*"];
 
-/// Returns true if a text begins like a Kubernetes object, a List, or an array of objects. It allocates nothing.
+/// Returns true if a text begins like a Kubernetes object, a List, or an array of objects. This function does not
+/// allocate.
 pub(super) fn is_manifest(text: &str) -> bool {
     let keys = find_top_keys(text);
     let TopKeys([_, kind, _, items, _]) = keys;
     keys.is_manifest() || (kind && items && text.contains("apiVersion"))
 }
 
-/// Returns true for the lower half of a workload, as a stray `---` leaves it.
+/// Returns true if a text is the lower half of a workload that a stray `---` has split.
 pub(super) fn is_workload_fragment(text: &str) -> bool {
     let TopKeys([.., spec]) = find_top_keys(text);
     let first = text.lines().find(|line| !line.trim().is_empty() && !line.trim_start().starts_with(['#', '-']));
     text.contains("containers:") && (spec || first.is_some_and(|line| line.starts_with(' ')))
 }
 
-/// Returns true if a manifest mentions Redis, or is a workload that ends before its image.
+/// Returns true if a manifest mentions Redis, or is a workload that is cut off before its image.
 pub(super) fn may_hold_redis(text: &str) -> bool {
     may_concern_redis(text.as_bytes()) || (!text.contains("image") && text.lines().any(names_workload_kind))
 }
 
-/// Returns true for an object of a common kind that has no word of Redis, and mounts no script that could start one.
+/// Returns true for an object of a common kind that does not mention Redis, and mounts no script that could start
+/// Redis.
 pub(super) fn is_unrelated(text: &str) -> bool {
     let kind = text.lines().find_map(|line| line.strip_prefix("kind: "));
     let is_plain = match kind.map(str::trim_end) {
@@ -48,8 +50,8 @@ fn names_workload_kind(line: &str) -> bool {
     ["kind", "\"kind\""].contains(&key.trim()) && ["StatefulSet", "Deployment", "DaemonSet", "Pod"].contains(&kind)
 }
 
-/// Returns true for a template of a Helm chart. Actions in quotes, comments and blocks of text don't count outside a
-/// `templates` folder: rendered manifests hold such, for Prometheus or Vault.
+/// Returns true if a file is a Helm chart template. Outside a `templates` folder, `{{ … }}` in quotes, comments and
+/// block scalars is ignored, because rendered manifests contain such text for Prometheus or Vault.
 pub(super) fn is_chart_template(file: &str, text: &str) -> bool {
     let is_rendered = text.starts_with("---\n# Source: ");
     if file.split(['/', '\\']).any(|folder| folder == "templates") && text.contains("{{") && !is_rendered {
@@ -71,12 +73,12 @@ pub(super) fn is_chart_template(file: &str, text: &str) -> bool {
     false
 }
 
-/// Returns the ASCII letters of bytes in any encoding.
+/// Returns the non-NUL ASCII characters of `bytes`, whatever their encoding.
 pub(super) fn to_ascii(bytes: &[u8]) -> String {
     bytes.iter().filter(|byte| **byte != 0 && byte.is_ascii()).map(|byte| char::from(*byte)).collect()
 }
 
-/// Reads on until the keys show a manifest.
+/// Collects the top-level keys of a text, and stops as soon as they identify a manifest.
 fn find_top_keys(text: &str) -> TopKeys {
     let mut keys = TopKeys::default();
     let (mut top, mut start) = (None, 0);
@@ -87,7 +89,7 @@ fn find_top_keys(text: &str) -> TopKeys {
         if content.is_empty() || content.starts_with(['#', '%']) || content.starts_with("{{") {
             continue;
         }
-        // In a list at the top, the keys of all items are indented alike.
+        // In a top-level list, the keys of all items have the same indentation.
         if indent > *top.get_or_insert(indent) {
             continue;
         }
@@ -109,8 +111,8 @@ impl TopKeys {
         (version && (kind || metadata || items)) || (metadata && (kind || spec))
     }
 
-    fn add(&mut self, written: &[u8]) {
-        let key = match written.trim_ascii() {
+    fn add(&mut self, raw_key: &[u8]) {
+        let key = match raw_key.trim_ascii() {
             [b'"' | b'\'', key @ .., b'"' | b'\''] | key => key,
         };
         for (is_found, name) in self.0.iter_mut().zip(KEYS) {
@@ -118,7 +120,7 @@ impl TopKeys {
         }
     }
 
-    /// Adds the keys of the outermost mappings of JSON, or of YAML in its style.
+    /// Adds the keys of the outermost mappings in JSON or flow-style YAML.
     fn add_flow(&mut self, text: &[u8]) {
         let (mut depth, mut key_start) = (0_usize, 0);
         let (mut is_quoted, mut is_escaped) = (false, false);
@@ -127,7 +129,7 @@ impl TopKeys {
                 _ if is_escaped => is_escaped = false,
                 b'\\' => is_escaped = true,
                 b'"' => is_quoted = !is_quoted,
-                // No string of JSON spans lines: a lost quote hides no more than its own.
+                // A JSON string can't span lines, so a missing quote affects only its own line.
                 b'\n' => (is_quoted, key_start) = (false, at),
                 _ if is_quoted => {}
                 b'{' => (depth, key_start) = (depth + 1, at + 1),
@@ -151,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn manifests_are_told_by_the_keys_at_their_top() {
+    fn recognises_manifests_by_their_top_level_keys() {
         for text in [
             "# a\n---\napiVersion: v1\n\tbroken\nkind: Pod\n",
             "  Kind: Pod\n  metadata:\n",
@@ -173,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn actions_in_rendered_text_make_no_chart_template() {
+    fn ignores_template_actions_inside_rendered_text() {
         assert!(is_chart_template("a.yaml", "a: |\n  b\nc: {{ .Values.c }}\n"));
         assert!(is_chart_template("chart/templates/a.yaml", "a: {{ $a }}\n"));
         for text in

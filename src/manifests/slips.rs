@@ -1,4 +1,4 @@
-//! The slips of one document, found in its text all at once: a List may hold thousands.
+//! Locates all typos of one document in a single pass over its text, because a List may contain thousands.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,15 +9,15 @@ use super::typos::{Effect, Typo};
 use crate::kubernetes::may_concern_redis;
 use crate::yaml::{Diagnostic, Inside, Part, Path, Wanted, find_spans};
 
-/// Slips that have no place in the file yet.
+/// The typos of a document whose locations in the file are not yet known.
 #[derive(Default)]
 pub(super) struct Slips {
-    /// Each with whether it hides a Redis.
+    /// Each typo, with true if the typo keeps a possible Redis workload from being judged.
     typos: Vec<(Typo, bool)>,
     wanted: Vec<Wanted>,
 }
 
-/// A slip with its place in the file.
+/// A typo with its location in the file.
 pub(super) struct Located {
     pub(super) diagnostic: Diagnostic,
     pub(super) effect: Effect,
@@ -25,11 +25,11 @@ pub(super) struct Located {
 }
 
 impl Slips {
-    /// Adds the slips of an object at `path` in its document.
-    pub(super) fn add(&mut self, found: Vec<Typo>, path: &Path, object: &Value) {
-        let is_hidden = found.iter().any(|typo| typo.effect == Effect::Hidden);
+    /// Adds the typos of `object`, which is at `path` in its document.
+    pub(super) fn add(&mut self, typos: Vec<Typo>, path: &Path, object: &Value) {
+        let is_hidden = typos.iter().any(|typo| typo.effect == Effect::Hidden);
         let is_redis = is_hidden && may_concern_redis(object.to_string().as_bytes());
-        for typo in found {
+        for typo in typos {
             let mut keys = path.keys();
             keys.extend(typo.at.segments());
             self.wanted.push(Wanted { keys, inside: Inside::Whole });
@@ -42,7 +42,7 @@ impl Slips {
         self.typos.is_empty()
     }
 
-    /// Finds them in their document, which is `part` of `bytes`.
+    /// Finds the location of each typo in the document, which is the range `part` of the file's `bytes`.
     pub(super) fn locate(self, file: &Arc<str>, bytes: &[u8], part: Part) -> Vec<Located> {
         if self.is_empty() {
             return Vec::new();
@@ -56,7 +56,8 @@ impl Slips {
     }
 }
 
-/// Finds two objects without a separator among the notes on duplicate keys. They parse as the second one alone.
+/// Uses the `notes` about duplicate keys to detect two objects with no separator between them. Such text parses as the
+/// second object alone.
 pub(super) fn find_lost_object(notes: &[Diagnostic]) -> Option<Diagnostic> {
     let paths: BTreeSet<&Path> = notes.iter().map(|note| &note.path).collect();
     for note in notes {

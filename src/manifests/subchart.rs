@@ -1,4 +1,5 @@
-//! The subchart that Helm made an object from. Its values are below its name in those of the release.
+//! Finds the subchart from which Helm rendered an object. In the release's values, a subchart's values are nested under
+//! the subchart's name.
 
 use serde_json::Value;
 
@@ -6,19 +7,19 @@ use super::document::Document;
 use super::set::ManifestSet;
 use crate::workload::ParentChart;
 
-/// The chart that has made an object.
+/// The Helm chart that rendered an object.
 #[derive(Default)]
 pub(super) struct RenderedChart {
-    /// `None` unless it is a subchart.
+    /// The parent chart; `None` unless the object comes from a subchart.
     pub(super) parent: Option<ParentChart>,
-    /// Those of the whole release.
+    /// The merged values of the whole release.
     pub(super) values: Option<Value>,
     pub(super) unread_keys: Vec<&'static str>,
-    /// The words `assuming …` that each finding gets.
+    /// The `assuming …` clause that is added to each finding.
     pub(super) assuming: Option<String>,
 }
 
-/// The top keys under which users write the values of a server.
+/// The top-level keys under which users commonly write the values of a Redis server.
 const SERVER_KEYS: [&str; 10] = [
     "redis",
     "valkey",
@@ -33,7 +34,8 @@ const SERVER_KEYS: [&str; 10] = [
 ];
 
 impl ManifestSet {
-    /// Lists the usual keys of a server after which no subchart and no template of a workload in this rendering is named.
+    /// Lists the common values keys for Redis that the chart probably ignores, because no subchart and no workload
+    /// template in this rendering is named after them.
     pub(crate) fn list_unread_keys(&self) -> Vec<&'static str> {
         let mut unread = SERVER_KEYS.to_vec();
         for template in self.candidates().filter_map(Document::find_template) {
@@ -48,7 +50,7 @@ impl ManifestSet {
 }
 
 impl Document {
-    /// Finds the place of a rendered object's chart in its release, whose merged values are given.
+    /// Returns the chart or subchart that rendered this document. `values` are the merged values of the release.
     pub(super) fn find_chart(&self, values: Option<Value>, unread_keys: Vec<&'static str>) -> RenderedChart {
         let template = self.find_template().unwrap_or_default();
         let subcharts = list_subcharts(&template);
@@ -66,8 +68,8 @@ impl Document {
 }
 
 /// Lists the names or aliases of the subcharts in a template's path, the outermost first.
-pub(crate) fn list_subcharts(template: &str) -> Vec<&str> {
-    let (mut subcharts, mut folders) = (Vec::new(), template.split('/').skip(1));
+pub(crate) fn list_subcharts(template_path: &str) -> Vec<&str> {
+    let (mut subcharts, mut folders) = (Vec::new(), template_path.split('/').skip(1));
     while folders.next() == Some("charts") {
         subcharts.extend(folders.next());
     }

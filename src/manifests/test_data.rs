@@ -1,19 +1,20 @@
-//! Tells the folders that hold test data or archived manifests from those of an environment that is called `test`.
+//! Recognises folders of test data or archived manifests, and distinguishes them from an environment that is named
+//! `test`.
 
 use std::ffi::OsStr;
 use std::fs;
 use std::path::Path;
 
-/// The names of such folders, in lower case and without `_` and `-`.
+/// The names of test data folders, in lower case and without `_` and `-`.
 const DATA_FOLDERS: [&str; 6] = ["tests", "testdata", "fixtures", "testfixtures", "golden", "goldens"];
-/// The folders whose members are environments, whatever their names.
+/// The names of folders whose subfolders are environments, whatever the subfolders are named.
 const ENVIRONMENT_LISTS: [&str; 6] = ["overlays", "env", "envs", "environments", "clusters", "namespaces"];
-/// The entries that show `test` or `e2e` to be a test suite, and the endings of its programs.
+/// The entries that mark a `test` or `e2e` folder as a test suite. A file with one of `PROGRAM_EXTENSIONS` does too.
 const SUITE_ENTRIES: [&str; 7] = ["data", "e2e", "expected", "fixtures", "integration", "resources", "unit"];
 const PROGRAM_ENDINGS: [&str; 8] = ["bats", "go", "js", "py", "rb", "rego", "rs", "ts"];
-/// The names of archives, without digits and punctuation.
+/// The names of archive folders, without digits and punctuation.
 const ARCHIVES: [&str; 8] = ["archive", "archives", "attic", "graveyard", "inactive", "junk", "removed", "trash"];
-/// The words that also mark an archive as the last of its name, as in `k8s_old2`.
+/// The words that mark an archive folder even as the last word of a longer name, as in `k8s_old2`.
 const ARCHIVE_MARKS: [&str; 9] =
     ["archived", "bak", "decommissioned", "deprecated", "disabled", "obsolete", "old", "retired", "unused"];
 

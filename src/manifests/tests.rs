@@ -8,20 +8,20 @@ use crate::kubernetes::{Kind, Lookup, ObjectRef, Place, Pointer, Seen};
 
 const CONFIG_MAP: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
 
-fn names(manifests: &Manifests) -> Vec<String> {
+fn object_names(manifests: &Manifests) -> Vec<String> {
     manifests.documents.iter().map(|document| document.name.name.clone()).collect()
 }
 
-/// All that is said of a text.
-fn remarks(file: &str, text: &str) -> Vec<String> {
+/// Parses `text` and returns all its errors, notes and messages about skipped documents.
+fn parse_and_list_messages(file: &str, text: &str) -> Vec<String> {
     let Manifests { diagnostics, notes, skipped, .. } = Manifests::parse(file, text);
     diagnostics.iter().chain(&notes).chain(&skipped).map(ToString::to_string).collect()
 }
 
-/// What is reported about a text, and where.
+/// Asserts that parsing `text` gives one single-line message for each prefix in `expected`.
 #[track_caller]
-fn wrong(text: &str, expected: &[&str]) {
-    let reported = remarks("a.yaml", text);
+fn assert_messages(text: &str, expected: &[&str]) {
+    let reported = parse_and_list_messages("a.yaml", text);
     assert_eq!(reported.len(), expected.len(), "{reported:#?}");
     for (reported, expected) in reported.iter().zip(expected) {
         assert!(reported.starts_with(expected), "{reported}");
@@ -36,7 +36,7 @@ fn reads_documents_and_lists_of_all_shapes() {
     );
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(manifests.diagnostics, []);
-    assert_eq!(names(&manifests), ["a", "b", "c", "d", "e"]);
+    assert_eq!(object_names(&manifests), ["a", "b", "c", "d", "e"]);
     assert_eq!(manifests.objects, 5);
     assert_eq!(manifests.documents[4].value()["kind"], "Pod");
     let lines: Vec<usize> = manifests.documents.iter().map(|document| document.line).collect();
@@ -44,16 +44,17 @@ fn reads_documents_and_lists_of_all_shapes() {
 }
 
 #[test]
-fn reads_json_and_several_of_them() {
-    let one = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"x": "\u{1F600}\t"}});
-    let manifests = Manifests::parse("a.json", &format!("{one}\n{one:#}"));
+fn reads_concatenated_json_documents() {
+    let config_map =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"x": "\u{1F600}\t"}});
+    let manifests = Manifests::parse("a.json", &format!("{config_map}\n{config_map:#}"));
     assert_eq!(manifests.diagnostics, []);
-    assert_eq!(names(&manifests), ["a", "a"]);
-    assert_eq!(**manifests.documents[0].value(), one);
+    assert_eq!(object_names(&manifests), ["a", "a"]);
+    assert_eq!(**manifests.documents[0].value(), config_map);
 }
 
 #[test]
-fn numbers_are_those_of_an_api_server() {
+fn parses_numbers_as_the_api_server_does() {
     let text = format!("{CONFIG_MAP}data: {{a: 0755, b: 1000.0, c: 1.5, d: 1e3, e: '007', f: 0o17}}\n");
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(
@@ -65,7 +66,7 @@ fn numbers_are_those_of_an_api_server() {
 }
 
 #[test]
-fn merges_give_way_to_what_is_beside_them() {
+fn explicit_keys_override_merged_keys() {
     let text = format!("{CONFIG_MAP}data: &data {{a: b, c: d}}\nbinaryData: {{<<: *data, c: e}}\n");
     let manifests = Manifests::parse("a.yaml", &text);
     assert_eq!(manifests.diagnostics, []);
@@ -73,54 +74,57 @@ fn merges_give_way_to_what_is_beside_them() {
 }
 
 #[test]
-fn a_bad_document_takes_no_other_with_it() {
+fn keeps_other_documents_if_one_is_invalid() {
     let text = format!("{CONFIG_MAP}---\napiVersion: v1\nkind: [\n---\n{CONFIG_MAP}");
-    wrong(&text, &["a.yaml:"]);
-    assert_eq!(names(&Manifests::parse("a.yaml", &text)), ["a", "a"]);
+    assert_messages(&text, &["a.yaml:"]);
+    assert_eq!(object_names(&Manifests::parse("a.yaml", &text)), ["a", "a"]);
 }
 
 #[test]
-fn diagnostics_say_where_and_what() {
-    wrong(&format!("{CONFIG_MAP}a: 1\na: 2\n"), &["a.yaml:5:1: a: key `a` is duplicated in this mapping"]);
-    let json = |text: &str| remarks("a.json", text).remove(0);
+fn diagnostics_give_location_and_cause() {
+    assert_messages(&format!("{CONFIG_MAP}a: 1\na: 2\n"), &["a.yaml:5:1: a: key `a` is duplicated in this mapping"]);
+    let json = |text: &str| parse_and_list_messages("a.json", text).remove(0);
     let twice = json("{\"apiVersion\": \"v1\", \"kind\": \"X\",\n \"kind\": \"Y\"}");
     assert!(
         twice.starts_with("a.json:2:2: kind: key `kind` is duplicated in this mapping; first on line 1"),
         "{twice}"
     );
     assert_eq!(json("{\"a\": 1,\n \"b\" 2}"), "a.json:2:6: not JSON: expected `:`");
-    wrong("x: 1\nname: {{ .Values.name }}\n", &["a.yaml:2:7: a template, not a manifest"]);
-    wrong("{{- if .Values.x }}\na: 1\n{{- end }}\n", &["a.yaml:1:1: a template"]);
-    wrong("a: 1\n<<<<<<< HEAD\nb: 1\n=======\nb: 2\n>>>>>>> x\n", &["a.yaml:2:1: a merge conflict"]);
-    wrong("kind: ConfigMap\nmetadata: {name: a}\n", &["a.yaml:1:1: an object with `kind` and without `apiVersion`"]);
-    wrong(
+    assert_messages("x: 1\nname: {{ .Values.name }}\n", &["a.yaml:2:7: a template, not a manifest"]);
+    assert_messages("{{- if .Values.x }}\na: 1\n{{- end }}\n", &["a.yaml:1:1: a template"]);
+    assert_messages("a: 1\n<<<<<<< HEAD\nb: 1\n=======\nb: 2\n>>>>>>> x\n", &["a.yaml:2:1: a merge conflict"]);
+    assert_messages(
+        "kind: ConfigMap\nmetadata: {name: a}\n",
+        &["a.yaml:1:1: an object with `kind` and without `apiVersion`"],
+    );
+    assert_messages(
         "\n---\napiVersion: v1\nmetadata: {name: a}\n",
         &["a.yaml:3:1: an object with `apiVersion` and without `kind`"],
     );
-    wrong(
+    assert_messages(
         "apiVersion: v1\nitems:\n- {apiVersion: v1, kind: Pod}\n",
         &["a.yaml:1:1: a List without `kind`; the file may be cut off"],
     );
-    wrong("a: 'x\n---\nb: 1\n", &["a.yaml:1:"]);
+    assert_messages("a: 'x\n---\nb: 1\n", &["a.yaml:1:"]);
     let long = "k".repeat(100_000);
-    let said = remarks("a.yaml", &format!("{CONFIG_MAP}? {long}\n: 1\n? {long}\n: 2\n"));
-    assert!(said.len() == 1 && said[0].len() < 600, "{said:?}");
-    wrong("a:\n\tb: 1\n", &["a.yaml:2:"]);
+    let messages = parse_and_list_messages("a.yaml", &format!("{CONFIG_MAP}? {long}\n: 1\n? {long}\n: 2\n"));
+    assert!(messages.len() == 1 && messages[0].len() < 600, "{messages:?}");
+    assert_messages("a:\n\tb: 1\n", &["a.yaml:2:"]);
 }
 
 #[test]
-fn not_utf8_is_reported_with_its_place() {
+fn reports_the_location_of_invalid_utf8() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.yaml");
     fs::write(&file, [CONFIG_MAP.as_bytes(), b"---\nx: \xFF\n---\n", CONFIG_MAP.as_bytes()].concat()).unwrap();
     let manifests = Manifests::read(std::slice::from_ref(&file));
-    assert_eq!(names(&manifests), ["a", "a"]);
+    assert_eq!(object_names(&manifests), ["a", "a"]);
     let note = manifests.notes[0].to_string();
     assert!(note.starts_with(&format!("{}:5:4: this character is not UTF-8", file.display())), "{note}");
 }
 
 #[test]
-fn a_trailing_tab_is_no_part_of_a_value() {
+fn strips_a_trailing_tab_from_a_value() {
     let manifests = Manifests::parse("a.yaml", "apiVersion: v1\t\nkind: ConfigMap\nmetadata: {name: a}\n");
     assert_eq!(manifests.diagnostics, []);
     assert_eq!(manifests.documents[0].name, ObjectRef::new("v1", "ConfigMap", "", "a"));
@@ -130,7 +134,7 @@ fn a_trailing_tab_is_no_part_of_a_value() {
 fn byte_order_marks_and_line_ends_of_windows_are_read() {
     let text = format!("\u{FEFF}{CONFIG_MAP}---\n{CONFIG_MAP}").replace('\n', "\r\n");
     let manifests = Manifests::parse("a.yaml", &text);
-    assert_eq!((names(&manifests), manifests.diagnostics), (vec!["a".to_owned(), "a".to_owned()], vec![]));
+    assert_eq!((object_names(&manifests), manifests.diagnostics), (vec!["a".to_owned(), "a".to_owned()], vec![]));
 }
 
 #[test]
@@ -150,42 +154,49 @@ fn folders_are_walked_in_order_without_hidden_ones_and_loops() {
     std::os::unix::fs::symlink(folder.path(), folder.path().join("b/loop")).unwrap();
     std::os::unix::fs::symlink("nowhere", folder.path().join("z.yaml")).unwrap();
     let manifests = Manifests::read(&[folder.path().to_owned(), folder.path().join("a.yaml"), "absent.yaml".into()]);
-    assert_eq!(names(&manifests), ["a", "c", "d"]);
+    assert_eq!(object_names(&manifests), ["a", "c", "d"]);
     let reported: Vec<String> = manifests.diagnostics.iter().map(ToString::to_string).collect();
     let dangling = format!("{}: there is no such file or folder", folder.path().join("z.yaml").display());
     assert_eq!(reported, [dangling, "absent.yaml: there is no such file or folder".to_owned()]);
 }
 
 #[test]
-fn many_documents_and_large_lists_are_no_bombs() {
+fn accepts_many_documents_and_large_lists() {
     let documents = format!("---\n{CONFIG_MAP}").repeat(5000);
     assert_eq!(Manifests::parse("a.yaml", &documents).documents.len(), 5000);
     let item = "- apiVersion: v1\n  kind: Pod\n  metadata: {name: x, labels: {a: b, c: d}}\n  spec:\n    containers:\n    - {name: a, image: b, args: [c, d, e, f, g, h]}\n";
-    // More nodes than the parser's own budget has.
+    // The list has more nodes than the YAML parser's default limit allows.
     let list = format!("apiVersion: v1\nkind: List\nitems:\n{}", item.repeat(12_000));
     assert_eq!(Manifests::parse("a.yaml", &list).documents.len(), 12_000);
 }
 
 #[test]
-fn bombs_are_refused() {
+fn rejects_alias_bombs_and_deep_nesting() {
     let level = |level: u32| {
         let below = vec![format!("*a{}", level.saturating_sub(1)); 10].join(", ");
         format!("a{level}: &a{level} [{}]\n", if level == 0 { "x, x, x, x, x, x, x, x, x, x" } else { &below })
     };
     let text: String = (0..12).map(level).collect();
-    wrong(&text, &["a.yaml:"]);
-    // One large text, many times.
+    assert_messages(&text, &["a.yaml:"]);
+    // The aliases repeat one large string many times.
     let text = format!("{CONFIG_MAP}a: &a {}\nb: [{}]\n", "x".repeat(1 << 20), vec!["*a"; 3000].join(", "));
-    wrong(&text, &["a.yaml:"]);
+    assert_messages(&text, &["a.yaml:"]);
     for deep in ["[".repeat(10_000), "{a: ".repeat(10_000), "- ".repeat(10_000)] {
-        wrong(&deep, &["a.yaml:"]);
-        assert_eq!(remarks("a.json", &deep).len(), 1);
+        assert_messages(&deep, &["a.yaml:"]);
+        assert_eq!(parse_and_list_messages("a.json", &deep).len(), 1);
     }
 }
 
-/// Where a pointer and, inside it, a line and column are found.
+/// Asserts the line and column in `text` of a JSON pointer, or of the position `inner` inside the string at that
+/// pointer.
 #[track_caller]
-fn at(text: &str, document: usize, pointer: &str, inner: Option<(u32, Option<u32>)>, expected: (usize, usize)) {
+fn assert_location(
+    text: &str,
+    document: usize,
+    pointer: &str,
+    inner: Option<(u32, Option<u32>)>,
+    expected: (usize, usize),
+) {
     let manifests = Manifests::parse("a.yaml", text);
     assert_eq!(manifests.diagnostics, []);
     let document = &manifests.documents[document];
@@ -236,37 +247,38 @@ items:
 ";
 
 #[test]
-fn places_are_those_an_editor_shows() {
-    let at = |document, pointer, inner, expected| at(PLACES, document, pointer, inner, expected);
-    at(0, "", None, (6, 3));
-    at(0, "/kind", None, (7, 9));
-    at(0, "/metadata", None, (8, 3));
-    at(0, "/metadata/name", None, (9, 11));
-    at(0, "/data/redis.conf", None, (12, 5));
-    at(0, "/data/redis.conf", Some((1, None)), (13, 7));
-    at(0, "/data/redis.conf", Some((3, Some(11))), (15, 17));
-    at(0, "/data/redis.conf", Some((5, Some(3))), (17, 9));
-    at(0, "/data/folded", Some((1, None)), (18, 5));
-    at(0, "/data/quoted", Some((2, None)), (21, 15));
-    at(0, "/data/empty", Some((1, None)), (22, 5));
-    at(0, "/data/last~1one", Some((1, None)), (24, 7));
-    at(1, "/data/k", None, (26, 20));
-    at(2, "/binaryData/0", Some((2, Some(3))), (34, 7));
-    at(2, "/binaryData/1/d", None, (36, 8));
+fn locates_places_at_the_line_and_column_an_editor_shows() {
+    let assert_location =
+        |document, pointer, inner, expected| assert_location(PLACES, document, pointer, inner, expected);
+    assert_location(0, "", None, (6, 3));
+    assert_location(0, "/kind", None, (7, 9));
+    assert_location(0, "/metadata", None, (8, 3));
+    assert_location(0, "/metadata/name", None, (9, 11));
+    assert_location(0, "/data/redis.conf", None, (12, 5));
+    assert_location(0, "/data/redis.conf", Some((1, None)), (13, 7));
+    assert_location(0, "/data/redis.conf", Some((3, Some(11))), (15, 17));
+    assert_location(0, "/data/redis.conf", Some((5, Some(3))), (17, 9));
+    assert_location(0, "/data/folded", Some((1, None)), (18, 5));
+    assert_location(0, "/data/quoted", Some((2, None)), (21, 15));
+    assert_location(0, "/data/empty", Some((1, None)), (22, 5));
+    assert_location(0, "/data/last~1one", Some((1, None)), (24, 7));
+    assert_location(1, "/data/k", None, (26, 20));
+    assert_location(2, "/binaryData/0", Some((2, Some(3))), (34, 7));
+    assert_location(2, "/binaryData/1/d", None, (36, 8));
 }
 
 #[test]
-fn what_is_not_there_is_where_its_parent_is() {
-    at(PLACES, 0, "/metadata/labels/app", None, (8, 3));
-    at(PLACES, 0, "/spec/x/y", None, (6, 3));
-    at(PLACES, 2, "/data/k", None, (30, 3));
-    at(PLACES, 0, "/data/redis.conf/deeper", Some((2, None)), (12, 5));
+fn locates_a_missing_field_at_its_parent() {
+    assert_location(PLACES, 0, "/metadata/labels/app", None, (8, 3));
+    assert_location(PLACES, 0, "/spec/x/y", None, (6, 3));
+    assert_location(PLACES, 2, "/data/k", None, (30, 3));
+    assert_location(PLACES, 0, "/data/redis.conf/deeper", Some((2, None)), (12, 5));
 }
 
 #[test]
-fn places_in_later_documents_and_files_that_are_gone() {
+fn locates_places_in_later_documents_and_deleted_files() {
     let text = format!("{CONFIG_MAP}---\n\n{CONFIG_MAP}");
-    at(&text, 1, "/metadata/name", None, (8, 18));
+    assert_location(&text, 1, "/metadata/name", None, (8, 18));
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("a.yaml");
     fs::write(&file, &text).unwrap();
@@ -278,7 +290,7 @@ fn places_in_later_documents_and_files_that_are_gone() {
 }
 
 #[test]
-fn objects_that_nobody_names_are_read_again_when_asked_for() {
+fn rereads_unreferenced_objects_on_look_up() {
     let folder = tempfile::tempdir().unwrap();
     let workload = |name: &str, image: &str| {
         format!(
@@ -303,7 +315,7 @@ fn objects_that_nobody_names_are_read_again_when_asked_for() {
     assert_eq!(look("Service", "v1", "others"), None);
     let all = Lookup::All(Kind::find("apps", "StatefulSet").unwrap(), "shop".to_owned());
     assert_eq!(workloads[0].inventory().look(&all).found().map(<[_]>::len), Some(2));
-    // What is gone since then is absent.
+    // An object whose file was deleted after the set was read is absent.
     let set = ManifestSet::read(&[folder.path().to_owned()], Some("shop"));
     fs::remove_file(folder.path().join("b.yaml")).unwrap();
     let workloads = set.workloads();
@@ -326,7 +338,7 @@ fn a_repeated_object_is_listed_once() {
 }
 
 #[test]
-fn objects_without_a_word_of_redis_are_kept_only_if_they_may_matter() {
+fn keeps_objects_that_do_not_mention_redis_only_if_relevant() {
     let folder = tempfile::tempdir().unwrap();
     let mut text = String::new();
     for (name, image) in [("graph", "falkordb/falkordb"), ("web", "nginx")] {
@@ -345,8 +357,9 @@ fn objects_without_a_word_of_redis_are_kept_only_if_they_may_matter() {
     assert_eq!(set.documents_of_kind("Service").filter(|document| document.value.get().is_some()).count(), 1);
 }
 
-/// Describes all that was read: each object with its address and the place of its name, and the messages.
-fn describe_reading(manifests: &Manifests) -> Vec<String> {
+/// Formats each message, and each object with its position and the location of its name, so that two readings can be
+/// compared.
+fn format_objects_and_messages(manifests: &Manifests) -> Vec<String> {
     let mut lines: Vec<String> =
         manifests.diagnostics.iter().chain(&manifests.notes).map(|message| format!("{message:?}")).collect();
     for document in &manifests.documents {
@@ -382,6 +395,6 @@ fn a_large_list_reads_the_same_item_by_item_and_keeps_only_redis() {
         fs::write(&paths[0], text).unwrap();
         let chosen = Manifests::read_chosen(&paths, keep::choose);
         assert_eq!(chosen.documents.iter().filter(|document| document.is_kept()).count(), kept);
-        assert_eq!(describe_reading(&chosen), describe_reading(&Manifests::read(&paths)));
+        assert_eq!(format_objects_and_messages(&chosen), format_objects_and_messages(&Manifests::read(&paths)));
     }
 }

@@ -1,4 +1,5 @@
-//! Slips in objects that parse: a misspelt `kind` or `containers`, a boolean for a name, an annotation in the wrong place.
+//! Finds typos in objects that parse as YAML: a misspelt `kind` or `containers`, a boolean as a name, an annotation in
+//! the wrong place.
 //!
 //! An unknown field is reported only if it is close to a known one, since newer Kubernetes versions add fields.
 
@@ -15,7 +16,7 @@ const CONTAINER_FIELDS: &str = "name image command args env envFrom ports resour
 const SPEC_FIELDS: &str =
     "template replicas selector serviceName volumeClaimTemplates podManagementPolicy updateStrategy";
 
-/// A slip at a place in an object.
+/// A typo at a JSON pointer in an object.
 #[derive(Debug)]
 pub(super) struct Typo {
     pub(super) at: Pointer,
@@ -23,12 +24,12 @@ pub(super) struct Typo {
     pub(super) effect: Effect,
 }
 
-/// The consequence of a slip.
+/// The consequence of a typo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Effect {
-    /// The object is valid, and something in it has no effect.
+    /// The object is valid, but the mistyped field or annotation has no effect.
     Unused,
-    /// The API server refuses the object, which is judged all the same.
+    /// The API server rejects the object, but Plimsoll still judges it.
     Refused,
     /// The object, or its containers, can't be judged.
     Hidden,
@@ -45,12 +46,12 @@ pub(super) fn is_object(value: &Value) -> bool {
     !text(value, "/apiVersion").is_empty() && !text(value, "/kind").is_empty()
 }
 
-/// Says what keeps a value from being the Kubernetes object that it was meant to be. `None` for a good object, and for
-/// other data, such as chart values.
+/// Returns the typo in `apiVersion`, `kind` or `items` that keeps a value from being a Kubernetes object; `None` for a
+/// valid object and for other data, such as chart values.
 pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Typo> {
-    let holds_objects = list(value, "/items").iter().any(is_object);
+    let contains_objects = list(value, "/items").iter().any(is_object);
     if !is_object(value) {
-        return find_missing_header(value, holds_objects);
+        return find_missing_header(value, contains_objects);
     }
     let (version, kind) = (text(value, "/apiVersion"), text(value, "/kind"));
     let group = version.split_once('/').map_or("", |(group, _)| group);
@@ -61,7 +62,7 @@ pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Ty
         return find_hidden_items(value);
     }
     let in_group = Kind::all().iter().filter(|known| known.group() == group).map(|known| known.name);
-    let meant = if holds_objects { Some("List") } else { find_misspelt(kind, in_group) };
+    let meant = if contains_objects { Some("List") } else { find_misspelt(kind, in_group) };
     let advice = match meant {
         Some(meant) => format!("did you mean `{meant}`?"),
         // Only Kubernetes itself has groups without a dot.
@@ -76,7 +77,7 @@ pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Ty
     Some(Typo::new(Pointer::new("/kind"), message, Effect::Hidden))
 }
 
-/// Finds the objects of a List that are not in a list under `items`.
+/// Returns a typo if the objects of a List are not in an array under `items`.
 fn find_hidden_items(list: &Value) -> Option<Typo> {
     let mut fields = list.as_object()?.iter();
     let (key, _) =
@@ -88,8 +89,8 @@ fn find_hidden_items(list: &Value) -> Option<Typo> {
     Some(Typo::new(Pointer::root().key(key), message, Effect::Hidden))
 }
 
-fn find_missing_header(value: &Value, holds_objects: bool) -> Option<Typo> {
-    if !holds_objects && !value.get("metadata").is_some_and(Value::is_object) {
+fn find_missing_header(value: &Value, contains_objects: bool) -> Option<Typo> {
+    if !contains_objects && !value.get("metadata").is_some_and(Value::is_object) {
         return None;
     }
     let (has, lacks) = match (text(value, "/apiVersion"), text(value, "/kind")) {
@@ -97,13 +98,13 @@ fn find_missing_header(value: &Value, holds_objects: bool) -> Option<Typo> {
         ("", _) => (Some("kind"), "apiVersion"),
         _ => (Some("apiVersion"), "kind"),
     };
-    let has_body = holds_objects || value.get("spec").is_some() || value.get("data").is_some();
+    let has_body = contains_objects || value.get("spec").is_some() || value.get("data").is_some();
     let message = match (find_misspelt_key(value, &Pointer::root(), lacks), has) {
         (Some(typo), _) => return Some(typo),
         // kubectl writes `kind` after the items.
-        (None, Some("apiVersion")) if holds_objects => "a List without `kind`; the file may be cut off".to_owned(),
+        (None, Some("apiVersion")) if contains_objects => "a List without `kind`; the file may be cut off".to_owned(),
         (None, Some(has)) => format!("an object with `{has}` and without `{lacks}`"),
-        (None, None) if holds_objects || json::at(value, "/spec/template/spec").is_some() => {
+        (None, None) if contains_objects || json::at(value, "/spec/template/spec").is_some() => {
             "an object without `apiVersion` and `kind`".to_owned()
         }
         (None, None) => return None,
@@ -111,7 +112,7 @@ fn find_missing_header(value: &Value, holds_objects: bool) -> Option<Typo> {
     Some(Typo::new(Pointer::root(), message, if has_body { Effect::Hidden } else { Effect::Refused }))
 }
 
-/// Finds the slips in an object of a kind that we know.
+/// Finds the typos in an object of a kind that Plimsoll knows.
 pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
     let mut typos = Vec::new();
     for field in ["/metadata/name", "/metadata/namespace"] {
@@ -143,7 +144,7 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
     typos
 }
 
-/// Finds why an object names an image and has no containers where they belong.
+/// Returns the typo that explains why an object has an image but no containers at the pointer `containers`.
 fn find_hidden_containers(object: &Value, containers: &Pointer) -> Option<Typo> {
     if !list(object, containers.as_str()).is_empty() {
         return None;
@@ -164,7 +165,7 @@ fn find_hidden_containers(object: &Value, containers: &Pointer) -> Option<Typo> 
     Some(Typo::new(image, message, Effect::Hidden))
 }
 
-/// Finds an `image` key outside the fields that may hold one without any `containers`, as in a patch.
+/// Finds an `image` key, skipping the fields that may validly have an image without any `containers`, as in a patch.
 fn find_image(value: &Value, at: &Pointer) -> Option<Pointer> {
     const OTHERS: [&str; 6] = ["initContainers", "ephemeralContainers", "volumes", "status", "labels", "annotations"];
     if let Value::Array(items) = value {
@@ -180,38 +181,38 @@ fn find_image(value: &Value, at: &Pointer) -> Option<Pointer> {
     None
 }
 
-/// Finds a misspelling of a key that a mapping needs.
-fn find_misspelt_key(mapping: &Value, at: &Pointer, wanted: &str) -> Option<Typo> {
+/// Finds a key of `mapping` that is a misspelling of `required_key`.
+fn find_misspelt_key(mapping: &Value, at: &Pointer, required_key: &str) -> Option<Typo> {
     let mut keys = mapping.as_object()?.keys();
-    let key = keys.find(|key| find_misspelt(key, [wanted]).is_some() || hides_name(key, wanted))?;
-    Some(Typo::new(at.key(key), describe_field(key, at, wanted), Effect::Hidden))
+    let key = keys.find(|key| find_misspelt(key, [required_key]).is_some() || hides_name(key, required_key))?;
+    Some(Typo::new(at.key(key), describe_field(key, at, required_key), Effect::Hidden))
 }
 
-/// Returns true if only invisible characters tell a key from a name.
+/// Returns true if `key` differs from `name` only by invisible characters.
 fn hides_name(key: &str, name: &str) -> bool {
     find_invisible(key).is_some() && key.chars().filter(char::is_ascii_graphic).eq(name.chars())
 }
 
-fn find_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, fields: &str) {
+fn find_misspelt_fields(typos: &mut Vec<Typo>, object: &Value, at: &Pointer, known_fields: &str) {
     for key in at.find(object).and_then(Value::as_object).into_iter().flat_map(|mapping| mapping.keys()) {
-        let hidden = fields.split(' ').find(|field| !key.is_ascii() && hides_name(key, field));
-        let Some(meant) = hidden.or_else(|| find_misspelt(key, fields.split(' '))) else { continue };
+        let hidden = known_fields.split(' ').find(|field| !key.is_ascii() && hides_name(key, field));
+        let Some(meant) = hidden.or_else(|| find_misspelt(key, known_fields.split(' '))) else { continue };
         let effect = if meant == "image" { Effect::Hidden } else { Effect::Refused };
         typos.push(Typo::new(at.key(key), describe_field(key, at, meant), effect));
     }
 }
 
-fn describe_field(key: &str, at: &Pointer, meant: &str) -> String {
-    let whose = match at.as_str() {
+fn describe_field(key: &str, at: &Pointer, intended_field: &str) -> String {
+    let parent = match at.as_str() {
         "" => "a Kubernetes object".to_owned(),
         "/spec/template/spec" => "a Pod".to_owned(),
         path if path.contains("ontainers/") => "a container".to_owned(),
         _ => format!("`{}`", dotted(at)),
     };
-    format!("{} is not a field of {whose}; did you mean `{meant}`?", quote(key))
+    format!("{} is not a field of {parent}; did you mean `{intended_field}`?", quote(key))
 }
 
-/// Quotes a name, and says what can't be told by looking at it.
+/// Quotes a name for a message, and points out any invisible character in it.
 fn quote(name: &str) -> String {
     let shown: String = name.chars().take(64).collect();
     match find_invisible(name) {
@@ -234,12 +235,12 @@ fn find_wrong_labels(typos: &mut Vec<Typo>, object: &Value, at: &Pointer) {
 }
 
 fn find_wrong_type(value: &Value, at: impl FnOnce() -> Pointer) -> Option<Typo> {
-    let (found, at) = (wrong_type(value)?, at());
-    let message = format!("the API server refuses {found} where a string belongs ({at}); write it in quotes");
+    let (type_name, at) = (wrong_type(value)?, at());
+    let message = format!("the API server refuses {type_name} where a string belongs ({at}); write it in quotes");
     Some(Typo::new(at, message, Effect::Refused))
 }
 
-/// Names the type of a value that is not a string.
+/// Returns the type of a value in words, such as `a number`; `None` for a string or null.
 pub(super) fn wrong_type(value: &Value) -> Option<&'static str> {
     match value {
         Value::Number(_) => Some("a number"),
@@ -256,10 +257,10 @@ fn find_quoted_number(object: &Value, at: Pointer) -> Option<Typo> {
     Some(Typo::new(at, message, Effect::Refused))
 }
 
-/// Finds the ignore annotation where it has no effect.
+/// Finds the ignore annotations that have no effect because they are misplaced or misspelt.
 pub(super) fn find_misplaced_ignores(object: &Value, name: &ObjectRef, kind: &Kind) -> Vec<Typo> {
     let mut places = Vec::new();
-    // Controllers copy annotations to what they make.
+    // Owned objects are skipped, because controllers copy annotations to the objects that they create.
     if json::at(object, "/metadata/ownerReferences").is_none() {
         find_ignores(&mut places, object, &Pointer::root());
     }

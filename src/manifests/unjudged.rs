@@ -1,5 +1,5 @@
-//! What runs Redis, as far as can be determined, and is not judged as it is: kinds that we do not know, the resources
-//! of operators, and versions that no API server serves any more. Each kind is named once.
+//! Finds the objects that seem to run Redis but can't be judged as written: unknown kinds, resources of unsupported
+//! operators, and API versions that are no longer served. Each kind is reported once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,39 +14,39 @@ use crate::workload::{Reading, is_enterprise_server, is_operators, is_to_be_fill
 use crate::yaml::{Diagnostic, Position, Span};
 
 const SERVERS: [&str; 3] = ["redis", "valkey", "keydb"];
-/// Words in the names of programs that only work with a server.
+/// The words in the names of programs that work with a Redis server but are not servers themselves.
 const COMPANIONS: [&str; 8] = ["exporter", "metrics", "client", "cli", "proxy", "operator", "insight", "commander"];
 
-/// An object that is not judged as it is.
+/// An object that may run Redis, and is either skipped or judged under another API version.
 #[derive(Debug, Clone)]
 pub(crate) struct Unjudged {
     pub(super) file: Arc<str>,
-    /// The line on which its document starts, from 1; 0 for an object of a cluster.
+    /// The 1-based line on which the object's document starts; 0 for an object of a cluster.
     pub(super) line: usize,
-    /// Its name, as it is written.
+    /// The object's API version, kind, namespace and name, as written.
     pub(super) name: ObjectRef,
     pub(super) reason: Reason,
 }
 
-/// Why it is not judged as it is.
+/// The reason why an object can't be judged as written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Reason {
-    /// We do not know its kind, but it runs Pods of Redis.
+    /// Plimsoll does not know the kind, but the object's Pod template runs Redis.
     UnknownKind,
-    /// What a Job starts runs to an end, and a server does not.
+    /// The object is a Job or CronJob that starts a Redis server. A Job is meant to finish, and a server is not.
     Job,
-    /// An operator makes Redis workloads of it. It can fail a run from this ruleset on.
+    /// An unsupported operator creates Redis workloads from the object. The object can fail a run from this ruleset on.
     Operator(Ruleset),
-    /// Kustomize makes objects of it and of the files beside it.
+    /// The object is a Kustomization, which must be built first.
     Kustomization,
-    /// The image of a container that is named like a server is a placeholder.
+    /// A container's name suggests a Redis server, but its image is a placeholder.
     Placeholder,
-    /// No API server serves its version any more: it is judged as an object of this one.
+    /// The object's API version is no longer served, so the object is judged under the API version given here.
     Former(&'static str),
 }
 
 impl Reason {
-    /// Why an object is not judged as it is; `None` if it is, or is nothing of Redis'.
+    /// Returns the reason why an object can't be judged as written; `None` if it can be, or is unrelated to Redis.
     pub(super) fn of(name: &ObjectRef, object: &Value) -> Option<Self> {
         if let Some(version) = Kind::successor(&name.api_version, &name.kind) {
             return runs_redis(object).then_some(Self::Former(version));
@@ -57,7 +57,8 @@ impl Reason {
                 && matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis);
             return is_hidden.then_some(Self::Placeholder);
         }
-        // A ValkeyNode stands between a resource and a workload, which are both judged.
+        // An intermediate object such as a ValkeyNode is skipped: the resource above it and the workload below it are
+        // both judged.
         if Kind::of(name).is_some() || resource_of(object).is_some() {
             return None;
         }
@@ -71,21 +72,22 @@ impl Reason {
             return Some(Self::Operator(Ruleset::V0_3));
         }
         if name.group() == "batch" {
-            // Most run a client.
+            // Most Jobs with a Redis image run a client, so only a Job with a server is reported.
             let job = json::at(object, "/spec/jobTemplate").unwrap_or(object);
             let workload = read_template(job).and_then(Reading::workload);
             return workload.filter(|workload| workload.servers().next().is_some()).map(|_| Self::Job);
         }
-        // A Template of OpenShift holds objects.
+        // An OpenShift Template has a list of objects under `objects`.
         let is_unknown = runs_redis(object) || list(object, "/objects").iter().any(runs_redis);
         is_unknown.then_some(Self::UnknownKind)
     }
 }
 
-/// Returns true if the name of a container's image is a placeholder, and it or the container's name suggests a server.
+/// Returns true if a container's image name is a placeholder, and the placeholder or the container's name suggests a
+/// Redis server.
 fn may_hide_server(container: &Value) -> bool {
     let image = text(container, "/image");
-    // A placeholder for the registry or the tag hides no program.
+    // A placeholder for only the registry or the tag still leaves the program recognisable.
     let name = image.rsplit('/').next().and_then(|last| last.split(':').next()).unwrap_or_default();
     if !is_to_be_filled_in(name) && !name.ends_with(['}', '>']) {
         return false;
@@ -98,7 +100,7 @@ fn may_hide_server(container: &Value) -> bool {
         && !runs_client
 }
 
-/// Whether the Pods of a template run Redis, or may, whatever the kind of the object that holds it.
+/// Returns true if the Pod template of an object of any kind runs Redis, or may run Redis.
 fn runs_redis(object: &Value) -> bool {
     match read_template(object) {
         Some(Reading::Workload(workload)) => !workload.is_dragonfly(),
@@ -107,7 +109,7 @@ fn runs_redis(object: &Value) -> bool {
     }
 }
 
-/// The Pods of an object's template, read as those of a Deployment; nothing where it has none.
+/// Reads an object's Pod template as if the object were a Deployment; `None` if there is no Pod template.
 fn read_template(object: &Value) -> Option<Reading> {
     let template =
         json::at(object, "/spec/template").filter(|template| json::at(template, "/spec/containers").is_some())?;
@@ -116,18 +118,19 @@ fn read_template(object: &Value) -> Option<Reading> {
 }
 
 impl Unjudged {
-    /// Whether nothing is found on it.
+    /// Returns true if the object is not judged at all, as opposed to being judged under another API version.
     pub(crate) fn is_passed_over(&self) -> bool {
         !matches!(self.reason, Reason::Former(_))
     }
 
-    /// Returns true if it is passed over and probably runs Redis.
+    /// Returns true if the object is skipped and probably runs a Redis server.
     pub(super) fn is_server(&self) -> bool {
         self.is_passed_over() && self.reason != Reason::Kustomization
     }
 }
 
-/// Lists the resources of unsupported operators that own objects of a cluster. An audit has no right to list them.
+/// Lists the resources of unsupported operators that own any of a cluster's `objects`. The audit has no RBAC permission
+/// to list those resources directly.
 pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) -> Vec<Unjudged> {
     let mut owners = BTreeSet::new();
     for object in objects.filter(|object| resource_of(object).is_none()) {
@@ -146,15 +149,15 @@ pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) ->
         .collect()
 }
 
-/// What is said of them: of each kind once, at its first object.
+/// Returns one message for each kind and reason, located at the first such object.
 pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
     let mut kinds: BTreeMap<(Reason, &str, &str), Vec<&Unjudged>> = BTreeMap::new();
-    for one in unjudged {
-        kinds.entry((one.reason, &one.name.api_version, &one.name.kind)).or_default().push(one);
+    for object in unjudged {
+        kinds.entry((object.reason, &object.name.api_version, &object.name.kind)).or_default().push(object);
     }
     let mut diagnostics = Vec::with_capacity(kinds.len());
-    for of_kind in kinds.into_values() {
-        let Some((first, others)) = of_kind.split_first() else { continue };
+    for same_kind in kinds.into_values() {
+        let Some((first, others)) = same_kind.split_first() else { continue };
         let more = if others.is_empty() { String::new() } else { format!(", and {} more of its kind", others.len()) };
         let (name, version) = (&first.name, &first.name.api_version);
         let message = match first.reason {
@@ -172,7 +175,9 @@ pub(crate) fn name_unjudged(unjudged: &[Unjudged]) -> Vec<Diagnostic> {
                 "{name}{more}: may run Redis and is not judged: its image is a placeholder; fill it in, and pipe the result \
                  to `plimsoll check -`"
             ),
-            Reason::Former(now) => format!("{name}{more}: no API server serves {version} any more; judged as {now}"),
+            Reason::Former(current_version) => {
+                format!("{name}{more}: no API server serves {version} any more; judged as {current_version}")
+            }
         };
         let start = Position { line: first.line, ..Position::START };
         let diagnostic = Diagnostic { message, ..Diagnostic::default() };

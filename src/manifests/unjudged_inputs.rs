@@ -1,4 +1,4 @@
-//! The inputs that may hold Redis and are not judged, as one list.
+//! The list of all inputs that may contain Redis but are not judged.
 
 use std::collections::BTreeSet;
 
@@ -12,27 +12,27 @@ pub(crate) struct UnjudgedInput {
     pub(crate) diagnostic: Diagnostic,
     pub(crate) evidence: RedisEvidence,
     pub(crate) cause: UnjudgedCause,
-    /// The first ruleset under which it can fail a run, if only with `--strict`.
+    /// The first ruleset under which the input can fail a run, at least with `--strict`.
     pub(crate) since: Ruleset,
     pub(crate) level: MessageLevel,
-    /// False if it is only a line on standard error, and fails no run.
+    /// True if reports list the input. If false, the input only gets a line on standard error and fails no run.
     pub(crate) is_reported: bool,
-    /// The entry of plimsoll.toml with which it would be judged.
+    /// The plimsoll.toml entry that would let Plimsoll judge the input.
     pub(crate) entry: Option<ChartEntry>,
-    /// The title of an overlay, chart or release, which tells it from the others in its file.
+    /// The title of an overlay, chart or release, which distinguishes it from the other inputs in the same file.
     pub(crate) title: Option<String>,
-    /// True for a release whose chart is at hand, so that more than its values mention Redis.
+    /// True for a release whose chart is available, so that the evidence for Redis comes from more than its values.
     pub(crate) has_chart: bool,
 }
 
-/// The evidence that an input holds Redis.
+/// The strength of the evidence that an input contains Redis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RedisEvidence {
     Absent,
-    /// It mentions Redis only as a client does.
+    /// The input mentions Redis only as a client would.
     Client,
     Mention,
-    /// A server is likely.
+    /// The input likely runs a Redis server.
     Server,
 }
 
@@ -44,28 +44,29 @@ pub(crate) enum UnjudgedCause {
     Unsupported,
 }
 
-/// The weight of an input's line on standard error.
+/// The severity of an unjudged input's message on standard error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MessageLevel {
-    /// No change reaches it. One line of the comparison counts it, and it fails only under `--strict`.
+    /// No change affects the input. The comparison counts it in one summary line, and it fails a run only under
+    /// `--strict`.
     Unchanged,
-    /// Another line counts it.
+    /// The input has no message of its own, because another input's message counts it.
     Folded,
     Skipped,
     Note,
     Warning,
-    /// Reports list it as unreadable, which fails every run.
+    /// Reports list the input as unreadable, which fails every run.
     Error,
 }
 
-/// Those of a project.
+/// All unjudged inputs of a project.
 #[derive(Debug, Default)]
 pub(crate) struct UnjudgedInputs {
     pub(super) all: Vec<UnjudgedInput>,
 }
 
 impl UnjudgedInput {
-    /// Returns a likely server in a form that Plimsoll does not read.
+    /// Returns the record for a likely Redis server in a format that Plimsoll does not read.
     pub(crate) fn unsupported(diagnostic: Diagnostic, since: Ruleset) -> Self {
         Self {
             diagnostic,
@@ -88,28 +89,28 @@ impl UnjudgedInput {
         self.evidence == RedisEvidence::Server
     }
 
-    /// Returns the first ruleset under which a likely server fails `check` without `--strict`.
+    /// Returns the first ruleset under which this input, if it is a likely server, fails `check` without `--strict`.
     pub(crate) fn ruleset_to_fail(&self) -> Ruleset {
         self.since.max(Ruleset::first_with(fails_on_unjudged))
     }
 }
 
 impl UnjudgedInputs {
-    pub(super) fn add(&mut self, mut input: UnjudgedInput, is_reached: bool) {
-        if !is_reached {
+    pub(super) fn add(&mut self, mut input: UnjudgedInput, is_affected_by_change: bool) {
+        if !is_affected_by_change {
             input.level = MessageLevel::Unchanged;
         }
         self.all.push(input);
     }
 
-    /// Lists the files of the likely servers that no change reaches.
+    /// Lists the files of the likely Redis servers that no change affects.
     pub(crate) fn list_unchanged(&self) -> Vec<String> {
         let inputs = self.all.iter().filter(|input| input.is_unchanged() && input.is_server());
         let files: BTreeSet<&str> = inputs.filter_map(|input| input.diagnostic.file.as_deref()).collect();
         files.into_iter().map(|file| file.trim_start_matches("./").to_owned()).collect()
     }
 
-    /// Lists the reached releases that fail no run, although their charts mention Redis, each with its title.
+    /// Lists the title and message of each affected release whose chart mentions Redis, but that fails no run.
     pub(crate) fn list_doubtful_releases(&self) -> Vec<(&str, &Diagnostic)> {
         let mut releases = Vec::new();
         for input in &self.all {
@@ -120,14 +121,14 @@ impl UnjudgedInputs {
         releases
     }
 
-    /// Counts those with a title that show any sign of Redis.
+    /// Counts the inputs with this title that have any evidence of Redis.
     pub(crate) fn count_releases(&self, title: &str) -> usize {
         let is_counted =
             |input: &&UnjudgedInput| input.title.as_deref() == Some(title) && input.evidence > RedisEvidence::Absent;
         self.all.iter().filter(is_counted).count()
     }
 
-    /// Keeps the mere clients out of reports and exit codes.
+    /// Excludes the inputs that are only Redis clients from reports and exit codes.
     pub(super) fn skip_clients(&mut self) {
         for input in &mut self.all {
             if input.evidence == RedisEvidence::Client {
@@ -144,7 +145,7 @@ impl UnjudgedInputs {
         self.all.iter().any(|input| input.is_reported)
     }
 
-    /// Returns true if one may hold Redis and waits for a download.
+    /// Returns true if an input that may contain Redis could be judged after a download.
     pub(crate) fn needs_download(&self) -> bool {
         self.all
             .iter()
@@ -152,7 +153,7 @@ impl UnjudgedInputs {
             .any(|input| input.cause == UnjudgedCause::NeedsDownload && input.evidence >= RedisEvidence::Mention)
     }
 
-    /// Lists those that a report names as not judged, by their rulesets.
+    /// Lists the inputs that a report shows as not judged, sorted by their first ruleset.
     pub(crate) fn list_passed_over(&self) -> Vec<UnjudgedInput> {
         let mut inputs = self.all.clone();
         inputs.retain(|input| input.is_reported && input.level != MessageLevel::Error);
@@ -160,7 +161,7 @@ impl UnjudgedInputs {
         inputs
     }
 
-    /// Lists the files that a report names.
+    /// Lists the files of the inputs that appear in reports.
     pub(super) fn list_named(&self) -> impl Iterator<Item = &str> {
         self.all.iter().filter(|input| input.is_reported).filter_map(|input| input.diagnostic.file.as_deref())
     }
@@ -169,7 +170,7 @@ impl UnjudgedInputs {
         self.list_named().any(|named| named == file)
     }
 
-    /// Lists the lines of these levels, in this order.
+    /// Lists the messages with the given levels, in the order of `levels`.
     pub(crate) fn list_messages(&self, levels: &[MessageLevel]) -> Vec<Diagnostic> {
         let mut messages = Vec::new();
         for level in levels {
@@ -180,21 +181,21 @@ impl UnjudgedInputs {
         messages
     }
 
-    /// Returns the notes, with one line for all mere clients.
+    /// Returns the messages of level `Note`. Several inputs that are only Redis clients share one summary message.
     pub(crate) fn fold_notes(&self) -> Vec<Diagnostic> {
         self.fold(MessageLevel::Note, RedisEvidence::Client, "seem to be only clients of Redis")
     }
 
-    /// Returns one line for all that show no sign of Redis.
+    /// Returns the messages of level `Skipped`. Several inputs without evidence of Redis share one summary message.
     pub(crate) fn fold_skipped(&self) -> Vec<Diagnostic> {
         self.fold(MessageLevel::Skipped, RedisEvidence::Absent, "show no sign of Redis")
     }
 
-    fn fold(&self, level: MessageLevel, folded: RedisEvidence, verdict: &str) -> Vec<Diagnostic> {
+    fn fold(&self, level: MessageLevel, summarized_evidence: RedisEvidence, summary_text: &str) -> Vec<Diagnostic> {
         let mut messages = Vec::new();
         let mut count = 0;
         for input in self.all.iter().filter(|input| input.level == level) {
-            if input.evidence == folded {
+            if input.evidence == summarized_evidence {
                 count += 1;
             } else {
                 messages.push(input.diagnostic.clone());
@@ -203,7 +204,7 @@ impl UnjudgedInputs {
         if count < 2 {
             return self.list_messages(&[level]);
         }
-        let message = format!("{count} overlays, charts or releases can't be rendered, and {verdict}");
+        let message = format!("{count} overlays, charts or releases can't be rendered, and {summary_text}");
         messages.push(Diagnostic { message, ..Diagnostic::default() }.with_help("`check --all` lists them"));
         messages
     }

@@ -1,4 +1,4 @@
-//! A workload among its manifests.
+//! A Redis workload together with the manifests around it, and the functions that judge such workloads.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -29,24 +29,25 @@ use crate::purpose::KnownPurpose;
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
-/// A Redis workload among its manifests, or one that an operator makes of a resource among them.
+/// A Redis workload among the manifests, or a component that an operator creates from a custom resource among them.
 pub(crate) struct ManifestWorkload<'a> {
-    /// Boxed, since thousands of these are moved from list to list.
+    /// The model is boxed, because thousands of workloads are moved between lists.
     pub(crate) workload: Box<Workload>,
     pub(crate) standing: OwnerRelation,
     document: &'a Document,
     inventory: NearestFirst<'a>,
-    /// `None` unless the document is an operator's resource.
+    /// The component that this workload is; `None` unless the document is an operator's custom resource.
     part: Option<Box<Part<'a>>>,
 }
 
 impl ManifestSet {
-    /// The Redis workloads, in the order of the files. Children of a workload that is given too are left to it.
+    /// Returns the Redis workloads in file order. A child, such as a Pod, is omitted if its owning workload is in the
+    /// set too.
     pub(crate) fn workloads(&self) -> Vec<ManifestWorkload<'_>> {
         self.workloads_under(None)
     }
 
-    /// The same, with the `images` of these policies.
+    /// Returns the Redis workloads in file order, recognising images by the `images` aliases of `policies` too.
     pub(crate) fn workloads_under(&self, policies: Option<&Policies>) -> Vec<ManifestWorkload<'_>> {
         self.read_workloads(&self.candidates().collect::<Vec<_>>(), policies)
     }
@@ -62,26 +63,27 @@ impl ManifestSet {
         workloads
     }
 
-    /// Finds the document that a workload of this set means by a name.
+    /// Returns the ID of the document that `name` refers to from the point of view of `workload`.
     pub(crate) fn find_id(&self, workload: &ManifestWorkload, name: &ObjectRef) -> Option<DocumentId> {
         self.id_of(workload.inventory.find(name)?)
     }
 }
 
-/// Tells workloads what the Sentinels of others are to them.
+/// Records in each workload how it relates to the Sentinels of other workloads.
 fn join_sentinels(workloads: &mut [ManifestWorkload]) {
     let peers: Vec<Peer> = workloads.iter().map(|workload| workload.workload.peer()).collect();
     let ties = find_ties(
         &peers,
         |server, sentinels, host| is_watched(peers.get(server), workloads.get(server), workloads.get(sentinels), host),
-        |one, other| sees_workload(workloads, one, other),
+        |viewer_index, target_index| sees_workload(workloads, viewer_index, target_index),
     );
     for (workload, ties) in workloads.iter_mut().zip(ties) {
         workload.workload.tie(&ties);
     }
 }
 
-/// Whether `host`, which `sentinels` watch, is `server`. False if any of them is missing.
+/// Returns true if `host`, which `sentinels` monitor, is an address of `server`. Returns false if any argument is
+/// `None`.
 fn is_watched<'a>(
     peer: Option<&Peer>,
     server: Option<&ManifestWorkload<'a>>,
@@ -92,25 +94,28 @@ fn is_watched<'a>(
     server.is_watched_by(peer, sentinels, host)
 }
 
-/// Whether the workload at index `one` sees the workload at index `other`.
-fn sees_workload(workloads: &[ManifestWorkload], one: usize, other: usize) -> bool {
-    workloads.get(one).zip(workloads.get(other)).is_some_and(|(one, other)| one.sees(other))
+/// Returns true if the workload at `viewer_index` resolves the name of the workload at `target_index` to that workload.
+fn sees_workload(workloads: &[ManifestWorkload], viewer_index: usize, target_index: usize) -> bool {
+    workloads.get(viewer_index).zip(workloads.get(target_index)).is_some_and(|(viewer, target)| viewer.sees(target))
 }
 
 /// Judges workloads, each as [`ManifestWorkload::judge`] does.
 pub(crate) fn judge_workloads(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Vec<DetailedFinding>> {
     let mut judged = map_in_parallel(workloads, |workload| workload.decide(policies));
     let mut start = 0;
-    for of_document in workloads.chunk_by(|one, other| std::ptr::eq(one.document, other.document)) {
-        let components = of_document.iter().filter(|one| one.component().is_some_and(|it| !it.is_twin)).count();
+    for same_document in workloads.chunk_by(|first, second| std::ptr::eq(first.document, second.document)) {
+        let components = same_document
+            .iter()
+            .filter(|workload| workload.component().is_some_and(|component| !component.is_twin))
+            .count();
         engine::deduplicate_unused_ignore_findings(judged.get_mut(start..start + components).unwrap_or_default());
-        start += of_document.len();
+        start += same_document.len();
     }
     judged
 }
 
 impl<'a> ManifestWorkload<'a> {
-    /// Reads the workload of a document, or the components of a resource.
+    /// Reads the workload of a document, or each component if the document is an operator's custom resource.
     fn read(set: &'a ManifestSet, document: &'a Document, policies: Option<&Policies>) -> Vec<Self> {
         let (object, inventory) = (document.value(), NearestFirst::new(set, document));
         let aliases = policies.and_then(Policies::image_aliases);
@@ -135,63 +140,68 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
-    /// Whether a host that Sentinels watch is one of its servers, as these see the manifests.
+    /// Returns true if `host`, which `sentinels` monitor, is a server of this workload, as resolved from the Sentinels'
+    /// manifest.
     fn is_watched_by(&self, peer: &Peer, sentinels: &Self, host: &str) -> bool {
         peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
             && sentinels.sees(self)
     }
 
-    /// Whether another workload is the one that it means by that name: the same name in another folder is another stage's.
+    /// Returns true if looking up the name of `other` from this workload finds `other`. The same name in another folder
+    /// belongs to another environment.
     fn sees(&self, other: &Self) -> bool {
         self.inventory.find(&other.document.name).is_some_and(|nearest| std::ptr::eq(nearest, other.document))
     }
 
-    /// The object that the model was read from: as it is written, or as an operator would make it.
+    /// Returns the object that the model was read from: the written workload, or the workload that an operator would
+    /// create.
     pub(crate) fn object(&self) -> &Arc<Value> {
         self.component().map_or_else(|| self.resource(), |component| &component.object)
     }
 
-    /// The object as it is written: the workload, or the operator's resource.
+    /// Returns the object as the user wrote it: the workload, or the operator's custom resource.
     pub(crate) fn resource(&self) -> &Arc<Value> {
         self.document.value()
     }
 
-    /// The name of the object as it is written.
+    /// Returns the name of the object that the user wrote: the workload, or the operator's custom resource.
     pub(crate) fn name(&self) -> &ObjectRef {
         self.component().map_or(&self.workload.object, |component| &component.resource)
     }
 
-    /// The part of an operator's resource that it is; `None` if the workload is written out.
+    /// Returns the component of an operator's custom resource that this workload is; `None` for a plain workload.
     pub(crate) fn component(&self) -> Option<&Component> {
         self.part.as_ref().map(|part| &part.component)
     }
 
-    /// Returns the name that an operator gives it; `None` if the workload is written out.
+    /// Returns the name that the operator gives this workload; `None` for a plain workload.
     pub(crate) fn made_name(&self) -> Option<String> {
         self.part.as_ref().map(|_| self.workload.object.name.clone())
     }
 
-    /// True for a written workload, and for one component of each resource.
+    /// Returns true for a plain workload, and for the first component of an operator's custom resource.
     pub(crate) fn is_first(&self) -> bool {
         self.part.as_ref().is_none_or(|part| part.is_first)
     }
 
-    /// False if the operator refuses to make it.
+    /// Returns false if the operator refuses to create this component.
     pub(crate) fn is_made(&self) -> bool {
         self.part.as_ref().is_none_or(|part| part.is_served)
     }
 
-    /// The fields of its resource that the operator does not follow; empty unless it [is first](Self::is_first).
+    /// Returns the notes about fields of the custom resource that the operator ignores; empty except for the [first
+    /// component](Self::is_plain_or_first_component).
     pub(crate) fn notes(&self) -> &[Note] {
         self.part.as_ref().map_or(&[], |part| &part.component.notes)
     }
 
-    /// Translates a place in [`Self::object`] to where it is written.
+    /// Translates a place in [`Self::object`] to the place in the object that the user wrote.
     pub(crate) fn written_at(&self, place: Place) -> Place {
         self.component().map(|component| component.locate(&place)).unwrap_or(place)
     }
 
-    /// The model as users see it: a component under its resource's name, a child without what only its resource tells.
+    /// Returns the model for display. A component gets its custom resource's name. For a workload that an operator has
+    /// created, the settings that only the custom resource shows are unknown.
     pub(crate) fn model_to_show(&self) -> Cow<'_, Workload> {
         let mut workload = with_operator_settings_unknown(&self.workload, self.object());
         if let Some(component) = self.component() {
@@ -200,7 +210,7 @@ impl<'a> ManifestWorkload<'a> {
         workload
     }
 
-    /// The same as [`Self::model_to_show`], without a copy where nothing differs.
+    /// Like [`Self::model_for_display`], but avoids a copy if the model needs no change.
     pub(crate) fn into_model_to_show(self) -> Box<Workload> {
         match self.model_to_show() {
             Cow::Owned(workload) => Box::new(workload),
@@ -208,12 +218,12 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
-    /// Returns true if it comes from a chart or an overlay that was rendered.
+    /// Returns true if the workload comes from a rendered chart or overlay.
     pub(crate) fn is_rendered(&self) -> bool {
         self.inventory.set().origin().is_some()
     }
 
-    /// The text of the file that a place is in; `None` unless it is kept in memory as it was written.
+    /// Returns the text of the file that contains `place`; `None` unless the original text is kept in memory.
     pub(crate) fn held_text(&self, place: &Place) -> Option<&'a str> {
         if self.is_rendered() {
             return None;
@@ -221,12 +231,12 @@ impl<'a> ManifestWorkload<'a> {
         self.inventory.find(&place.object)?.source.held_text()
     }
 
-    /// Returns its file, or that of the overlay, chart or release that makes it.
+    /// Returns the workload's file, or the file of the overlay, chart or release that renders the workload.
     pub(crate) fn file(&self) -> &str {
         &self.document.file
     }
 
-    /// Lists the workload, the objects that it names, and the Services in its namespace that select it.
+    /// Lists the documents of the workload, of the objects that it references, and of the Services that select it.
     pub(super) fn list_documents(&self) -> Vec<&Document> {
         let mut documents = vec![self.document];
         for reference in &self.workload.references {
@@ -246,7 +256,7 @@ impl<'a> ManifestWorkload<'a> {
         documents
     }
 
-    /// Lists the files of those.
+    /// Lists the files of the workload, of the objects that it references, and of the Services that select it.
     pub(crate) fn files(&self) -> Vec<&str> {
         self.list_documents().into_iter().map(|document| &*document.file).collect()
     }
@@ -255,17 +265,18 @@ impl<'a> ManifestWorkload<'a> {
         self.inventory.find(name)
     }
 
-    /// Finds the manifest that gives a Secret its values.
-    pub(crate) fn find_secret_source(&self, name: &str) -> Option<&'a Value> {
-        Some(self.inventory.find_secret_source(name)?.value())
+    /// Finds the manifest that provides the values of the Secret `secret_name`.
+    pub(crate) fn find_secret_source(&self, secret_name: &str) -> Option<&'a Value> {
+        Some(self.inventory.find_secret_source(secret_name)?.value())
     }
 
-    /// The labels of the object.
+    /// Returns the labels of the workload object.
     pub(crate) fn labels(&self) -> BTreeMap<String, String> {
         labels_of(self.object())
     }
 
-    /// The other manifests, as it sees them.
+    /// Returns the objects that are visible to this workload: the manifests, plus any objects that its operator would
+    /// create.
     pub(crate) fn inventory(&self) -> &dyn Inventory {
         match &self.part {
             Some(part) => &part.inventory,
@@ -273,21 +284,22 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
-    /// The other manifests alone, without the objects that an operator would make.
+    /// Returns the manifests that are visible to this workload, without the objects that an operator would create.
     pub(crate) fn manifests(&self) -> &dyn Inventory {
         &self.inventory
     }
 
-    /// Everything found on it, with what is ignored marked as suppressed.
+    /// Returns all findings of the workload. Ignored findings are marked as suppressed.
     pub(crate) fn judge(&self, policies: &Policies) -> Vec<Judged> {
         self.decide(policies).into_iter().map(|decision| decision.judged).collect()
     }
 
     pub(crate) fn decide(&self, policies: &Policies) -> Vec<DetailedFinding> {
-        self.decide_with(policies, |policies, part| engine::judge_component(policies, part, &self.inventory))
+        self.decide_with(policies, |policies, component| engine::judge_component(policies, component, &self.inventory))
     }
 
-    /// Calls a judge of the engine with all that the repository says of this workload.
+    /// Calls the engine function `judge` with everything that the repository declares about this workload, and marks
+    /// ignored findings as suppressed.
     pub(crate) fn decide_with(
         &self,
         policies: &Policies,
@@ -297,14 +309,14 @@ impl<'a> ManifestWorkload<'a> {
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
         let rendering = self.inventory.set().describe_rendering(self.document);
-        let part = ResourceComponent {
+        let component = ResourceComponent {
             resource: self.resource(),
             component: self.component(),
             workload: &self.workload,
             owner_relation: self.standing,
             provenance: Provenance { rendering: Some(&rendering), ..self.provenance(&ignored, &chart) },
         };
-        let mut decisions = judge(policies, part);
+        let mut decisions = judge(policies, component);
         for DetailedFinding { judged, .. } in &mut decisions {
             if judged.suppressed_by.is_none() {
                 let ignored = self.find_ignored_at(policies, &judged.finding.rule, &judged.finding.at);
@@ -322,25 +334,27 @@ impl<'a> ManifestWorkload<'a> {
         self.inventory.set()
     }
 
-    /// Returns the file of its overlay, release or chart, or else its own.
+    /// Returns the file of the workload's overlay, release or chart, or else the workload's own file.
     pub(crate) fn anchor_file(&self) -> &str {
         self.set().anchor_file().unwrap_or(&self.document.file)
     }
 
-    /// Returns the words `assuming …`, if its rendering may differ from the cluster's.
+    /// Returns the `assuming …` clause for findings; `None` unless the rendering may differ from what is deployed.
     pub(crate) fn assuming(&self) -> Option<String> {
-        Assumption::join(self.set().assumptions.iter().filter(|one| one.holds_for(self.document)))
+        Assumption::join(self.set().assumptions.iter().filter(|assumption| assumption.holds_for(self.document)))
     }
 
-    /// Returns true if it was rendered with another chart than the one that is deployed.
+    /// Returns true if the workload was rendered with a substitute for the chart that is really deployed.
     pub(crate) fn has_stand_in(&self) -> bool {
         !self.list_stand_ins_in(self.set()).is_empty()
     }
 
-    /// Lists the assumptions by which a rendering, such as one of another state, has a stand-in in the place of its chart.
+    /// Lists the assumptions of `set` that say a substitute chart was rendered for this workload. `set` may belong to
+    /// another checkout.
     pub(crate) fn list_stand_ins_in<'s>(&self, set: &'s ManifestSet) -> Vec<&'s str> {
-        let stand_ins = set.assumptions.iter().filter(|one| one.is_stand_in && one.holds_for(self.document));
-        stand_ins.map(|one| one.text.as_str()).collect()
+        let stand_ins =
+            set.assumptions.iter().filter(|assumption| assumption.is_stand_in && assumption.holds_for(self.document));
+        stand_ins.map(|assumption| assumption.text.as_str()).collect()
     }
 
     fn find_chart(&self) -> RenderedChart {
@@ -371,7 +385,7 @@ impl<'a> ManifestWorkload<'a> {
         )
     }
 
-    /// Adds what the repository says of this workload's purpose.
+    /// Returns the policies with the repository's evidence about this workload's purpose added.
     fn add_evidence<'p>(&self, policies: &'p Policies) -> Cow<'p, Policies> {
         let Some(repository) = &policies.repository else { return Cow::Borrowed(policies) };
         let mut services = Vec::new();
@@ -381,26 +395,26 @@ impl<'a> ManifestWorkload<'a> {
         Cow::Owned(policies.with_evidence(gather_evidence(repository, &self.inventory, self.document, &services)))
     }
 
-    /// Lists the rules that its release or the repository switches off for it.
+    /// Lists the rules that the workload's release or the repository's settings switch off for this workload.
     fn list_ignored<'b>(&'b self, policies: &'b Policies) -> Vec<&'b Ignored> {
         let origin = self.inventory.set().origin();
-        let mut all: Vec<&Ignored> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
+        let mut ignored_rules: Vec<&Ignored> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
         let file = origin.map_or(&*self.document.file, |origin| &*origin.anchor().file);
         let has_paths = policies.ignored.iter().any(|ignored| !ignored.paths.is_empty());
-        let real = if has_paths { fs::canonicalize(file).unwrap_or_default() } else { PathBuf::new() };
+        let canonical_file = if has_paths { fs::canonicalize(file).unwrap_or_default() } else { PathBuf::new() };
         for ignored in policies.ignored.iter() {
-            let mut names = origin.into_iter().flat_map(|origin| &origin.other_names).chain([&real]);
+            let mut names = origin.into_iter().flat_map(|origin| &origin.other_names).chain([&canonical_file]);
             if ignored.paths.is_empty() || names.any(|name| ignored.lists(name)) {
-                all.push(ignored);
+                ignored_rules.push(ignored);
             }
         }
-        all
+        ignored_rules
     }
 
-    /// Finds the setting that switches a rule off in the file in which a place is written.
-    fn find_ignored_at<'p>(&self, policies: &'p Policies, rule: &str, place: &Place) -> Option<&'p Ignored> {
+    /// Finds the setting that switches `rule_id` off for the file in which `place` is written.
+    fn find_ignored_at<'p>(&self, policies: &'p Policies, rule_id: &str, place: &Place) -> Option<&'p Ignored> {
         let is_of_rule =
-            |ignored: &&Ignored| ignored.matches_findings && engine::ignore_item_matches_rule(&ignored.rule, rule);
+            |ignored: &&Ignored| ignored.matches_findings && engine::ignore_item_matches_rule(&ignored.rule, rule_id);
         let mut candidates = policies.ignored.iter().filter(is_of_rule).peekable();
         candidates.peek()?;
         let document = self.inventory.find(&place.object)?;
@@ -415,34 +429,35 @@ impl<'a> ManifestWorkload<'a> {
         candidates.find(|ignored| ignored.lists(&file))
     }
 
-    /// Lists the findings with their alternatives down to the trust `least`. The first component of a resource has those of all.
-    pub(crate) fn find_fixable(&self, policies: &Policies, least: FixTrust) -> Vec<FixableFinding> {
+    /// Lists the findings with their fixes and suggestions that have at least `minimum_trust`. The first component of a
+    /// custom resource returns the findings of all components.
+    pub(crate) fn find_fixable(&self, policies: &Policies, minimum_trust: FixTrust) -> Vec<FixableFinding> {
         if !self.is_first() {
             return Vec::new();
         }
         let policies = &*self.add_evidence(policies);
         let ignored = self.list_ignored(policies);
         let chart = self.find_chart();
-        let rendering = (least > FixTrust::Unsafe).then(|| self.set().describe_rendering(self.document));
+        let rendering = (minimum_trust > FixTrust::Unsafe).then(|| self.set().describe_rendering(self.document));
         let provenance = Provenance { rendering: rendering.as_ref(), ..self.provenance(&ignored, &chart) };
-        let mut all = engine::list_fixable_findings(
+        let mut findings = engine::list_fixable_findings(
             policies,
             &self.workload,
             self.resource(),
             &self.inventory,
             &provenance,
-            least,
+            minimum_trust,
         );
-        all.retain(|FixableFinding { finding, .. }| {
+        findings.retain(|FixableFinding { finding, .. }| {
             self.find_ignored_at(policies, &finding.rule, &finding.at).is_none()
         });
-        for fixable in &mut all {
+        for fixable in &mut findings {
             fixable.action.take_if(|_| !self.standing.should_report_rule(&fixable.finding.rule));
         }
-        all
+        findings
     }
 
-    /// The words in its annotation that are not rule ids.
+    /// Returns a diagnostic for each word in the ignore annotation that is not a rule ID.
     pub(crate) fn unknown_rules(&self) -> impl Iterator<Item = Diagnostic> {
         engine::unknown_words(self.resource()).filter(|_| self.is_first()).map(|word| {
             let message = format!("{}: annotation {IGNORE} names `{word}`, which is not a rule", self.name());
@@ -453,16 +468,19 @@ impl<'a> ManifestWorkload<'a> {
     }
 }
 
-/// Says which policies ask for labels of a namespace that is not among the manifests: then another one has judged.
+/// Returns messages about policies that select by the labels of a Namespace which is not among the manifests. In that
+/// case another policy has judged the workload.
 pub(crate) fn find_labels_to_give(policies: &Policies, workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
-    let read_from = workloads.iter().map(|one| (&one.document.file, &*one.workload, &**one.object()));
+    let read_from =
+        workloads.iter().map(|workload| (&workload.document.file, &*workload.workload, &**workload.object()));
     find_missing_labels(policies, read_from)
 }
 
-/// Where places are in their files; nothing where a place's object is not among the manifests, or all are of a cluster.
-pub(crate) fn locate_in_manifests(wanted: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
-    let mut located = locate(wanted, |known| locate_places(known).into_iter().map(Some).collect());
-    for ((workload, place), location) in wanted.iter().zip(&mut located) {
+/// Returns the file location of each place; `None` if the place's object is not among the manifests or comes from a
+/// cluster.
+pub(crate) fn locate_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
+    let mut located = locate(places, |known| locate_places(known).into_iter().map(Some).collect());
+    for ((workload, place), location) in places.iter().zip(&mut located) {
         if let Some(origin) = workload.inventory.set().origin() {
             *location = workload.inventory.find(&place.object).map(|document| origin.trace(document, place));
         }
@@ -470,17 +488,18 @@ pub(crate) fn locate_in_manifests(wanted: &[(&ManifestWorkload, &Place)]) -> Vec
     located
 }
 
-/// Where values are written, each on one line, so that others may be written in their place; nothing for one that is not.
-pub(crate) fn locate_values_in_manifests(wanted: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
-    locate(wanted, locate_values)
+/// Returns the exact location of the value at each place, so that the value can be replaced; `None` unless the value is
+/// written on a single line of a file.
+pub(crate) fn locate_values_in_manifests(places: &[(&ManifestWorkload, &Place)]) -> Vec<Option<Location>> {
+    locate(places, locate_values)
 }
 
-/// Finds places of documents in their files.
+/// A function that finds the file locations of places in documents.
 type Locate = fn(&[(&Document, &Place)]) -> Vec<Option<Location>>;
 
-fn locate(wanted: &[(&ManifestWorkload, &Place)], locate: Locate) -> Vec<Option<Location>> {
-    let mut documents = Vec::with_capacity(wanted.len());
-    for (workload, place) in wanted {
+fn locate(places: &[(&ManifestWorkload, &Place)], locate: Locate) -> Vec<Option<Location>> {
+    let mut documents = Vec::with_capacity(places.len());
+    for (workload, place) in places {
         let is_in_file = !workload.inventory.is_of_cluster() && workload.inventory.set().origin().is_none();
         let document = workload.inventory.find(&place.object).filter(|_| is_in_file);
         documents.push(document.map(|document| (document, *place)));

@@ -1,5 +1,5 @@
-//! Numbers and booleans where Kubernetes takes texts alone: the API server refuses the object, and YAML makes them of words
-//! without quotes.
+//! Finds numbers and booleans in fields that Kubernetes requires to be strings. YAML produces them from unquoted words,
+//! and the API server rejects the object.
 
 use std::collections::HashSet;
 
@@ -10,23 +10,24 @@ use super::workload::{ManifestWorkload, locate_in_manifests};
 use crate::kubernetes::{Lookup, Place, Pointer, Seen, json, list};
 use crate::yaml::Diagnostic;
 
-/// A value that has to be a text.
+/// A field that must be a string but has another type.
 struct WrongType {
     at: Pointer,
-    /// The value there, such as `a number`.
+    /// The actual type in words, such as `a number`.
     found: &'static str,
 }
 
-/// Names them in the words and variables of containers, and in the ConfigMaps that workloads use.
+/// Reports the non-string values in the commands, arguments and environment variables of containers, and in the
+/// ConfigMaps that the workloads use.
 pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic> {
     let mut found: Vec<(&ManifestWorkload, Place, String)> = Vec::new();
     let mut config_maps = HashSet::new();
     for workload in workloads {
-        for WrongType { at, found: what } in in_template(workload.object(), &workload.workload.template) {
+        for WrongType { at, found: type_name } in in_template(workload.object(), &workload.workload.template) {
             let place = workload.written_at(workload.workload.place(at));
-            // Components may share a field.
+            // Several components may share one field of their custom resource, which is reported only once.
             if workload.is_first() || found.iter().all(|(_, known, _)| *known != place) {
-                found.push((workload, place, describe(&workload.name().to_string(), what)));
+                found.push((workload, place, describe(&workload.name().to_string(), type_name)));
             }
         }
         for reference in &workload.workload.references {
@@ -35,8 +36,8 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
             if name.kind != "ConfigMap" || !config_maps.insert(std::ptr::from_ref::<Value>(config_map)) {
                 continue;
             }
-            for WrongType { at, found: what } in in_map(config_map) {
-                found.push((workload, Place::new(name.clone(), at), describe(&name.to_string(), what)));
+            for WrongType { at, found: type_name } in in_map(config_map) {
+                found.push((workload, Place::new(name.clone(), at), describe(&name.to_string(), type_name)));
             }
         }
     }
@@ -54,8 +55,8 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
     diagnostics
 }
 
-fn describe(object: &str, found: &str) -> String {
-    format!("{object}: the API server refuses {found} where a string belongs")
+fn describe(object_name: &str, type_name: &str) -> String {
+    format!("{object_name}: the API server refuses {type_name} where a string belongs")
 }
 
 fn in_template(object: &Value, template: &Pointer) -> Vec<WrongType> {
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_variables_and_data_have_to_be_texts() {
+    fn finds_non_strings_in_arguments_variables_and_config_map_data() {
         let container = json!({"command": ["redis-server"], "args": ["--port", 6380, "--appendonly", true],
             "env": [{"name": "A", "value": "1"}, {"name": "B", "value": 2}, {"name": false, "value": "3"}]});
         let pod = json!({"spec": {"containers": [container]}});
