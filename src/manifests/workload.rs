@@ -501,7 +501,7 @@ fn locate(places: &[(&ManifestWorkload, &Place)], locate: Locate) -> Vec<Option<
     let mut documents = Vec::with_capacity(places.len());
     for (workload, place) in places {
         let is_in_file = !workload.inventory.is_of_cluster() && workload.inventory.set().origin().is_none();
-        let document = workload.inventory.find(&place.object).filter(|_| is_in_file);
+        let document = if is_in_file { workload.inventory.find(&place.object) } else { None };
         documents.push(document.map(|document| (document, *place)));
     }
     let known: Vec<(&Document, &Place)> = documents.iter().flatten().copied().collect();

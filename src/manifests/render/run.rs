@@ -240,12 +240,10 @@ impl<'a> Run<'a> {
             let mut installed = BTreeSet::new();
             for job in &jobs {
                 let chart_folder = folder_of_job(job);
-                let Some(Ok(set)) = chart_folder
-                    .filter(|chart_folder| !installed.contains(*chart_folder))
-                    .map(|_| self.renderer.read_rendering(job))
-                else {
+                if chart_folder.is_none_or(|folder| installed.contains(folder)) {
                     continue;
-                };
+                }
+                let Ok(set) = self.renderer.read_rendering(job) else { continue };
                 for document in INSTALLERS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
                     let releases = self.read_releases(document, &set, &[&set, &self.plain]);
                     installed.extend(

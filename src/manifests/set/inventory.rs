@@ -81,8 +81,11 @@ impl ManifestSet {
     /// Returns false if a later document of the same file replaces `document`, or if the last document with its name is
     /// an identical copy.
     fn is_listed(&self, document: &Document) -> bool {
+        if !document.is_named {
+            return true;
+        }
         let near = self.namesakes.find_near(&document.name, &document.file);
-        let mut near = near.filter_map(|index| self.documents.get(index)).filter(|_| document.is_named);
+        let mut near = near.filter_map(|index| self.documents.get(index));
         let (Some(in_file), Some(last)) = (near.next(), near.last()) else { return true };
         std::ptr::eq(in_file, document) && (std::ptr::eq(last, document) || last.value() != document.value())
     }

@@ -65,7 +65,9 @@ impl ChangedFiles {
         let Some(roots) = &self.tops else {
             return canonical_path.is_some_and(|canonical_path| self.has_real(&canonical_path));
         };
-        if let Some(canonical_path) = canonical_path.as_ref().filter(|_| !path.is_symlink()) {
+        if let Some(canonical_path) = &canonical_path
+            && !path.is_symlink()
+        {
             return self.has_real(canonical_path);
         }
         let (Ok(folder), Some(name)) = (fs::canonicalize(folder_of(path)), path.file_name()) else { return true };

@@ -60,7 +60,9 @@ impl ChangedFiles {
         let application = job.release.invocation.as_ref().ok().and_then(|invocation| invocation.application.as_deref());
         let mut object = without_timing(installer.value());
         // Adding an element to an ApplicationSet's generators does not change its other Applications.
-        if let Some(generators) = object.pointer_mut("/spec/generators").filter(|_| application.is_some()) {
+        if application.is_some()
+            && let Some(generators) = object.pointer_mut("/spec/generators")
+        {
             *generators = Value::Null;
         }
         Trail {

@@ -65,8 +65,10 @@ impl SharedFacts {
                 }
             }
         }
-        for claim in set.documents_of_kind("PersistentVolumeClaim").filter(|_| is_compared) {
-            self.by_namespace.entry(claim.name.namespace.clone()).or_default().push(claim.peek().to_string());
+        if is_compared {
+            for claim in set.documents_of_kind("PersistentVolumeClaim") {
+                self.by_namespace.entry(claim.name.namespace.clone()).or_default().push(claim.peek().to_string());
+            }
         }
         for document in set.documents_of_kind("Namespace").filter(|document| is_compared || document.is_reached) {
             self.by_namespace.entry(document.name.name.clone()).or_default().push(document.value().to_string());
@@ -110,9 +112,10 @@ impl Neighbours {
 
     pub(in crate::manifests::render) fn has(&self, job: &Job) -> bool {
         let Self::OfNamespaces(namespaces) = self else { return true };
-        let Some(invocation) = job.release.invocation.as_ref().ok().filter(|_| !namespaces.is_empty()) else {
+        if namespaces.is_empty() {
             return false;
-        };
+        }
+        let Ok(invocation) = &job.release.invocation else { return false };
         let mut texts = vec![invocation.namespace.clone(), invocation.release.clone(), invocation.read_values()];
         for folder in invocation.local_chart().iter().flat_map(|chart| chart.list_local_folders()) {
             let chart_files =

@@ -180,8 +180,10 @@ fn list_objects(input: &Input, kustomization: &Value) -> Vec<ObjectRef> {
             );
         }
     }
-    for name in names.iter_mut().filter(|_| !input.namespace.is_empty()) {
-        name.namespace.clone_from(&input.namespace);
+    if !input.namespace.is_empty() {
+        for name in &mut names {
+            name.namespace.clone_from(&input.namespace);
+        }
     }
     names
 }

@@ -37,8 +37,10 @@ impl Named {
     /// Resolves a path relative to this folder.
     pub(crate) fn find(&self, relative_path: impl AsRef<Path>) -> Result<Self, NotFound> {
         let relative_path = relative_path.as_ref();
-        let written =
-            join_by_text(&self.real, relative_path).filter(|_| relative_path.is_relative()).ok_or(NotFound::Outside)?;
+        if !relative_path.is_relative() {
+            return Err(NotFound::Outside);
+        }
+        let written = join_by_text(&self.real, relative_path).ok_or(NotFound::Outside)?;
         let found = fs::canonicalize(&written).ok();
         let real = found.as_ref().unwrap_or(&written);
         if !(self.boundary.holds(real) || (*real == written && self.is_beside(real))) {

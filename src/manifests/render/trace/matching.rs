@@ -89,7 +89,7 @@ impl<'a> Sought<'a> {
 
     /// Scores how well a candidate's keys fit: first the rendered field, then its container and object. Returns `None`
     /// if the match is likely a coincidence.
-    fn rate(&self, keys: &[String], candidate: &Value) -> Option<(usize, usize)> {
+    fn rate(&self, keys: &[String], candidate: &Value) -> Option<KeyScore> {
         let keys: Vec<String> = keys.iter().filter(|key| !is_index(key)).map(|key| simplify(key)).collect();
         let fields: Vec<String> = self.fields.iter().map(|field| simplify(field)).collect();
         let last = keys.last()?;
@@ -105,7 +105,7 @@ impl<'a> Sought<'a> {
         let in_container = keys.contains(&self.container);
         let in_owner = keys.iter().filter(|key| key.len() >= MIN_WORD && self.owner.contains(key.as_str())).count();
         let field_score = shared + 2 * usize::from(names_directive) + usize::from(*last == self.directive);
-        is_plausible.then_some((field_score, in_owner + 2 * usize::from(in_container)))
+        is_plausible.then_some(KeyScore { field: field_score, object: in_owner + 2 * usize::from(in_container) })
     }
 }
 
@@ -132,8 +132,17 @@ impl Rarity {
     }
 }
 
+/// A measure of how well the keys of a source value fit a rendered value. `field` is compared before `object`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct KeyScore {
+    /// The score for keys that name the rendered field or directive.
+    field: usize,
+    /// The score for keys that name the rendered object or container.
+    object: usize,
+}
+
 struct Candidate<'a> {
-    score: (usize, usize, Reverse<usize>),
+    score: (KeyScore, Reverse<usize>),
     layer: &'a Layer,
     keys: Vec<String>,
     line: usize,
@@ -148,12 +157,11 @@ pub(crate) fn find_value(layers: &[Layer], rendered_value: &Sought) -> Option<Lo
         collect(&layer.value, &mut Vec::new(), rendered_value, &mut matches);
         for (keys, line) in matches {
             let path = [layer.target.as_slice(), &keys].concat();
-            let Some((field, owner)) = find(&layer.value, &keys).and_then(|value| rendered_value.rate(&path, value))
-            else {
+            let Some(key_score) = find(&layer.value, &keys).and_then(|value| rendered_value.rate(&path, value)) else {
                 continue;
             };
             if !layers.iter().take(rank).any(|higher| overrides(higher, &path)) {
-                candidates.push(Candidate { score: (field, owner, Reverse(rank)), layer, keys, line });
+                candidates.push(Candidate { score: (key_score, Reverse(rank)), layer, keys, line });
             }
         }
     }

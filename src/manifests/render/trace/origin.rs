@@ -146,7 +146,10 @@ impl Origin {
 
     /// Locates a value that an overlay has patched into an object from a Helm chart.
     fn search_patches(&self, document: &Document, keys: &[String], line: Option<Line>) -> Option<Location> {
-        let rendered_value = Sought::new(document.value(), keys, line).filter(|_| keys != ["kind"])?;
+        if keys == ["kind"] {
+            return None;
+        }
+        let rendered_value = Sought::new(document.value(), keys, line)?;
         for patch in self.sources_of(&document.name).into_iter().filter(|source| source.is_patch) {
             let (written, value) = follow(document.value(), &patch.layer.value, keys);
             if written.len() == keys.len() && is_same(value, rendered_value.value) {
@@ -369,7 +372,7 @@ impl Written for InObject {
         // A value that was substituted, as by an ApplicationSet, is located at the string that contains the
         // placeholder.
         let is_string = find(self.document.value(), keys).is_some_and(Value::is_string);
-        let line = line.filter(|_| is_string);
+        let line = if is_string { line } else { None };
         let place = Place {
             object: self.document.name.clone(),
             at: keys.iter().fold(Pointer::root(), |at, key| at.key(key)),
