@@ -19,7 +19,7 @@ use crate::cluster::{Annotator, ClusterReader, ReadError};
 use crate::live::{AT_ONCE, Survey};
 use crate::report::counted;
 use crate::rules::maxmemory::size;
-use crate::rules::{ADOPT, MEASURED, Measurement, SetMaxmemory};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 
 /// The time at which adopted servers get their maxmemory: at the next rollout, or now through `CONFIG SET`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -129,7 +129,9 @@ impl Entry {
         if let Some(old) = &subject.measurement {
             measurement.evicts.extend(old.evicts.iter().cloned());
             for container in subject.workload.servers() {
-                measurement.earlier.extend(old.bound_of(&container.name).map(|bytes| (container.name.clone(), bytes)));
+                measurement
+                    .earlier
+                    .extend(old.highest_maxmemory_set(&container.name).map(|bytes| (container.name.clone(), bytes)));
             }
         }
         measurement
@@ -169,7 +171,11 @@ impl Entry {
             if let Some(bytes) = self.subject.lost_bound(server)
                 && !self.may_bound(server)
             {
-                self.failures.push(format!("{} did not get its maxmemory {} back", server.pod, size::directive(bytes)));
+                self.failures.push(format!(
+                    "{} did not get its maxmemory {} back",
+                    server.pod,
+                    size::format_redis_size(bytes)
+                ));
             }
         }
     }
@@ -178,7 +184,7 @@ impl Entry {
     async fn record(&mut self, annotator: &Annotator, measurement: &Measurement) -> bool {
         let mut annotations = Map::new();
         annotations.insert(ADOPT.to_owned(), Value::from("true"));
-        annotations.insert(MEASURED.to_owned(), Value::from(measurement.to_annotation()));
+        annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
         match annotator.annotate(&self.subject.stored, &annotations).await {
             Ok(stored) => {
                 self.subject.stored = Arc::new(stored);
@@ -205,7 +211,9 @@ impl Entry {
                 continue;
             }
             match bound(survey, server, bytes, headroom).await {
-                Ok(()) => self.changes.push(format!("set maxmemory {} on {}", size::directive(bytes), server.pod)),
+                Ok(()) => {
+                    self.changes.push(format!("set maxmemory {} on {}", size::format_redis_size(bytes), server.pod))
+                }
                 Err(error) => {
                     self.failures.push(format!("{} was skipped: {error}", server.pod));
                     if !error.may_have_written() {

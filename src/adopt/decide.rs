@@ -8,7 +8,7 @@ use super::server::{Sample, Server};
 use super::subject::{Subject, configured_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::report::counted;
-use crate::rules::is_unbounded;
+use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size;
 
 /// Advised memory limits are rounded up to a multiple of this many bytes.
@@ -125,7 +125,7 @@ pub(super) fn decide(subject: &Subject, servers: &[Server]) -> NextStep {
     if let Some(policy) = find_unallowed(subject, servers) {
         wait_for_consent(&mut decision, &policy);
     }
-    NextStep { targets, ..decision }
+    NextStep { maxmemory_by_container: targets, ..decision }
 }
 
 /// Returns a refusal if a maxmemory would activate the eviction policy of a queue or store. `--allow-eviction` does not
@@ -142,7 +142,7 @@ fn find_unfit_eviction(subject: &Subject, servers: &[Server]) -> Option<NextStep
 /// Lists the `run_id`s of the servers that lost their maxmemory in a restart, and whose data is still below it.
 fn list_restorable(subject: &Subject, answering: &[Asked]) -> BTreeSet<String> {
     let mut runs = BTreeSet::new();
-    for Asked { server, sample, target } in answering {
+    for Asked { server, sample, target_maxmemory: target } in answering {
         let Some((lost, target)) = subject.lost_bound(server).zip(*target) else { continue };
         if lost <= target && sample.data < target && !sample.is_loading {
             runs.insert(sample.run.clone());
@@ -177,7 +177,7 @@ fn find_small_replica(subject: &Subject, answering: &[Asked]) -> Option<NextStep
             "replica {} ignores maxmemory, and its master {} may hold {}",
             server.pod,
             master.name,
-            size::about(maxmemory)
+            size::format_mb_rounded_up(maxmemory)
         );
         let for_present_data = find_limit(subject, server, sample.lowest_maxmemory());
         decisions.push(advise_limit(subject, server, round_up(limit).max(for_present_data), &reason));
@@ -243,7 +243,7 @@ fn find_unmeasured(subject: &Subject, servers: &[Server]) -> Option<NextStep> {
 /// Decides on a workload whose servers all run with a maxmemory that `adopt` may not replace; `None` for other
 /// workloads.
 fn judge_own_values(subject: &Subject, answering: &[Asked]) -> Option<NextStep> {
-    let is_unconfigured = |answer: &Asked| subject.container(&answer.server.container).is_some_and(is_unbounded);
+    let is_unconfigured = |answer: &Asked| subject.container(&answer.server.container).is_some_and(has_no_maxmemory);
     // A manually set maxmemory that equals the webhook's value only needs the adoption annotation.
     let is_markable = |answer: &Asked| is_unconfigured(answer) && answer.target == Some(answer.sample.maxmemory);
     if answering
@@ -253,7 +253,7 @@ fn judge_own_values(subject: &Subject, answering: &[Asked]) -> Option<NextStep> 
         return None;
     }
     for answer in answering {
-        let (pod, current) = (&answer.server.pod, size::directive(answer.sample.maxmemory));
+        let (pod, current) = (&answer.server.pod, size::format_redis_size(answer.sample.maxmemory));
         let needed = subject.derivation.limit_for(answer.sample.maxmemory);
         let reason = format!("{pod} runs with maxmemory {current}");
         match subject.limit_of(answer.server) {
@@ -290,16 +290,16 @@ fn judge_own_values(subject: &Subject, answering: &[Asked]) -> Option<NextStep> 
 fn find_misfit(subject: &Subject, answering: &[Asked]) -> Option<NextStep> {
     let misfits = answering.iter().filter(|answer| answer.target.is_none_or(|target| answer.needs() > target));
     let answer = misfits.max_by_key(|answer| answer.needs())?;
-    let Asked { server, sample, target } = *answer;
-    let mut reason = format!("{} holds {}", server.pod, size::about(sample.data));
+    let Asked { server, sample, target_maxmemory: target } = *answer;
+    let mut reason = format!("{} holds {}", server.pod, size::format_mb_rounded_up(sample.data));
     if answer.needs() == sample.peak && sample.peak > sample.data {
-        reason = format!("{reason}, and {} at its peak", size::about(sample.peak));
+        reason = format!("{reason}, and {} at its peak", size::format_mb_rounded_up(sample.peak));
     }
     let mut limit = find_limit(subject, server, answer.needs());
     let Some((target, current_limit)) = target.zip(subject.limit_of(server)) else {
         return Some(advise_limit(subject, server, limit, &reason));
     };
-    reason = format!("{reason}; maxmemory {} leaves no room to grow", size::directive(target));
+    reason = format!("{reason}; maxmemory {} leaves no room to grow", size::format_redis_size(target));
     let container = subject.container(&server.container);
     let derived =
         container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, current_limit));

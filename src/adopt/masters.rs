@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::server::Sample;
 use crate::manifests::ManifestWorkload;
-use crate::rules::maxmemory::headroom::floor_of_use;
-use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, is_unbounded};
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, has_no_maxmemory};
 use crate::workload::Container;
 
 /// The maxmemory and the memory limit of a master, in bytes.
@@ -44,7 +44,7 @@ impl Master {
     /// Returns the memory limit to advise for a replica of this master; `None` if the replica's limit is enough for a
     /// full master, or is at least the master's limit.
     pub(super) fn advise_replica(&self, replica_limit: u64) -> Option<u64> {
-        let needed = floor_of_use(self.maxmemory?);
+        let needed = memory_needed_without_fork(self.maxmemory?);
         if replica_limit >= needed.min(self.limit.unwrap_or(u64::MAX)) {
             return None;
         }
@@ -62,11 +62,11 @@ fn read_declared(manifest: &ManifestWorkload, derivation: Derivation) -> Option<
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, derivation);
     let scene = Scene::new(&context, &manifest.workload, manifest.object(), manifest.inventory());
     let config = manifest.workload.servers().next()?.config.as_ref()?;
-    let workload = scene.master_at(config.master_hosts().flatten().next()?)?.workload;
+    let workload = scene.find_master_workload_at_host(config.master_hosts().flatten().next()?)?.workload;
     let server = workload.servers().next()?;
     let limit = server.memory.limit_bytes();
     let name = workload.object.name.clone();
-    if is_unbounded(server) {
+    if has_no_maxmemory(server) {
         let maxmemory = limit.and_then(|limit| derivation.maxmemory_for(&workload, server, limit));
         return Some(Master { name, maxmemory, limit, is_bounded: false });
     }

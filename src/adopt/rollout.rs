@@ -15,7 +15,7 @@ use crate::manifests::ManifestWorkload;
 use crate::patch::plan;
 use crate::policy::Policies;
 use crate::report::MarkedWorkload;
-use crate::rules::{ADOPT, MEASURED, Measurement};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement};
 use crate::workload::Workload;
 
 /// The predicted result of a workload's next rollout.
@@ -144,7 +144,7 @@ fn sum_requests(workload: &Workload) -> u64 {
 /// `--apply` would replace that too.
 fn adopt_and_restart(now: Timestamp) -> Value {
     json!({
-        "metadata": {"annotations": {ADOPT: "true", MEASURED: Measurement::new(now).to_annotation()}},
+        "metadata": {"annotations": {ADOPT: "true", MEASURED_ANNOTATION: Measurement::new(now).to_annotation()}},
         "spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": now.to_string()}}}},
     })
 }

@@ -44,7 +44,7 @@ pub(super) struct Sample {
 impl Server {
     /// Reads the result of querying a Pod's server; `None` if the process turns out to be a Sentinel.
     pub(super) fn read(pod_server: PodServer) -> Option<Self> {
-        let PodServer { live, refusals, mut restarts, contact } = pod_server;
+        let PodServer { live, refusals, mut restarts, endpoint: contact } = pod_server;
         // In a loop of OOM kills the Pod's status lags behind, so a refused connection also counts as down.
         restarts.is_down |= restarts.was_oom_killed && matches!(refusals.first(), Some(Refusal::ConnectionRefused(_)));
         let info = &live.answers.info;

@@ -14,7 +14,7 @@ use crate::manifests::ManifestWorkload;
 use crate::policy::{Action, Policies, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, is_unbounded};
+use crate::rules::{self, ADOPT, Derivation, Measurement, SetMaxmemory, has_no_maxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -52,7 +52,7 @@ impl Subject {
             exclusion,
             resource: workload.operator.as_ref().map(|kind| format!("its {kind}")),
             is_adopted: adopt == Some("true"),
-            measurement: Measurement::of(&stored),
+            measurement: Measurement::read_from_annotation(&stored),
             fixes: BTreeMap::new(),
             rollout: NextRollout::default(),
             masters: Masters::default(),
@@ -69,7 +69,7 @@ impl Subject {
         let mut subject =
             Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.resource()), policy.derivation);
         subject.masters = Masters::read(manifest, policy.derivation);
-        if rules::ruleset::follows_purposes(policy.ruleset) {
+        if rules::ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
             subject.purpose = manifest.purpose(policies);
         }
         if manifest.component().is_some() {
@@ -132,7 +132,7 @@ impl Subject {
     /// restart, if a rewritten configuration file may have restored the value.
     pub(super) fn find_set(&self, server: &Server) -> Option<&SetMaxmemory> {
         let sample = server.sample.as_ref().ok()?;
-        let may_be_from_file = sample.has_file && self.container(&server.container).is_some_and(is_unbounded);
+        let may_be_from_file = sample.has_file && self.container(&server.container).is_some_and(has_no_maxmemory);
         self.records_of(server).find(|set| set.bytes == sample.maxmemory && (set.run == sample.run || may_be_from_file))
     }
 
@@ -152,7 +152,7 @@ impl Subject {
         if !self.is_adopted || server.sample.as_ref().ok()?.maxmemory > 0 {
             return None;
         }
-        self.measurement.as_ref()?.bound_of(&server.container)
+        self.measurement.as_ref()?.highest_maxmemory_set(&server.container)
     }
 
     /// Returns true if the server is a replica that takes all of its master's data, regardless of its own maxmemory.
@@ -163,7 +163,7 @@ impl Subject {
 
     /// Returns an instruction for setting a container's maxmemory in its manifest, Helm values or custom resource.
     pub(super) fn describe_fix(&self, container_name: &str, maxmemory: u64) -> String {
-        let value = size::directive(maxmemory);
+        let value = size::format_redis_size(maxmemory);
         match self.fixes.get(container_name).filter(|fix| fix.contains(&format!(" {value}"))) {
             Some(fix) => fix.clone(),
             None => format!("set `maxmemory {value}` in the configuration of container {container_name}"),

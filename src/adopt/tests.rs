@@ -17,7 +17,7 @@ use super::write::Rewrites;
 use crate::kubernetes::Snapshot;
 use crate::live::{Contact, Restarts, WorkloadQuery};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
-use crate::rules::{ADOPT, Derivation, MEASURED, Measurement};
+use crate::rules::{ADOPT, Derivation, MEASURED_ANNOTATION, Measurement};
 use crate::workload::Workload;
 
 const MIB: u64 = 1 << 20;
@@ -360,9 +360,9 @@ fn only_a_rewrite_that_may_have_succeeded_counts() {
 fn round_trips_the_measurement_of_a_released_version() {
     let stored: Value =
         serde_json::from_str(include_str!("../../tests/fixtures/released/8f4318ca/adopted.json")).unwrap();
-    let measurement = Measurement::of(&stored).unwrap();
-    assert_eq!(measurement.to_annotation(), stored["metadata"]["annotations"][MEASURED]);
-    assert_eq!(measurement.bound_of("redis"), Some(96 * MIB));
+    let measurement = Measurement::read_from_annotation(&stored).unwrap();
+    assert_eq!(measurement.to_annotation(), stored["metadata"]["annotations"][MEASURED_ANNOTATION]);
+    assert_eq!(measurement.highest_maxmemory_set("redis"), Some(96 * MIB));
 }
 
 #[test]

@@ -107,15 +107,16 @@ impl Plan {
         let Ok(sample) = &server.sample else {
             return format!("data {:>6}  peak {:>6}  limit {limit:>6}{container}", "?", "?");
         };
-        let mut maxmemory = if sample.maxmemory == 0 { "none".to_owned() } else { size::directive(sample.maxmemory) };
+        let mut maxmemory =
+            if sample.maxmemory == 0 { "none".to_owned() } else { size::format_redis_size(sample.maxmemory) };
         match entry.planned(server).filter(|bytes| *bytes != sample.maxmemory && !self.is_undo) {
             Some(bytes) if entry.may_bound(server) => {
-                maxmemory = format!("{maxmemory} -> {}", size::directive(bytes));
+                maxmemory = format!("{maxmemory} -> {}", size::format_redis_size(bytes));
             }
-            Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::directive(bytes)),
+            Some(bytes) => maxmemory = format!("{maxmemory} (would be {})", size::format_redis_size(bytes)),
             None => {}
         }
-        let (data, peak) = (size::about(sample.data), size::about(sample.peak));
+        let (data, peak) = (size::format_mb_rounded_up(sample.data), size::format_mb_rounded_up(sample.peak));
         let role = if sample.is_replica { "  replica" } else { "" };
         format!(
             "data {data:>6}  peak {peak:>6}  limit {limit:>6}  maxmemory {maxmemory}  {}{role}{container}",
@@ -150,7 +151,10 @@ fn summarise(entries: &[&Entry]) -> String {
     let requests = match shown.map(|entry| entry.added_request()).fold(0, u64::saturating_add) {
         0 => String::new(),
         bytes => {
-            format!(" After adoption, the next rollouts raise memory requests by {} in all.", size::rounded_up(bytes))
+            format!(
+                " After adoption, the next rollouts raise memory requests by {} in all.",
+                size::format_mi_rounded_up(bytes)
+            )
         }
     };
     format!("{}: {}.{hint}{requests}", counted(entries.len(), "workload"), parts.join(", "))

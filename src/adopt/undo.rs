@@ -15,7 +15,7 @@ use crate::cluster::{Annotator, ClusterReader};
 use crate::live::{AT_ONCE, Survey};
 use crate::report::counted;
 use crate::rules::maxmemory::size;
-use crate::rules::{ADOPT, MEASURED, Measurement, SetMaxmemory};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 use crate::workload::Topology;
 
 /// A failed undo on one server, which keeps its maxmemory or may get it back at a restart.
@@ -88,7 +88,7 @@ impl Entry {
         }
         // Servers whose undo failed stay in the annotation, so that the next run can retry them.
         let remaining = Some(measurement).filter(|measurement| !measurement.set.is_empty());
-        annotations.insert(MEASURED.to_owned(), remaining.as_ref().map(Measurement::to_annotation).into());
+        annotations.insert(MEASURED_ANNOTATION.to_owned(), remaining.as_ref().map(Measurement::to_annotation).into());
         match annotator.annotate(&self.subject.stored, &annotations).await {
             Ok(_) => {
                 let removed = annotations.iter().filter(|(_, value)| value.is_null());
@@ -156,8 +156,8 @@ pub(super) fn find_to_undo(subject: &Subject, server: &Server) -> Result<Option<
     }
     let reason = format!(
         "{pod} has maxmemory {} after a restart, and its configuration can't be read. If the value is yours, remove the \
-         annotation {MEASURED}; otherwise run CONFIG SET maxmemory 0 and CONFIG REWRITE",
-        size::directive(sample.maxmemory)
+         annotation {MEASURED_ANNOTATION}; otherwise run CONFIG SET maxmemory 0 and CONFIG REWRITE",
+        size::format_redis_size(sample.maxmemory)
     );
     Err(Unfinished { reason, records })
 }
@@ -171,7 +171,7 @@ async fn clear_file(writer: &mut Writer, record: SetMaxmemory) -> Result<bool, U
         reason: format!(
             "{} may get maxmemory {} back from its configuration file at a restart: {error}. Run CONFIG REWRITE on it, then undo again",
             record.pod,
-            size::directive(record.bytes)
+            size::format_redis_size(record.bytes)
         ),
         records: vec![SetMaxmemory { run: run.clone(), rewrites: Some(count), ..record.clone() }],
     };

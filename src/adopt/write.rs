@@ -51,7 +51,7 @@ pub(super) enum WriteError {
     Refused(Refusal),
     #[error("it has restarted, or its maxmemory or eviction policy has changed, since it was measured")]
     Changed,
-    #[error("its data has grown to {}", size::about(*.0))]
+    #[error("its data has grown to {}", size::format_mb_rounded_up(*.0))]
     Outgrown(u64),
     #[error("it accepted the value, but reports another")]
     NotKept,
@@ -157,7 +157,7 @@ impl Writer {
     async fn set(&mut self, bytes: u64) -> Result<(), WriteError> {
         self.send(WriteCommand::SetMaxmemory(bytes)).await?;
         let reply = self.send(WriteCommand::GetMaxmemory).await?;
-        if reply.get(MAXMEMORY).and_then(Reply::text).and_then(size::of_directive) != Some(bytes) {
+        if reply.get(MAXMEMORY).and_then(Reply::text).and_then(size::parse_redis_size) != Some(bytes) {
             return Err(WriteError::NotKept);
         }
         self.sample.maxmemory = bytes;

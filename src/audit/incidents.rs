@@ -15,7 +15,7 @@ use crate::engine::{MissedPlan, OwnerRelation};
 use crate::kubernetes::{ObjectRef, field, referencing_rollout};
 use crate::manifests::ManifestWorkload;
 use crate::report::{Adoption, History, Incident, IncidentKind, Obstacle, counted};
-use crate::rules::{ADOPT, Harm, Measurement, is_unbounded};
+use crate::rules::{ADOPT, Harm, Measurement, has_no_maxmemory};
 use crate::workload::{Container, Role, Workload};
 
 /// The age in seconds up to which a container's termination counts as a current incident.
@@ -89,7 +89,9 @@ fn read_adoption(resource: &Value, pods: &[&PodState]) -> Adoption {
     if field(resource, "/metadata/annotations", ADOPT) != Some("true") {
         return Adoption::None;
     }
-    let Some(measurement) = Measurement::of(resource).filter(|_| !pods.is_empty()) else { return Adoption::Marked };
+    let Some(measurement) = Measurement::read_from_annotation(resource).filter(|_| !pods.is_empty()) else {
+        return Adoption::Marked;
+    };
     for pod in pods {
         let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name);
         if !was_set || pod.started.is_none_or(|started| started > measurement.time) {
@@ -302,10 +304,10 @@ fn find_older_revision(workload: &ManifestWorkload, pods: &Pods, active_pods: &[
     }
     let mut unbounded = Vec::new();
     // The Pods of an operator's resource are not checked for a maxmemory, since the operator may set it at run time.
-    if workload.component().is_none() && !workload.workload.servers().any(is_unbounded) {
+    if workload.component().is_none() && !workload.workload.servers().any(has_no_maxmemory) {
         for pod in active_pods.iter().filter(|pod| pod.missed_plan.is_none()) {
             let model = pod.object.as_ref().and_then(|object| Workload::read(object, workload.manifests()));
-            if model.is_some_and(|model| model.servers().any(is_unbounded)) {
+            if model.is_some_and(|model| model.servers().any(has_no_maxmemory)) {
                 unbounded.push(pod.name.name.clone());
             }
         }

@@ -12,7 +12,7 @@ use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
 use crate::operators::operator_of;
 use crate::report::{Incident, IncidentKind};
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 /// Adds an incident for the servers that started while another Pod was down, and so got no maxmemory from their
@@ -48,7 +48,7 @@ pub(super) fn add_late_maxmemory(
     incidents.push(Incident {
         pods: names,
         is_current: true,
-        fault: Some(Fault::LateMaxmemory),
+        fault: Some(OutageCause::LateMaxmemory),
         explanation: Some(gap.to_owned()),
         cure: find_cure(workload, &late_pods),
         ..Incident::new(workload.name().clone(), workload.made_name(), IncidentKind::WithoutMaxmemory, message)
@@ -94,7 +94,7 @@ fn sets_maxmemory(config_map: &Value) -> bool {
 
 fn find_cure(workload: &ManifestWorkload, late_pods: &[&PodState]) -> Option<Cure> {
     let model = &workload.workload;
-    let amount = size::directive(model.servers().next()?.config.as_ref()?.maxmemory.value()?.value);
+    let amount = size::format_redis_size(model.servers().next()?.config.as_ref()?.maxmemory.value()?.value);
     let stored = workload.manifests().object(&model.object).found().unwrap_or(workload.object());
     let query = WorkloadQuery::new(model, workload.object(), workload.inventory());
     let mut actions = Vec::new();

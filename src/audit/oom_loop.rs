@@ -7,7 +7,7 @@ use super::pods::PodState;
 use crate::diagnosis::{Action, Cure, has_data_in_pod};
 use crate::kubernetes::{ObjectRef, json, text};
 use crate::manifests::ManifestWorkload;
-use crate::rules::is_unbounded;
+use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size;
 
 /// A Pod whose container is OOM-killed repeatedly.
@@ -26,16 +26,16 @@ pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods:
         return Some(Cure::new("give it the memory that its data needs", describe));
     };
     let killed_at_limit = pods.iter().map(|looping| looping.limit.unwrap_or(limit)).max()?;
-    let then = if is_unbounded(container) { ", then give it a maxmemory" } else { "" };
+    let then = if has_no_maxmemory(container) { ", then give it a maxmemory" } else { "" };
     let (object, stored) = (workload.name(), workload.object());
     // A Deployment would create the Pod again from the old template, so its rollout has to go on.
     let is_deployment = object.kind == "Deployment";
     let mut advice = if killed_at_limit < limit {
         let step = if is_deployment { "find out why its rollout has stopped" } else { "replace the Pod" };
-        let [tried, limit] = [killed_at_limit, limit].map(size::rounded_up);
+        let [tried, limit] = [killed_at_limit, limit].map(size::format_mi_rounded_up);
         format!("it was killed with a memory limit of {tried}, and its template has {limit} already, so {step}{then}")
     } else {
-        format!("raise its memory limit of {} until it starts{then}", size::rounded_up(killed_at_limit))
+        format!("raise its memory limit of {} until it starts{then}", size::format_mi_rounded_up(killed_at_limit))
     };
     if has_data_in_pod(container) || workload.workload.servers().any(has_data_in_pod) {
         return Some(Cure::without_command(advice).losing("its files end with the Pod"));
@@ -45,7 +45,7 @@ pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods:
     }
     let mut actions = Vec::new();
     if killed_at_limit >= limit {
-        let doubled = size::rounded_up(killed_at_limit.saturating_mul(2));
+        let doubled = size::format_mi_rounded_up(killed_at_limit.saturating_mul(2));
         let [limits, requests] = ["limits", "requests"].map(|field| format!("--{field}=memory={doubled}"));
         actions.push(Action::kubectl("set resources", object, &["-c", container_name, &limits, &requests]));
     }

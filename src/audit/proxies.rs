@@ -8,7 +8,7 @@ use super::pods::PodState;
 use crate::cluster::{ClusterReader, ListScope, item_of_list};
 use crate::diagnosis::{Action, Cure, Diagnosis, FrontProxy};
 use crate::kubernetes::{Kind, Quantity, is_being_deleted, list, plain, text};
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::rules::maxmemory::size;
 
 /// Lists the Pods of the proxies. A proxy whose Pods can't be listed gets none, and so is not diagnosed.
@@ -46,7 +46,7 @@ fn diagnose(proxy: &FrontProxy, pods: &[&Value], now: Timestamp) -> Option<Diagn
     }
     let (pod, state) = failing?;
     let message = format!("its proxy {} has no ready Pod", proxy.object);
-    Some(Diagnosis::outage(Fault::ProxyDown, message).cured_by(find_cure(proxy, pod, &state)))
+    Some(Diagnosis::outage(OutageCause::ProxyDown, message).cured_by(find_cure(proxy, pod, &state)))
 }
 
 fn belongs(pod: &Value, proxy: &FrontProxy) -> bool {
@@ -67,7 +67,7 @@ fn find_cure(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
         && proxy.object.api_version == "apps/v1"
         && let Some(limit) = limit
     {
-        let memory = format!("memory={}", size::rounded_up(limit.saturating_mul(2)));
+        let memory = format!("memory={}", size::format_mi_rounded_up(limit.saturating_mul(2)));
         let arguments = ["-c", &crashed.name, "--limits", &memory, "--requests", &memory];
         let raise = Action::kubectl("set resources", &proxy.object, &arguments);
         let delete = Action::kubectl("delete", &state.name, &["--ignore-not-found"]);

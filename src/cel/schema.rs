@@ -84,7 +84,7 @@ pub(crate) const fn nullable(name: &'static str, kind: FieldType, example: &'sta
 
 /// Restricts a string field to these values.
 pub(crate) const fn one_of(allowed_values: &'static [&'static str], field: Field) -> Field {
-    Field { words: allowed_values, ..field }
+    Field { allowed_values, ..field }
 }
 
 /// Makes `field` unknown whenever the fact of this name is unknown.

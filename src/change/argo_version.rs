@@ -5,7 +5,7 @@ use super::deployers::{Deployers, relies_on_delete_option};
 use super::effect::Update;
 use super::pairing::is_replaced;
 use super::side::Side;
-use crate::rules::{Applier, DroppedObject, Tool};
+use crate::rules::{DeployOptions, DeployTool, DroppedObject};
 
 const PRUNE: &str =
     "Argo CD before 3.4 ignores the Application's `Prune` option, and may delete what leaves the manifests";
@@ -27,11 +27,11 @@ pub(super) fn note_lost_application(deployers: &Deployers) -> Option<String> {
 
 /// Returns a warning if an update removes a claim, a Namespace or the old workload, and only the `Prune` option keeps
 /// it.
-pub(super) fn note_pruning(update: &Update, applier: Applier, dropped: &[DroppedObject]) -> Option<String> {
+pub(super) fn note_pruning(update: &Update, applier: DeployOptions, dropped: &[DroppedObject]) -> Option<String> {
     let loses_claim = update.objects.iter().any(|object| {
         object.name.kind == "PersistentVolumeClaim"
             && object.new.is_null()
-            && !Tool::Argo.spares_at_pruning(&object.old)
+            && !DeployTool::Argo.keeps_object_when_pruning(&object.old)
     });
     let is_spared = (has_prune_option(applier) && (loses_claim || is_replaced(update.old, update.new)))
         || dropped.iter().any(|dropped| has_prune_option(dropped.applier));
@@ -47,6 +47,6 @@ pub(super) fn note_removal(deployers: &Deployers, old: &Side, new: &Side) -> Opt
     note_deletion(deployers, old, new)
 }
 
-fn has_prune_option(applier: Applier) -> bool {
-    applier.tool == Tool::Argo && applier.prunes == Some(false)
+fn has_prune_option(applier: DeployOptions) -> bool {
+    applier.tool == DeployTool::Argo && applier.prunes == Some(false)
 }

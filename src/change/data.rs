@@ -5,7 +5,8 @@ use crate::kubernetes::json;
 use crate::report::{Change, ChangeKind, DataOutcome};
 use crate::rules::maxmemory::size;
 use crate::rules::{
-    self, BusProtection, ChangeHarm, DataFate, LastingVolume, Readability, Scene, Severity, Succession,
+    self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PredictedDataOutcome, Scene, ServerChange,
+    Severity,
 };
 use crate::workload::Topology;
 
@@ -13,31 +14,33 @@ use crate::workload::Topology;
 pub(super) fn add_data(change: &mut Change, scene: &Scene) {
     let may_fail_over = change.kind == ChangeKind::Restarted
         && matches!(scene.workload().topology, Topology::Sentinel | Topology::Cluster)
-        && !(scene.fails_over_within() && scene.find_full_stop().is_some());
-    for succession in scene.successions() {
+        && !(scene.can_fail_over_within_workload() && scene.find_cause_of_all_pods_stopping().is_some());
+    for succession in scene.list_server_changes() {
         let mut reason = find_doubt(scene, &succession).map(str::to_owned);
-        let (outcome, location) = match &succession.fate {
-            DataFate::Deleted(deletion) => {
+        let (outcome, location) = match &succession.data_outcome {
+            PredictedDataOutcome::Deleted(deletion) => {
                 reason = Some(deletion.to_string());
                 (
                     if deletion.is_certain() { DataOutcome::Lost } else { DataOutcome::AtRisk },
                     Some(deletion.claims.clone()),
                 )
             }
-            _ if !change.restarts && !scene.is_switched_off() => continue,
-            DataFate::WithMaster if scene.is_removed() => continue,
-            DataFate::WithMaster => (DataOutcome::FromMaster, None),
-            DataFate::NeverKept if may_fail_over => (DataOutcome::OnlyInReplicas, None),
-            DataFate::NeverKept => (DataOutcome::Lost, None),
-            DataFate::Loaded(location) if reason.is_none() => (DataOutcome::Loaded, Some(location.to_string())),
-            DataFate::Loaded(location) | DataFate::VolumeKept(location) => {
+            _ if !change.restarts && !scene.is_removed_or_scaled_to_zero() => continue,
+            PredictedDataOutcome::WithMaster if scene.is_workload_removed() => continue,
+            PredictedDataOutcome::WithMaster => (DataOutcome::FromMaster, None),
+            PredictedDataOutcome::NeverKept if may_fail_over => (DataOutcome::OnlyInReplicas, None),
+            PredictedDataOutcome::NeverKept => (DataOutcome::Lost, None),
+            PredictedDataOutcome::Loaded(location) if reason.is_none() => {
+                (DataOutcome::Loaded, Some(location.to_string()))
+            }
+            PredictedDataOutcome::Loaded(location) | PredictedDataOutcome::VolumeKept(location) => {
                 (DataOutcome::Unknown, Some(location.to_string()))
             }
-            DataFate::NoLongerSaved(location) => (DataOutcome::NoLongerSaved, Some(location.to_string())),
-            DataFate::LeftBehind { from, .. } => (DataOutcome::LeftBehind, Some(from.to_string())),
-            DataFate::FileRenamed(location, _)
-            | DataFate::AofIgnored(location)
-            | DataFate::SnapshotIgnored(location) => (DataOutcome::NotLoaded, Some(location.to_string())),
+            PredictedDataOutcome::NoLongerSaved(location) => (DataOutcome::NoLongerSaved, Some(location.to_string())),
+            PredictedDataOutcome::LeftBehind { from, .. } => (DataOutcome::LeftBehind, Some(from.to_string())),
+            PredictedDataOutcome::FileRenamed(location, _)
+            | PredictedDataOutcome::AofIgnored(location)
+            | PredictedDataOutcome::SnapshotIgnored(location) => (DataOutcome::NotLoaded, Some(location.to_string())),
         };
         if Some(outcome) > change.data {
             change.data = Some(outcome);
@@ -45,7 +48,7 @@ pub(super) fn add_data(change: &mut Change, scene: &Scene) {
             change.data_reason = reason;
         }
     }
-    if change.restarts && scene.dissolves_cluster() {
+    if change.restarts && scene.rollout_loses_cluster_membership() {
         change.notes.push("the Cluster has to be created again".to_owned());
     }
     // After a failed failover, the old master may replicate from an empty server, or from itself.
@@ -64,10 +67,12 @@ pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
     if !matches!(change.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded)) {
         return;
     }
-    let successions = scene.successions();
-    let limits = successions.iter().filter_map(|succession| Scene::find_first_limit(succession.old, succession.new?));
+    let successions = scene.list_server_changes();
+    let limits = successions
+        .iter()
+        .filter_map(|succession| Scene::find_newly_imposed_memory_limit(succession.old, succession.new?));
     if let Some(limit) = limits.min() {
-        let limit = size::quantity(limit);
+        let limit = size::format_quantity(limit);
         change.data = Some(DataOutcome::Unknown);
         change.data_reason = Some(format!(
             "it is unknown whether its data fits the first memory limit {limit}, so check its used_memory"
@@ -77,15 +82,21 @@ pub(super) fn add_first_limit(change: &mut Change, scene: &Scene) {
 }
 
 /// Returns the reason why the new server might not load the data files that it keeps; `None` if there is no doubt.
-fn find_doubt(scene: &Scene, succession: &Succession) -> Option<&'static str> {
-    let DataFate::Loaded(location) = &succession.fate else { return None };
-    if scene.find_refused_bus(succession.new?).is_some_and(|bus| bus.cause != BusProtection::PerhapsByDefault) {
+fn find_doubt(scene: &Scene, succession: &ServerChange) -> Option<&'static str> {
+    let PredictedDataOutcome::Loaded(location) = &succession.data_outcome else { return None };
+    if scene
+        .find_cluster_bus_start_failure(succession.new?)
+        .is_some_and(|bus| bus.cause != BusProtectionCause::PerhapsByDefault)
+    {
         return Some("the new server does not start");
     }
-    if scene.find_readability(succession.new?).is_some_and(|readability| readability != Readability::Readable) {
+    if scene
+        .check_old_data_compatibility(succession.new?)
+        .is_some_and(|readability| readability != DataCompatibility::Readable)
+    {
         return Some("it is unknown whether the new image reads the old one's file format");
     }
-    if matches!(location.volume, LastingVolume::HostPath(_)) && !stays_on_its_node(scene) {
+    if matches!(location.volume, DurableVolume::HostPath(_)) && !stays_on_its_node(scene) {
         return Some("the new Pod may start on another node");
     }
     None
@@ -93,7 +104,7 @@ fn find_doubt(scene: &Scene, succession: &Succession) -> Option<&'static str> {
 
 fn stays_on_its_node(scene: &Scene) -> bool {
     const HOSTNAME: &str = "kubernetes.io/hostname";
-    let [old, new] = [scene.old_scene().as_ref().unwrap_or(scene), scene].map(|scene| {
+    let [old, new] = [scene.scene_before_change().as_ref().unwrap_or(scene), scene].map(|scene| {
         let pod = scene.pod_spec();
         let required = &pod["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"];
         let pinned = pod.get("nodeName").or(pod["nodeSelector"].get(HOSTNAME));

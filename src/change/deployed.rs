@@ -49,7 +49,15 @@ pub(super) fn list_deployed<'a>(side: &'a Side<'a>) -> Vec<Deployed<'a>> {
         for deployers in Deployers::list(workload.set(), workload.file(), side) {
             let top = deployers.chain.last().map(|top| side.folder_of(*top)).unwrap_or_default();
             let file = side.file_of(workload);
-            all.push(Deployed { index, workload, deployers, file, top, withdrawal: None, services: Vec::new() });
+            all.push(Deployed {
+                index,
+                workload,
+                deployers,
+                file,
+                top_deployer_folder: top,
+                withdrawal: None,
+                services: Vec::new(),
+            });
         }
     }
     all

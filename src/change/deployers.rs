@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::side::Side;
 use crate::kubernetes::{is_same_namespace, list, text};
 use crate::manifests::{InstalledRelease, ManifestSet, Owner};
-use crate::rules::{Applier, ApplyMode, OnRefusal, Teardown, TeardownCause, Tool};
+use crate::rules::{ApplyMode, DeployOptions, DeployTool, RefusedUpdateAction, Teardown, TeardownCause};
 
 const HELM_RELEASES: &str = "helm.toolkit.fluxcd.io";
 
@@ -36,18 +36,18 @@ impl<'a> Deployers<'a> {
         self.chain.iter().zip(&other.chain).take_while(|(own, other)| own.is_namesake(**other)).count()
     }
 
-    pub(super) fn applier(&self) -> Applier {
+    pub(super) fn applier(&self) -> DeployOptions {
         match self.chain.first() {
             Some(owner) => read_applier(owner.object()),
             None if self.release.is_some() => read_helm_release(&Value::Null),
-            None => Applier::default(),
+            None => DeployOptions::default(),
         }
     }
 
     /// Returns the apply settings for a removed workload. If its GitOps object is removed too, pruning is off.
-    pub(super) fn applier_for_removal(&self, new: &Side) -> Applier {
+    pub(super) fn applier_for_removal(&self, new: &Side) -> DeployOptions {
         let is_gone = self.chain.first().is_some_and(|owner| new.owners.list_namesakes(*owner).is_empty());
-        if is_gone { Applier { prunes: Some(false), ..self.applier() } } else { self.applier() }
+        if is_gone { DeployOptions { prunes: Some(false), ..self.applier() } } else { self.applier() }
     }
 
     /// Finds the ApplicationSet that no longer generates the workload's Application.
@@ -67,7 +67,7 @@ pub(super) fn find_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &
     }
     let object = old_chain.chain.first()?.object();
     let parent = find_own_teardown(&old_chain.above(), &new_chain.above(), old, new)?;
-    if parent.tool.spares_at_teardown(object) || !cascades(object) {
+    if parent.tool.keeps_object_when_uninstalling(object) || !cascades(object) {
         return None;
     }
     Some(Teardown { tool: read_applier(object).tool, ..parent })
@@ -80,21 +80,21 @@ fn find_own_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, n
         let (HELM_RELEASES, Some(old), Some(new)) = (name.group(), &old_chain.release, &new_chain.release) else {
             return None;
         };
-        let cause = TeardownCause::NewTarget(find_new_target(old, new)?);
-        return Some(Teardown { tool: Tool::Helm, cause, is_certain: true });
+        let cause = TeardownCause::ReleaseIdentityChanged(find_new_target(old, new)?);
+        return Some(Teardown { tool: DeployTool::Helm, cause, is_certain: true });
     }
-    let Applier { tool, prunes, .. } = read_applier(object);
+    let DeployOptions { tool, prunes, .. } = read_applier(object);
     let parent = old_chain.above().applier();
     // Objects are counted, because another environment may have an object of the same name.
     let is_deleted = new.owners.list_namesakes(owner).len() < old.owners.list_namesakes(owner).len()
-        || (tool == Tool::Helm && !new_chain.chain.is_empty());
+        || (tool == DeployTool::Helm && !new_chain.chain.is_empty());
     let takes_objects_along = if is_deleted {
-        parent.prunes != Some(false) && !parent.tool.spares_at_pruning(object) && cascades(object)
+        parent.prunes != Some(false) && !parent.tool.keeps_object_when_pruning(object) && cascades(object)
     } else {
         !new_chain.chain.is_empty() && prunes == Some(true)
     };
     // Flux and Argo CD keep an object that its new owner has applied in time. Helm always deletes it.
-    let is_certain = tool == Tool::Helm && parent.prunes == Some(true);
+    let is_certain = tool == DeployTool::Helm && parent.prunes == Some(true);
     takes_objects_along.then(|| Teardown { tool, cause: TeardownCause::OwnerGone(name.clone()), is_certain })
 }
 
@@ -108,7 +108,7 @@ pub(super) fn find_lost_application(old_chain: &Deployers, new: &Side) -> Option
         return None;
     }
     let cause = TeardownCause::OwnerGone(owner.document.name.clone());
-    Some(Teardown { tool: Tool::Argo, cause, is_certain: true })
+    Some(Teardown { tool: DeployTool::Argo, cause, is_certain: true })
 }
 
 /// Names the part of a HelmRelease's identity that changes, such as `target namespace`; `None` if none does.
@@ -176,13 +176,13 @@ fn has_sync_option(sync_policy: &Value, option: &str) -> bool {
     list(sync_policy, "/syncOptions").iter().any(|written| written == option)
 }
 
-pub(super) fn read_applier(deployer: &Value) -> Applier {
+pub(super) fn read_applier(deployer: &Value) -> DeployOptions {
     let spec = &deployer["spec"];
     match text(deployer, "/kind") {
-        "Kustomization" => Applier {
-            tool: Tool::Flux,
+        "Kustomization" => DeployOptions {
+            tool: DeployTool::Flux,
             mode: ApplyMode::ServerSide,
-            on_refusal: if spec["force"] == true { OnRefusal::Force } else { OnRefusal::Stop },
+            on_refusal: if spec["force"] == true { RefusedUpdateAction::Force } else { RefusedUpdateAction::Stop },
             prunes: Some(spec["prune"] == true),
         },
         "Application" => read_sync_policy(&spec["syncPolicy"]),
@@ -191,7 +191,7 @@ pub(super) fn read_applier(deployer: &Value) -> Applier {
     }
 }
 
-fn read_sync_policy(sync_policy: &Value) -> Applier {
+fn read_sync_policy(sync_policy: &Value) -> DeployOptions {
     let has = |option: &str| has_sync_option(sync_policy, option);
     let mode = if has("Replace=true") {
         ApplyMode::Replace
@@ -206,10 +206,10 @@ fn read_sync_policy(sync_policy: &Value) -> Applier {
         // Without automated pruning the result is unknown, because a manual sync may prune too.
         (sync_policy["automated"]["prune"] == true).then_some(true)
     };
-    Applier { tool: Tool::Argo, mode, on_refusal: OnRefusal::Stop, prunes }
+    DeployOptions { tool: DeployTool::Argo, mode, on_refusal: RefusedUpdateAction::Stop, prunes }
 }
 
-fn read_helm_release(upgrade_spec: &Value) -> Applier {
+fn read_helm_release(upgrade_spec: &Value) -> DeployOptions {
     let mode = match text(upgrade_spec, "/serverSideApply") {
         "enabled" => ApplyMode::ServerSide,
         "disabled" => ApplyMode::ClientSide,
@@ -218,8 +218,8 @@ fn read_helm_release(upgrade_spec: &Value) -> Applier {
     let remediation = &upgrade_spec["remediation"];
     let remediates = remediation["retries"].as_i64().unwrap_or(0) != 0 || remediation["remediateLastFailure"] == true;
     let uninstalls = remediation["strategy"] == "uninstall" && upgrade_spec["strategy"]["name"] != "RetryOnFailure";
-    let on_refusal = if remediates && uninstalls { OnRefusal::Reinstall } else { OnRefusal::Stop };
-    Applier { tool: Tool::Helm, mode, on_refusal, prunes: Some(true) }
+    let on_refusal = if remediates && uninstalls { RefusedUpdateAction::Reinstall } else { RefusedUpdateAction::Stop };
+    DeployOptions { tool: DeployTool::Helm, mode, on_refusal, prunes: Some(true) }
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{Inventory, ObjectRef, Pointer, list_differences, list_refused_changes, without_defaults};
 use crate::manifests::{ManifestSet, ManifestWorkload, Project};
-use crate::rules::{Before, Context, Derivation, Door, Lifecycle, Scene};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, WorkloadBeforeChange};
 
 /// An object that is added, removed or changed.
 pub(super) struct ChangedObject {
@@ -75,13 +75,13 @@ pub(super) fn reading_context() -> Context<'static> {
 pub(super) fn scene_of<'a>(context: &'a Context, workload: &'a ManifestWorkload) -> Scene<'a> {
     let scene = Scene::new(context, &workload.workload, workload.object(), workload.inventory());
     match workload.component() {
-        Some(component) => scene.in_resource(component),
+        Some(component) => scene.with_operator_component(component),
         None => scene,
     }
 }
 
-pub(super) fn as_before<'a>(workload: &'a ManifestWorkload) -> Before<'a> {
-    Before::new(&workload.workload, workload.object(), workload.inventory())
+pub(super) fn as_before<'a>(workload: &'a ManifestWorkload) -> WorkloadBeforeChange<'a> {
+    WorkloadBeforeChange::new(&workload.workload, workload.object(), workload.inventory())
 }
 
 /// Lists the workload's objects that differ. The workload itself, or the operator's resource, comes first if it
@@ -116,12 +116,12 @@ pub(super) fn list_changed_objects(
     };
     compare(new.name(), old.resource(), new.resource());
     let mut seen = BTreeSet::new();
-    for name in new_scene.name_neighbours().into_iter().chain(old_scene.name_neighbours()) {
+    for name in new_scene.list_related_object_refs().into_iter().chain(old_scene.list_related_object_refs()) {
         let is_made_by_operator =
             [old, new].iter().any(|side| side.component().is_some_and(|component| component.makes(&name)));
         if !is_made_by_operator && seen.insert((name.kind.clone(), name.name.clone())) {
-            let old_object = old_scene.find_counterpart(&name).unwrap_or(&Value::Null);
-            compare(&name, old_object, new_scene.find_counterpart(&name).unwrap_or(&Value::Null));
+            let old_object = old_scene.find_own_version_of_object(&name).unwrap_or(&Value::Null);
+            compare(&name, old_object, new_scene.find_own_version_of_object(&name).unwrap_or(&Value::Null));
         }
     }
     changed

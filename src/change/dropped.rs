@@ -8,7 +8,7 @@ use super::differences::{reading_context, scene_of};
 use super::side::Side;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{Document, ManifestSet, ManifestWorkload};
-use crate::rules::{DroppedObject, Tool};
+use crate::rules::{DeployTool, DroppedObject};
 
 /// Lists the workload's Namespace and claims that the change removes, if Helm, Flux or Argo CD deployed them. Claims in
 /// the workload's own manifests are left to `Scene`.
@@ -18,7 +18,7 @@ pub(super) fn list_dropped(
     old: &Side,
     new: &Side,
 ) -> Vec<DroppedObject> {
-    let mut names = scene_of(&reading_context(), old_workload).name_neighbours();
+    let mut names = scene_of(&reading_context(), old_workload).list_related_object_refs();
     names.retain(|name| name.kind == "PersistentVolumeClaim" && find_in(old_workload.set(), name).is_none());
     names.insert(ObjectRef::new("v1", "Namespace", "", &old_workload.name().namespace));
     let mut dropped = Vec::new();
@@ -39,11 +39,11 @@ pub(super) fn list_dropped(
             find_in(set, &name).is_some_and(|document| !new.owners.is_left_out(set, &document.file))
         };
         // Helm deletes an object that leaves its release, even if another release or overlay applies it too.
-        let is_moved = !(is_own && applier.tool == Tool::Helm) && new.project.sets().any(contains_object);
+        let is_moved = !(is_own && applier.tool == DeployTool::Helm) && new.project.sets().any(contains_object);
         let is_spared = applier.prunes == Some(false);
         // An object that Argo CD should not prune stays listed, so that the report can warn that older versions prune
         // it anyway.
-        if is_moved || applier.tool == Tool::Unknown || (is_spared && applier.tool != Tool::Argo) {
+        if is_moved || applier.tool == DeployTool::Unknown || (is_spared && applier.tool != DeployTool::Argo) {
             continue;
         }
         if !is_own && !is_spared {

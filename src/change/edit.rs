@@ -12,7 +12,7 @@ use crate::kubernetes::{ObjectRef, list_differences, strip_hash};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
 use crate::report::Change;
-use crate::rules::{Before, Transition, find_overlapped_volume};
+use crate::rules::{Transition, WorkloadBeforeChange, find_volume_shared_during_rollout};
 
 /// The result of `check --before` for one edited workload.
 pub(crate) struct JudgedEdit {
@@ -39,13 +39,13 @@ pub(crate) fn judge_edit(
         return None;
     }
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
-    let transition = Transition { rolls_out: update.rolls_out(), secrets, ..Transition::default() };
-    let before = Before { transition: Some(&transition), ..as_before(old) };
+    let transition = Transition { rolls_out: update.rolls_out(), changed_secrets: secrets, ..Transition::default() };
+    let before = WorkloadBeforeChange { transition: Some(&transition), ..as_before(old) };
     let harms = new.decide_with(policies, |policies, component| {
         judge_manifest_change(policies, component, before, new.manifests())
     });
     let mut change = update.describe(new.anchor_file().to_owned(), before, &harms);
-    let overlaps = change.restarts && find_overlapped_volume(&new.workload).is_some();
+    let overlaps = change.restarts && find_volume_shared_during_rollout(&new.workload).is_some();
     if overlaps {
         change.notes.push("its rolling update puts two servers on one folder".to_owned());
     }
@@ -53,7 +53,9 @@ pub(crate) fn judge_edit(
         change,
         harms,
         overlaps,
-        dissolves_cluster: scene_of(&reading_context(), new).changed_from(Some(before)).dissolves_cluster(),
+        dissolves_cluster: scene_of(&reading_context(), new)
+            .with_state_before_change(Some(before))
+            .rollout_loses_cluster_membership(),
         objects: update.objects.into_iter().map(|object| object.name).collect(),
     })
 }

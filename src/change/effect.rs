@@ -11,7 +11,7 @@ use crate::engine::{DetailedFinding, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, field, json, text};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{Change, ChangeKind, DataOutcome};
-use crate::rules::{Before, Context, Relocation, Scene};
+use crate::rules::{Context, Relocation, Scene, WorkloadBeforeChange};
 
 /// A workload before and after a manifest change, with the objects and Secrets that differ.
 pub(super) struct Update<'a> {
@@ -49,14 +49,14 @@ pub(super) fn start_line(workload: &ManifestWorkload, file: String, kind: Change
 pub(super) fn describe_removal(
     workload: &ManifestWorkload,
     file: String,
-    before: Before,
+    before: WorkloadBeforeChange,
     remaining: &ManifestSet,
 ) -> Change {
     let mut change = start_line(workload, file, ChangeKind::Removed);
     let context = reading_context();
     add_data(
         &mut change,
-        &Scene::new(&context, &workload.workload, workload.object(), remaining).changed_from(Some(before)),
+        &Scene::new(&context, &workload.workload, workload.object(), remaining).with_state_before_change(Some(before)),
     );
     change
 }
@@ -77,11 +77,16 @@ impl Update<'_> {
             && replaces_pods(self.new.object())
     }
 
-    pub(super) fn describe(&self, file: String, before: Before, harmful_findings: &[DetailedFinding]) -> Change {
+    pub(super) fn describe(
+        &self,
+        file: String,
+        before: WorkloadBeforeChange,
+        harmful_findings: &[DetailedFinding],
+    ) -> Change {
         let Self { old, new, .. } = *self;
         let context = Context { old: Some(&old.workload), ..reading_context() };
-        let scene = scene_of(&context, new).changed_from(Some(before));
-        let removal = scene.find_own_removal().filter(|_| scene.is_updated());
+        let scene = scene_of(&context, new).with_state_before_change(Some(before));
+        let removal = scene.find_removal_of_old_workload().filter(|_| scene.is_workload_updated_in_place());
         let is_recreated = matches!(&removal, Some(removal) if removal.is_certain());
         let has_pods = [old, new].iter().all(|side| side.workload.replicas.value() != Some(&0));
         let [old_start, new_start] =
@@ -112,7 +117,7 @@ impl Update<'_> {
             matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown | DataOutcome::NoLongerSaved));
         if is_replaced(old, new)
             && shares_volume
-            && !scene.find_own_removal().is_some_and(|removal| removal.is_certain())
+            && !scene.find_removal_of_old_workload().is_some_and(|removal| removal.is_certain())
         {
             let name = old.name();
             change.notes.push(format!("no known tool prunes {name}, so delete it first, or both write to one volume"));
@@ -121,7 +126,7 @@ impl Update<'_> {
         if change.data < Some(DataOutcome::AtRisk) || change.data_reason.is_none() {
             change.notes.extend(removal.map(|removal| removal.to_string()));
         }
-        if scene.find_full_stop().is_some() {
+        if scene.find_cause_of_all_pods_stopping().is_some() {
             change.notes.push("all its Pods stop at once, so none takes over".to_owned());
         }
         add_first_limit(&mut change, &scene);

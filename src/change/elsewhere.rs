@@ -8,12 +8,17 @@ use super::side::Side;
 use crate::engine::list_client_service_names;
 use crate::kubernetes::{Inventory, ObjectRef, service_key};
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::rules::Elsewhere;
+use crate::rules::ServicesInOtherReleases;
 
 /// Looks in other overlays and releases for the Services of the old `workload` that are missing from `new_set`, its
 /// manifests after the change. Also lists the clients of each Service that no longer exists anywhere.
-pub(super) fn gather(workload: &ManifestWorkload, new_set: &ManifestSet, old: &Side, new: &Side) -> Elsewhere {
-    let mut elsewhere = Elsewhere::default();
+pub(super) fn gather(
+    workload: &ManifestWorkload,
+    new_set: &ManifestSet,
+    old: &Side,
+    new: &Side,
+) -> ServicesInOtherReleases {
+    let mut elsewhere = ServicesInOtherReleases::default();
     for name in list_client_service_names(&workload.workload, workload.object(), workload.inventory()) {
         let service = ObjectRef::new("v1", "Service", &workload.name().namespace, &name);
         if new_set.object(&service).found().is_some() {

@@ -31,7 +31,7 @@ use crate::engine::{DetailedFinding, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads, map_in_parallel};
 use crate::policy::ShownAdvice;
 use crate::report::{Change, ChangeKind, Comparison, DataOutcome};
-use crate::rules::{Before, Elsewhere, Relocation, Transition};
+use crate::rules::{Relocation, ServicesInOtherReleases, Transition, WorkloadBeforeChange};
 
 /// The result of `check --before`: the changes between two states of the files, and the resulting findings.
 pub(crate) struct Compared<'a> {
@@ -66,7 +66,9 @@ pub(crate) fn compare<'a>(old_name: &str, mut old: Side<'a>, new: Side<'a>) -> C
     let mut comparison = Comparison::new(old_name, &old.unjudged, &new.unjudged);
     let mut harms_of_removed: Vec<Vec<DetailedFinding>> = vec![Vec::new(); old.workloads.len()];
     let mut is_compared: Vec<bool> = new.workloads.iter().map(is_twin).collect();
-    for (pairs, Outcome { change, harms, under_old_purpose }) in pair_groups.into_iter().zip(outcomes) {
+    for (pairs, Outcome { change, harms, findings_under_old_purpose: under_old_purpose }) in
+        pair_groups.into_iter().zip(outcomes)
+    {
         match &pairs[0] {
             Pair::Removed(old_deployed) => harms_of_removed[old_deployed.index] = harms,
             Pair::Created(new_deployed) if change.as_ref().is_some_and(is_not_compared) => {
@@ -184,9 +186,20 @@ fn judge_update(
     if relocation == Some(Relocation::Cluster) {
         applier.prunes = Some(false); // Argo CD no longer looks at the old cluster.
     }
-    let transition = Transition { applier, teardown, relocation, rolls_out: update.rolls_out(), secrets, dropped };
+    let transition = Transition {
+        applier,
+        teardown,
+        relocation,
+        rolls_out: update.rolls_out(),
+        changed_secrets: secrets,
+        dropped_objects: dropped,
+    };
     let elsewhere = elsewhere::gather(old_workload, workload.set(), old, new);
-    let before = Before { elsewhere: Some(&elsewhere), transition: Some(&transition), ..as_before(old_workload) };
+    let before = WorkloadBeforeChange {
+        other_releases: Some(&elsewhere),
+        transition: Some(&transition),
+        ..as_before(old_workload)
+    };
     let stricter_policies = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
     let harms = workload.decide_with(stricter_policies.unwrap_or(new.policies), |policies, component| {
         judge_manifest_change(policies, component, before, workload.manifests())
@@ -195,7 +208,7 @@ fn judge_update(
         [old_workload, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat())
     });
     let mut change = update.describe(new.file_of(workload), before, &harms);
-    for dropped in &transition.dropped {
+    for dropped in &transition.dropped_objects {
         change.causes.push(format!("removed {} {}", dropped.name.kind, dropped.name.name));
     }
     change.notes.extend(argo_note);
@@ -227,7 +240,7 @@ fn judge_withdrawal(removed: &Deployed, withdrawal: &Withdrawal, old: &Side, new
     let transition =
         Transition { applier: withdrawal.applier, teardown: withdrawal.teardown.clone(), ..Transition::default() };
     // No clients from other environments are passed, because their files may no longer be deployed either.
-    let mut outcome = judge_absence(removed, &remaining_objects, &transition, &Elsewhere::default(), old);
+    let mut outcome = judge_absence(removed, &remaining_objects, &transition, &ServicesInOtherReleases::default(), old);
     if let (Some(change), Some(top)) = (&mut outcome.change, removed.deployers.chain.last()) {
         change.causes.push(format!("no longer deployed from {}", old.name_file(&top.document.file)));
     }
@@ -239,12 +252,16 @@ fn judge_absence(
     removed: &Deployed,
     remaining_objects: &ManifestSet,
     transition: &Transition,
-    elsewhere: &Elsewhere,
+    elsewhere: &ServicesInOtherReleases,
     old: &Side,
 ) -> Outcome {
     let workload = removed.workload;
-    let before =
-        Before { is_removed: true, elsewhere: Some(elsewhere), transition: Some(transition), ..as_before(workload) };
+    let before = WorkloadBeforeChange {
+        is_removed: true,
+        other_releases: Some(elsewhere),
+        transition: Some(transition),
+        ..as_before(workload)
+    };
     let harms = workload.decide_with(old.policies, |policies, component| {
         judge_manifest_change(policies, component, before, remaining_objects)
     });

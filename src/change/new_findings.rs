@@ -137,8 +137,10 @@ pub(super) fn add_harms(decisions: &mut Vec<DetailedFinding>, harms: Vec<Detaile
         decisions.retain(|decision| !cuts_off_clients(decision));
     }
     decisions.splice(..0, harms);
-    decisions.sort_by_key(|DetailedFinding { judged, .. }| Urgency::of(&judged.finding.rule, judged.finding.severity));
+    decisions.sort_by_key(|DetailedFinding { judged, .. }| {
+        Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity)
+    });
     for decision in decisions {
-        decision.fail_adjustments.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::OF_CHANGES);
+        decision.fail_adjustments.ruleset_to_count.take_if(|ruleset| *ruleset <= Ruleset::FOR_CHECK_BEFORE);
     }
 }

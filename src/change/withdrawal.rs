@@ -5,13 +5,13 @@ use serde_json::Value;
 use super::deployers::{Deployers, cascades, read_applier};
 use super::side::Side;
 use crate::manifests::Owner;
-use crate::rules::{Applier, Teardown, TeardownCause};
+use crate::rules::{DeployOptions, Teardown, TeardownCause};
 
 pub(super) struct Withdrawal<'a> {
     /// The workload's nearest deployer that is still deployed, in its state after the change.
     pub(super) survivor: Option<Owner<'a>>,
     /// The tool and the prune setting of the surviving deployer.
-    pub(super) applier: Applier,
+    pub(super) applier: DeployOptions,
     /// The deletion of a parent deployer that removes the workload; `None` if the surviving deployer prunes the
     /// workload directly.
     pub(super) teardown: Option<Teardown>,
@@ -29,11 +29,13 @@ impl<'a> Withdrawal<'a> {
         }
         let applier = survivor.map(|owner| read_applier(owner.object())).unwrap_or_default();
         let is_spared = applier.prunes == Some(false)
-            || applier.tool.spares_at_pruning(removed_deployers.last().map_or(workload, |owner| owner.object()))
+            || applier
+                .tool
+                .keeps_object_when_pruning(removed_deployers.last().map_or(workload, |owner| owner.object()))
             || removed_deployers.iter().any(|owner| !cascades(owner.object()))
             || removed_deployers
                 .windows(2)
-                .any(|pair| read_applier(pair[1].object()).tool.spares_at_teardown(pair[0].object()));
+                .any(|pair| read_applier(pair[1].object()).tool.keeps_object_when_uninstalling(pair[0].object()));
         if old_deployers.chain.is_empty() || is_spared || has_new_unknown_path(old, new) {
             return None;
         }

@@ -63,7 +63,8 @@ pub(crate) fn add_workloads(
         let spot = locations.next().flatten();
         let purpose = workload.purpose(policies);
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        report.has_idle_purpose |= purpose.is_some() && !ruleset::follows_purposes(policy.ruleset);
+        report.has_idle_purpose |=
+            purpose.is_some() && !ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
         let mut located = Vec::with_capacity(findings.len());
         for finding in findings {
             let finding = with_locations(finding, &mut locations);
@@ -114,8 +115,8 @@ fn locate_all(workloads: &[JudgedWorkload]) -> Vec<Option<Location>> {
 /// replicate from it.
 pub(crate) fn model_among_others(workload: ManifestWorkload) -> Box<Workload> {
     let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
-    let is_master =
-        Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).is_master_of_others();
+    let is_master = Scene::new(&context, &workload.workload, workload.object(), workload.inventory())
+        .is_standalone_with_external_replicas();
     let mut model = workload.into_model_to_show();
     if is_master {
         model.topology = Topology::Replication;

@@ -5,13 +5,13 @@ use std::fs;
 use crate::engine::ignore_item_matches_rule;
 use crate::policy::Ignored;
 use crate::report::RunReport;
-use crate::rules::ruleset::{Ruleset, ignores_by_file_of_finding};
+use crate::rules::ruleset::{Ruleset, should_match_ignore_paths_against_finding_file};
 use crate::yaml::Diagnostic;
 
 /// Returns a note for each finding that an `[[ignore]]` entry fails to suppress under an older ruleset, although the
 /// entry lists the finding's file.
 pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[Ignored]) -> Vec<Diagnostic> {
-    let ruleset = Ruleset::first_with(ignores_by_file_of_finding);
+    let ruleset = Ruleset::oldest_that_enables(should_match_ignore_paths_against_finding_file);
     let mut notes = Vec::new();
     for workload in &report.workloads {
         for finding in workload.findings.iter().filter(|finding| finding.counts()) {

@@ -120,8 +120,7 @@ impl Adopt {
             all_namespaces: self.all_namespaces,
             selector: self.selector.clone(),
         };
-        let LiveObjects { set, is_whole: is_complete, namespace, installed, .. } =
-            LiveObjects::read(&self.cluster, scope)?;
+        let LiveObjects { set, is_complete, namespace, installed, .. } = LiveObjects::read(&self.cluster, scope)?;
         let (policies, settings) = policies.beside(installed.as_ref(), &set);
         if matches!(self.output, Format::Text) {
             let mut printed = Ok(());
@@ -164,7 +163,7 @@ impl Adopt {
     async fn connect(&self, access: &Access, credentials: &Credentials) -> Result<(Survey, ClusterReader), Failure> {
         let reader = self.cluster.connect().await?.reader;
         let asker = Asker { access: access.clone(), cluster: Some(reader.clone()) };
-        Ok((Survey { asker, credentials: credentials.clone(), forwards: true }, reader))
+        Ok((Survey { querier: asker, credentials: credentials.clone(), forwards: true }, reader))
     }
 }
 

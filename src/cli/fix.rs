@@ -27,7 +27,7 @@ use crate::policy::MemorySize;
 use crate::policy::Policies;
 use crate::report::Page;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::ruleset::spares_streams_restarts;
+use crate::rules::ruleset::should_withhold_restarting_fixes_on_stdin;
 use crate::rules::{self, Stage};
 use crate::yaml;
 
@@ -114,7 +114,8 @@ impl Fix {
         let stdin = read_stream(&input)?;
         let ComputedFixes { mut outcome, has_unread } = match &stdin {
             Some(bytes) => {
-                let selection = Selection { holds_as_in_0_6: !spares_streams_restarts(ruleset), ..selection };
+                let selection =
+                    Selection { holds_as_in_0_6: !should_withhold_restarting_fixes_on_stdin(ruleset), ..selection };
                 fix_stream(bytes, &input, &settings, policies, &selection)?
             }
             None => fix_paths(&input, &settings, policies, &Selection { edits_files: true, ..selection })?,
@@ -195,7 +196,7 @@ fn fix_stream(
     selection: &Selection,
 ) -> Result<ComputedFixes, Failure> {
     let (text, _) = yaml::decode(bytes.to_vec()).map_err(|error| Failure::Run(format!("{STDIN} {error}")))?;
-    let mut set = ManifestSet::of_text(STDIN, &text, input.options.namespace.as_deref());
+    let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
     print_notes(&set);
     let (policies, mistakes) = complete_policies(policies, [&set], &settings.file.purposes, &input.options.boundary);
     print_diagnostics(&mistakes);
@@ -245,7 +246,7 @@ fn check_workloads(sets: &[&ManifestSet], selection: &Selection) -> Result<(), F
 fn resolve_rule(id: &str, allows_suggestions: bool) -> Result<String, Failure> {
     let fixable: Vec<&str> =
         rules::entries().filter(|entry| entry.info.stage.is_some()).map(|entry| entry.info.id).collect();
-    let problem = match rules::entry(rules::resolve_alias(id)) {
+    let problem = match rules::entry(rules::resolve_rule_alias(id)) {
         Some(entry) if allows_suggestions || fixable.contains(&entry.info.id) => return Ok(entry.info.id.to_owned()),
         Some(_) => "has no automatic fix",
         None => "is not a rule",

@@ -33,7 +33,7 @@ impl Inspect {
     pub(crate) fn run(&self) -> Result<ExitCode, Failure> {
         let settings = self.input.load_settings()?;
         let input = self.input.resolve(&settings)?;
-        let ruleset = Ruleset::first_with(ruleset::follows_purposes);
+        let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
         let policies =
             Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
         let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
@@ -63,7 +63,8 @@ fn read_models(workloads: Vec<ManifestWorkload>, policies: &Policies) -> Inspect
         let mut located = workload_places.into_iter().map(|place| (place, locations.next().flatten()));
         let spot = located.next().and_then(|(_, location)| location);
         let origins = located.filter_map(|(place, location)| Some((place, location?))).collect();
-        let endpoint = Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).endpoint();
+        let endpoint =
+            Scene::new(&context, &workload.workload, workload.object(), workload.inventory()).find_client_endpoint();
         let facts = ModelFacts { component: workload.made_name(), endpoint, purpose: workload.purpose(policies) };
         models.push((Model { workload: *model_among_others(workload), spot, origins }, facts));
     }

@@ -28,14 +28,14 @@ pub(super) fn note_idle_labels(
 ) {
     let mut notes = Vec::new();
     for (namespace, labels) in policies.namespaces().iter().filter(|(namespace, _)| includes_namespace(namespace)) {
-        if let Some(reason) = find_idle_label(policies, reach, installed, namespace, labels) {
+        if let Some(reason) = explain_namespace_mode_label(policies, reach, installed, namespace, labels) {
             notes.push(Diagnostic { message: format!("namespace {namespace}: {reason}"), ..Diagnostic::default() });
         }
     }
     print_diagnostics(&notes);
 }
 
-fn find_idle_label(
+fn explain_namespace_mode_label(
     policies: &Policies,
     reach: &Reach,
     installed: Option<&Installed>,

@@ -75,7 +75,7 @@ pub(crate) struct Installation {
     /// The version whose rules the profile enforces, such as 0.7; `latest` is written as its number.
     ///
     /// Without it, rules newer than 0.1 warn at most.
-    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_or_latest)]
+    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
     #[arg(long, value_name = "PLACE", value_parser = ["workload", "pods"])]

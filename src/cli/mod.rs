@@ -54,12 +54,12 @@ struct Plimsoll {
     #[command(subcommand)]
     command: Command,
     /// The size of the largest file or stream that is read [default: 512Mi].
-    #[arg(long, global = true, env = "PLIMSOLL_MAX_FILE_SIZE", value_name = "SIZE", value_parser = parse_size)]
+    #[arg(long, global = true, env = "PLIMSOLL_MAX_FILE_SIZE", value_name = "SIZE", value_parser = parse_size_in_bytes)]
     #[arg(hide_short_help = true, display_order = 900)]
     max_file_size: Option<u64>,
 }
 
-fn parse_size(text: &str) -> Result<u64, &'static str> {
+fn parse_size_in_bytes(text: &str) -> Result<u64, &'static str> {
     let bytes = Quantity::parse(text).ok().filter(|size| !size.is_below_one()).and_then(Quantity::bytes);
     bytes.filter(|bytes| *bytes > 0).ok_or("write a size such as 2Gi or 100Mi")
 }

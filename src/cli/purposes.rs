@@ -19,12 +19,12 @@ pub(super) fn note_unmatched(project: &Project, declarations: &[Declaration]) {
 
 /// Prints a note if a workload has a purpose, but the ruleset of its policy is too old to use purposes.
 pub(super) fn note_ignored_purposes<'a>(sets: impl IntoIterator<Item = &'a ManifestSet>, policies: &Policies) {
-    if !policies.any(|policy| !ruleset::follows_purposes(policy.ruleset)) {
+    if !policies.any(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)) {
         return;
     }
     for workload in sets.into_iter().flat_map(|set| set.workloads_under(Some(policies))) {
         let policy = policies.of(&Target::workload(&workload.workload, workload.object()));
-        if !ruleset::follows_purposes(policy.ruleset) && workload.purpose(policies).is_some() {
+        if !ruleset::should_infer_and_respect_server_purpose(policy.ruleset) && workload.purpose(policies).is_some() {
             return note_older_ruleset();
         }
     }
@@ -32,6 +32,6 @@ pub(super) fn note_ignored_purposes<'a>(sets: impl IntoIterator<Item = &'a Manif
 
 /// Prints a note that declared purposes take effect only under a newer ruleset, and names that ruleset.
 pub(super) fn note_older_ruleset() {
-    let ruleset = Ruleset::first_with(ruleset::follows_purposes);
+    let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
     print_note(format!("declared purposes change no value yet; name ruleset {ruleset}"));
 }

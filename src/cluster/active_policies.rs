@@ -121,7 +121,7 @@ impl ActivePolicies {
         self.in_force.store(Arc::new(set));
         self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: watch_errors.len() };
         let refused = refused.iter().map(describe_refusal).collect();
-        self.log_changes(LoggedState { names, refused, troubles: watch_errors, idle_labels });
+        self.log_changes(LoggedState { names, refused, troubles, ineffective_mode_labels: idle_labels });
     }
 
     fn log_changes(&mut self, state: LoggedState) {
@@ -171,7 +171,11 @@ mod tests {
         /// Updates the set with these policies, and returns the names of the policies in force.
         fn update_with(&mut self, policies: &[Arc<Value>]) -> Vec<String> {
             let own = Some([policies.to_vec(), Vec::new()]);
-            self.update(ClusterState { own, namespaces: BTreeMap::new(), troubles: Vec::new() });
+            self.update(ClusterState {
+                policies_and_exceptions: own,
+                namespaces: BTreeMap::new(),
+                troubles: Vec::new(),
+            });
             self.in_force.load().names().map(str::to_owned).collect()
         }
     }

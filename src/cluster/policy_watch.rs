@@ -68,8 +68,7 @@ impl PolicyWatch {
         let api: Api<PartialObjectMeta<Namespace>> = Api::all(client.clone());
         let (sender, namespaces) = observed_channel();
         tasks.spawn(watch_kind(api, watcher::Config::default(), sender, |namespace| Some(namespace.labels().clone())));
-        let mut watch =
-            Self { client, base: base_policies, own: policies_and_exceptions, namespaces, quotas: None, tasks };
+        let mut watch = Self { client, base_policies, policies_and_exceptions, namespaces, quotas: None, tasks };
         // After the timeout, the kinds that are not listed yet are still watched in the background.
         let _ = timeout(START_TIMEOUT, watch.wait_until_listed()).await;
         watch
@@ -115,7 +114,7 @@ impl PolicyWatch {
         troubles.extend(observed.why_stale("namespaces"));
         let labels = observed.objects.iter().flat_map(|objects| objects.iter());
         let namespaces = labels.map(|((_, name), labels)| (name.clone(), labels.clone())).collect();
-        ClusterState { own, namespaces, troubles }
+        ClusterState { policies_and_exceptions: own, namespaces, troubles }
     }
 
     /// Stores each new set of policies in `in_force`, and passes the policy counts to `report`. Never returns.

@@ -8,7 +8,7 @@ use super::member::{Member, Response, name_all};
 use super::services::gets_clients;
 use super::sets::ServerSet;
 use super::verdict::Diagnosis;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::workload::SLOTS;
 
 /// The grace period in which new Cluster nodes are expected to be joined and given slots.
@@ -109,7 +109,7 @@ fn check_outside(set: &ServerSet, joined: &[&Member], unjoined: &[&Member]) -> O
         introduce(joined.first()?, unjoined)
     };
     let message = format!("{} is not part of the Cluster, and its clients get CLUSTERDOWN", stray.name);
-    Some(Diagnosis::outage(Fault::NodesCutOff, message).degraded_if(!gets_clients(stray)).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::NodesCutOff, message).degraded_if(!gets_clients(stray)).cured_by(cure))
 }
 
 fn count_masters(nodes: &[&Member]) -> u64 {
@@ -151,7 +151,7 @@ fn check_replaced_master(set: &ServerSet, joined: &[&Member], unjoined: &[&Membe
         Cure::without_command(format!("{data}. Back that up, and restore the old nodes.conf"))
     };
     let message = format!("{names} started without the old nodes.conf, so the slots of a lost master take no writes");
-    Some(Diagnosis::outage(Fault::ShardDown, message).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::ShardDown, message).cured_by(cure))
 }
 
 fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
@@ -170,7 +170,7 @@ fn check_unassigned(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
             .losing("a slot whose keys are on none of these nodes starts empty")
     };
     let message = format!("{} of {SLOTS} slots belong to no node, so clients get CLUSTERDOWN", count_unassigned(node));
-    Some(Diagnosis::outage(Fault::SlotsUnassigned, message).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::SlotsUnassigned, message).cured_by(cure))
 }
 
 /// Returns the step that creates a Cluster; `None` unless all nodes are empty and unjoined, so that no data can be
@@ -226,7 +226,8 @@ fn check_unreached(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
         worst.name,
         count_unreached(worst)
     );
-    let diagnosis = Diagnosis::outage(Fault::ShardDown, message).degraded_if(!is_proved && set.masters().is_empty());
+    let diagnosis =
+        Diagnosis::outage(OutageCause::ShardDown, message).degraded_if(!is_proved && set.masters().is_empty());
 
     if is_proved && let Some(cure) = promote(orphans) {
         return Some(diagnosis.cured_by(cure));
@@ -271,7 +272,7 @@ fn describe_split(most_isolated: &Member, nodes: &[&Member]) -> Diagnosis {
             "all nodes run, but {} holds old addresses of the others, so clients get CLUSTERDOWN",
             most_isolated.name
         );
-        return Diagnosis::outage(Fault::OldAddresses, message).cured_by(introduce(most_isolated, nodes));
+        return Diagnosis::outage(OutageCause::OldAddresses, message).cured_by(introduce(most_isolated, nodes));
     }
     let message = format!(
         "all nodes run, but {} reaches no master for {} slots",
@@ -282,7 +283,7 @@ fn describe_split(most_isolated: &Member, nodes: &[&Member]) -> Diagnosis {
         "open the bus port between the nodes: cluster-port, or else the client port plus 10000",
         vec![show_nodes(most_isolated)],
     );
-    Diagnosis::outage(Fault::NodesCutOff, message).cured_by(cure)
+    Diagnosis::outage(OutageCause::NodesCutOff, message).cured_by(cure)
 }
 
 /// Returns the step that sends `CLUSTER MEET` to `node` for each of `others`. The node then gossips the addresses to

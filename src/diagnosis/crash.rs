@@ -7,7 +7,7 @@ use super::shape::{has_data_in_pod, keeps_data};
 use crate::kubernetes::{Inventory, ObjectRef, Quantity, list, plain, shell_word, text};
 use crate::redis::release_of;
 use crate::rules::maxmemory::size;
-use crate::rules::{Fault, refuses_format};
+use crate::rules::{OutageCause, new_release_refuses_old_rdb_format};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 /// The least time that the advised probe settings give a server to load its data.
@@ -44,10 +44,10 @@ impl Crash<'_> {
     /// Returns an explanation if the current image can't read the data that the previous revision's image wrote.
     pub(crate) fn describe_older_image(&self) -> Option<String> {
         let (old, new) = (release_of(self.previous_image()?)?, release_of(self.container.image.split('@').next()?)?);
-        if !refuses_format(old, new) || !keeps_data(self.container) {
+        if !new_release_refuses_old_rdb_format(old, new) || !keeps_data(self.container) {
             return None;
         }
-        let [old, new] = [old, new].map(|(product, version)| format!("{} {version}", product.name()));
+        let [old, new] = [old, new].map(|(product, version)| format!("{} {version}", product.display_name()));
         Some(format!("{new} can't read the data that the previous revision's {old} wrote"))
     }
 
@@ -69,34 +69,36 @@ impl Crash<'_> {
     }
 
     /// Returns the first recovery step for a fault; `None` if the user has to decide.
-    pub(crate) fn find_cure(&self, fault: Fault) -> Option<Cure> {
+    pub(crate) fn find_cure(&self, fault: OutageCause) -> Option<Cure> {
         let follows_change = self.previous.as_ref().is_some_and(|previous| previous.ended_at_failure);
         let has_other_image = follows_change && self.previous_image() != self.container.image.split('@').next();
         match fault {
-            Fault::VolumeFull => self.enlarge_claim(),
-            Fault::Loading => self.delay_probes(),
-            Fault::NodesFileDamaged => self.rebuild_nodes_file(),
-            Fault::NewerFormat if self.describe_older_image().is_some() => self.roll_back(),
+            OutageCause::VolumeFull => self.enlarge_claim(),
+            OutageCause::Loading => self.delay_probes(),
+            OutageCause::NodesFileDamaged => self.rebuild_nodes_file(),
+            OutageCause::NewerFormat if self.describe_older_image().is_some() => self.roll_back(),
             // A server reports the intact files of another product as damaged, so after an image change a rollback
             // comes first.
-            Fault::NewerFormat | Fault::AofIncomplete | Fault::SnapshotDamaged if has_other_image => self.roll_back(),
-            Fault::AofDamaged | Fault::SnapshotDamaged if self.may_lead => Some(Cure::without_command(
+            OutageCause::NewerFormat | OutageCause::AofIncomplete | OutageCause::SnapshotDamaged if has_other_image => {
+                self.roll_back()
+            }
+            OutageCause::AofDamaged | OutageCause::SnapshotDamaged if self.may_lead => Some(Cure::without_command(
                 "if it starts as a master with a repaired file, its replicas drop their data too; back them up or promote one, and then audit with --live",
             )),
-            Fault::AofDamaged => self.repair_aof(),
-            Fault::SnapshotDamaged => self.set_snapshot_aside(),
-            Fault::AofUnknownCommand
-            | Fault::TooFewDatabases
-            | Fault::ConfigRefused
-            | Fault::ModuleFailed
-            | Fault::TlsFiles
-            | Fault::AclRefused
-            | Fault::PortTaken
+            OutageCause::AofDamaged => self.repair_aof(),
+            OutageCause::SnapshotDamaged => self.set_snapshot_aside(),
+            OutageCause::AofUnknownCommand
+            | OutageCause::TooFewDatabases
+            | OutageCause::ConfigRefused
+            | OutageCause::ModuleFailed
+            | OutageCause::TlsFiles
+            | OutageCause::AclRefused
+            | OutageCause::PortTaken
                 if follows_change =>
             {
                 self.undo_configuration()
             }
-            Fault::ConfigMissing | Fault::SentinelFileUnwritable | Fault::NotWritable
+            OutageCause::ConfigMissing | OutageCause::SentinelFileUnwritable | OutageCause::NotWritable
                 if follows_change && self.has_changed("/spec") =>
             {
                 self.roll_back()
@@ -191,7 +193,7 @@ impl Crash<'_> {
             let stored_size = self.inventory.object(&object).found().and_then(|stored| stored.pointer(pointer));
             bytes = bytes.max(stored_size.and_then(|size| Quantity::parse(&plain(size)).ok()?.bytes()).unwrap_or(0));
         }
-        let doubled = size::rounded_up(bytes.saturating_mul(2));
+        let doubled = size::format_mi_rounded_up(bytes.saturating_mul(2));
         let patch = json!({"spec": {"resources": {"requests": {"storage": doubled}}}}).to_string();
         let follow_up = match volume.source {
             VolumeSource::ClaimTemplate(_) => "leave the claim template, which can't change",

@@ -7,7 +7,7 @@ use super::sets::{ServerSet, group};
 use super::verdict::{Diagnosis, Verdict};
 use super::{cluster, replication, sentinels, server, services};
 use crate::kubernetes::ObjectRef;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 
 /// Returns the verdict of each set of servers, by the set's main workload. A workload with several sets, such as
 /// Sentinels that monitor several unknown masters, gets the worst verdict.
@@ -49,7 +49,7 @@ fn diagnose(set: &ServerSet) -> Diagnosis {
         diagnoses.extend(check_replicated(set));
     }
     if let Some(down) = set.members().find(|member| member.response == Response::Down && has_masters) {
-        diagnoses.push(Diagnosis::degraded(Fault::ServerDown, format!("{} is not running", down.name)));
+        diagnoses.push(Diagnosis::degraded(OutageCause::ServerDown, format!("{} is not running", down.name)));
     }
     diagnoses.extend(sentinels::check_down(set));
     diagnoses.extend(server::check_silent(set, has_masters));
@@ -80,7 +80,7 @@ fn check_replicated(set: &ServerSet) -> Vec<Diagnosis> {
     let writes = masters.iter().filter_map(|master| server::check_writes(set, master));
     if !is_in_order && sentinels::is_failing_over(set) {
         diagnoses.push(Diagnosis::unknown("a failover is in progress"));
-        diagnoses.extend(writes.filter(|diagnosis| diagnosis.fault != Some(Fault::TooFewReplicas)));
+        diagnoses.extend(writes.filter(|diagnosis| diagnosis.fault != Some(OutageCause::TooFewReplicas)));
         return diagnoses;
     }
     // A master that refuses writes often makes its Pod unready and Sentinels report it down, so the refusal comes
@@ -91,7 +91,7 @@ fn check_replicated(set: &ServerSet) -> Vec<Diagnosis> {
         diagnoses.extend(roles.into_iter().chain(writes));
     }
     if let Some(link) = links {
-        for effect in diagnoses.iter_mut().filter(|diagnosis| diagnosis.fault == Some(Fault::TooFewReplicas)) {
+        for effect in diagnoses.iter_mut().filter(|diagnosis| diagnosis.fault == Some(OutageCause::TooFewReplicas)) {
             effect.message = format!("{}; {}", effect.message, link.message);
             effect.witness.clone_from(&link.witness);
         }

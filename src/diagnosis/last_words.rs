@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| toml::from_str(include_str!("last_words.toml")).unwrap_or_default());
 
@@ -20,7 +20,7 @@ struct Table {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LastWords {
-    pub(crate) fault: Fault,
+    pub(crate) fault: OutageCause,
     signs: Vec<Vec<String>>,
     unless: Option<String>,
     #[serde(default)]
@@ -50,27 +50,27 @@ impl LastWords {
 mod tests {
     use super::*;
 
-    fn fault(output: &str) -> Option<Fault> {
+    fn fault(output: &str) -> Option<OutageCause> {
         LastWords::find(output).map(|row| row.fault)
     }
 
     #[test]
     fn ignores_a_failure_before_a_recovery_message() {
         let full = "# Write error saving DB on disk: No space left on device\n";
-        assert_eq!(fault(full), Some(Fault::VolumeFull));
+        assert_eq!(fault(full), Some(OutageCause::VolumeFull));
         assert_eq!(fault(&format!("{full}* Background saving terminated with success\n")), None);
     }
 
     #[test]
     fn ignores_a_masters_error_in_a_replicas_log() {
         let reply = "-MISCONF Errors writing to the AOF file: No space left on device";
-        assert_eq!(fault(reply), Some(Fault::VolumeFull));
+        assert_eq!(fault(reply), Some(OutageCause::VolumeFull));
         assert_eq!(fault(&format!("# Error reply to PING from master: '{reply}'")), None);
     }
 
     #[test]
     fn does_not_take_sigterm_for_a_shutdown_command() {
-        assert_eq!(fault("# User requested shutdown..."), Some(Fault::Shutdown));
+        assert_eq!(fault("# User requested shutdown..."), Some(OutageCause::Shutdown));
         assert_eq!(fault("Received SIGTERM scheduling shutdown...\n# User requested shutdown..."), None);
     }
 }

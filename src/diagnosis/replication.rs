@@ -5,7 +5,7 @@ use super::history::{Relation, choose_master, describe_data, is_stray, relate};
 use super::member::{Address, Member, name_all};
 use super::sets::{ServerSet, Watch};
 use super::verdict::Diagnosis;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::workload::Topology;
 
 /// The time within which a healthy replica reconnects to its master.
@@ -35,7 +35,7 @@ pub(super) fn check_masters(set: &ServerSet) -> Option<Diagnosis> {
         return Some(Diagnosis::unknown("a server is starting, and has no role yet"));
     }
     let message = format!("{} are masters of one set, so clients write to different data", name_all(&masters));
-    Some(Diagnosis { cure: unite(set), ..Diagnosis::outage(Fault::TwoMasters, message) })
+    Some(Diagnosis { cure: unite(set), ..Diagnosis::outage(OutageCause::TwoMasters, message) })
 }
 
 fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
@@ -44,7 +44,7 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
         return None;
     }
     let Some(first) = replicas.first() else {
-        return Some(Diagnosis::outage(Fault::ServerDown, "no server is running"));
+        return Some(Diagnosis::outage(OutageCause::ServerDown, "no server is running"));
     };
     if !set.servers.iter().any(|server| server.shape.holds_master()) {
         return None;
@@ -54,7 +54,7 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
         // lost its link.
         let message = format!("{} is not running, and the other servers are replicas", down.name);
         return (!replicas.iter().all(|replica| replica.is_linked()))
-            .then(|| Diagnosis::outage(Fault::ServerDown, message));
+            .then(|| Diagnosis::outage(OutageCause::ServerDown, message));
     }
     if replicas.iter().all(|replica| replica.answers.is_fresh()) {
         return Some(Diagnosis::unknown("the servers have just started, and have no master yet"));
@@ -63,8 +63,8 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
         replicas.iter().find(|replica| replica.is_linked() && !replicas.iter().any(|other| replica.follows(other)));
     let upstream = stray.unwrap_or(first).upstream()?;
     let (fault, which) = match stray {
-        Some(_) => (Fault::ForeignMaster, "is outside the set"),
-        None => (Fault::NoMaster, "is no working master"),
+        Some(_) => (OutageCause::ForeignMaster, "is outside the set"),
+        None => (OutageCause::NoMaster, "is no working master"),
     };
     let name = &stray.unwrap_or(first).name;
     let message =
@@ -95,7 +95,7 @@ pub(super) fn check_replicas(set: &ServerSet) -> Option<Diagnosis> {
                 describe_data(&[replica, *master], set)
             ))
         });
-        return Some(Diagnosis::degraded(Fault::ReplicaCutOff, message).cured_by(cure).logged_by(replica));
+        return Some(Diagnosis::degraded(OutageCause::ReplicaCutOff, message).cured_by(cure).logged_by(replica));
     }
     None
 }

@@ -8,7 +8,7 @@ use super::services::needs_sentinels;
 use super::sets::{ExcessSentinels, ServerSet, Watch};
 use super::verdict::Diagnosis;
 use crate::kubernetes::shell_word;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::workload::Topology;
 
 /// The time that Sentinels need to elect a leader and promote a replica, once they consider the master down.
@@ -85,7 +85,7 @@ pub(super) fn check_tilt(set: &ServerSet) -> Option<Diagnosis> {
     let message = format!("Sentinel is in tilt mode on {}, so {effect}", name_all(&tilted));
     let advice = "wait: tilt ends 30 seconds after the last stall; if it goes on, look for slow DNS, a CPU limit or a jumping clock";
     let wait = Action::WaitWhile { on: first.target.clone(), line: "sentinel_tilt:1" };
-    Some(Diagnosis::outage(Fault::Tilt, message).degraded_if(!is_stuck).cured_by(Cure::new(advice, vec![wait])))
+    Some(Diagnosis::outage(OutageCause::Tilt, message).degraded_if(!is_stuck).cured_by(Cure::new(advice, vec![wait])))
 }
 
 /// Diagnoses the Sentinels that consider their master down (`s_down`).
@@ -111,7 +111,9 @@ pub(super) fn check_master(set: &ServerSet) -> Option<Diagnosis> {
         };
         let message = format!("{} runs, but Sentinel on {sentinels} tells clients that it is down", master.name);
         return Some(
-            Diagnosis::outage(Fault::SentinelsCutOff, message).degraded_if(other_sentinels_reach_master).cured_by(cure),
+            Diagnosis::outage(OutageCause::SentinelsCutOff, message)
+                .degraded_if(other_sentinels_reach_master)
+                .cured_by(cure),
         );
     }
     let mut message = format!("Sentinel on {sentinels} names the master {}, which is down", watch.describe_address());
@@ -120,7 +122,7 @@ pub(super) fn check_master(set: &ServerSet) -> Option<Diagnosis> {
     {
         message = format!("{message}; no Sentinel watches the master {}", master.name);
     }
-    let diagnosis = Diagnosis::outage(Fault::DeadMaster, message).degraded_if(other_sentinels_reach_master);
+    let diagnosis = Diagnosis::outage(OutageCause::DeadMaster, message).degraded_if(other_sentinels_reach_master);
     Some(Diagnosis { cure: replace_master(set, watch, other_sentinels_reach_master), ..diagnosis })
 }
 
@@ -202,7 +204,7 @@ pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
     let cure = cure.unwrap_or_else(|| Cure::new(advice, vec![wrong.sentinel.inspect()]));
     let message =
         format!("Sentinel on {} sends clients to {}, but {truth}", wrong.sentinel.name, wrong.describe_address());
-    Some(Diagnosis::outage(Fault::SentinelsDisagree, message).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::SentinelsDisagree, message).cured_by(cure))
 }
 
 /// Diagnoses Sentinels that have merged with the Sentinels of another set. Each group then reconfigures the other's
@@ -215,7 +217,7 @@ pub(super) fn check_merged(set: &ServerSet) -> Option<Diagnosis> {
     );
     let advice = "back up the master, since the others may replace its data; then give each set its own master name and password, and run SENTINEL RESET";
     let cure = Cure::new(advice, vec![watch.sentinel.send(&["SENTINEL", "SENTINELS", watch.name()])]);
-    Some(Diagnosis::degraded(Fault::ForeignSentinels, message).cured_by(cure))
+    Some(Diagnosis::degraded(OutageCause::ForeignSentinels, message).cured_by(cure))
 }
 
 /// Diagnoses a set whose clients depend on Sentinel while no Sentinel is running.
@@ -224,7 +226,8 @@ pub(super) fn check_down(set: &ServerSet) -> Option<Diagnosis> {
     if set.sentinels.iter().any(|sentinel| sentinel.response != Response::Down) || !needs_sentinels(set) {
         return None;
     }
-    let diagnosis = Diagnosis::outage(Fault::ServerDown, "no Sentinel is running, so clients can't find the master");
+    let diagnosis =
+        Diagnosis::outage(OutageCause::ServerDown, "no Sentinel is running, so clients can't find the master");
     if set.servers.iter().all(|server| server.shape.object == first.shape.object) {
         return Some(diagnosis);
     }
@@ -245,7 +248,7 @@ pub(super) fn check_quorum(set: &ServerSet) -> Option<Diagnosis> {
         let message = format!("Sentinel on {} {problem}, so it can't fail over", sentinel.name);
         let cure =
             Cure::new("make all Sentinels run, monitor the master and reach each other", vec![sentinel.inspect()]);
-        return Some(Diagnosis::degraded(Fault::NoQuorum, message).cured_by(cure));
+        return Some(Diagnosis::degraded(OutageCause::NoQuorum, message).cured_by(cure));
     }
     None
 }

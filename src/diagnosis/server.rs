@@ -4,8 +4,8 @@ use super::cure::{Action, Cure};
 use super::member::{Block, Member, Response, name_all};
 use super::sets::ServerSet;
 use super::verdict::Diagnosis;
-use crate::rules::Fault;
-use crate::rules::maxmemory::headroom::{floor_of_use, most_data_under};
+use crate::rules::OutageCause;
+use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 
 const MIB: u64 = 1 << 20;
@@ -54,34 +54,34 @@ fn describe_block(block: Block, member: &Member, equally_blocked: &[&Member]) ->
         Block::Busy(command) => {
             let advice =
                 "stop the script; if it has written already, only SHUTDOWN NOSAVE does, which drops unsaved data";
-            Diagnosis::outage(Fault::Busy, format!("{name} is stuck in a script, and clients get BUSY"))
+            Diagnosis::outage(OutageCause::Busy, format!("{name} is stuck in a script, and clients get BUSY"))
                 .cured_by(Cure::new(advice, vec![member.send(&[command, "KILL"])]))
         }
         Block::NoFreeConnection => {
             let advice =
                 "restart the server, or the client that holds the connections; then raise maxclients or set timeout";
             Diagnosis::outage(
-                Fault::NoFreeConnection,
+                OutageCause::NoFreeConnection,
                 format!("{name} has reached maxclients, and refuses new clients"),
             )
             .cured_by(restart(&[member], advice))
         }
         Block::CertificateExpired => {
             let message = format!("the certificate of {} has expired", name_all(equally_blocked));
-            Diagnosis::outage(Fault::CertificateExpired, message).cured_by(reload_certificates(equally_blocked))
+            Diagnosis::outage(OutageCause::CertificateExpired, message).cured_by(reload_certificates(equally_blocked))
         }
         Block::PasswordRefused => {
             let message =
                 format!("{name} refuses the password in its Secret, so each client that restarts is locked out");
             let advice = "put the old password back, or restart the servers and then the clients that still use it";
-            Diagnosis::outage(Fault::PasswordRefused, message).cured_by(restart(equally_blocked, advice))
+            Diagnosis::outage(OutageCause::PasswordRefused, message).cured_by(restart(equally_blocked, advice))
         }
     }
 }
 
 fn describe_loading(member: &Member) -> Diagnosis {
     let wait = Action::WaitWhile { on: member.target.clone(), line: "loading:1" };
-    Diagnosis::outage(Fault::Loading, format!("{} is loading its data, and clients get LOADING", member.name))
+    Diagnosis::outage(OutageCause::Loading, format!("{} is loading its data, and clients get LOADING", member.name))
         .cured_by(Cure::new("wait until it has loaded; a restart begins again", vec![wait]))
 }
 
@@ -158,7 +158,12 @@ fn check_protection(master: &Member) -> Option<Diagnosis> {
     }
     let advice = "give it a password, or turn protected mode off, which admits everybody who reaches the Pod";
     let message = format!("{} is in protected mode, so clients in other Pods get DENIED", master.name);
-    Some(Diagnosis::outage(Fault::ProtectedMode, message).cured_by(reconfigure(master, advice, "protected-mode", "no")))
+    Some(Diagnosis::outage(OutageCause::ProtectedMode, message).cured_by(reconfigure(
+        master,
+        advice,
+        "protected-mode",
+        "no",
+    )))
 }
 
 fn check_memory(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
@@ -176,27 +181,33 @@ fn check_memory(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
         return None;
     }
     let effect = if used > maxmemory { "writes get OOM" } else { "some writes got OOM" };
-    let message =
-        format!("{} is full at maxmemory {} and {reason}, so {effect}", master.name, size::directive(maxmemory));
+    let message = format!(
+        "{} is full at maxmemory {} and {reason}, so {effect}",
+        master.name,
+        size::format_redis_size(maxmemory)
+    );
     let cure = make_room(set, master, used.max(maxmemory));
-    Some(Diagnosis::outage(Fault::Full, message).degraded_if(used <= maxmemory).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::Full, message).degraded_if(used <= maxmemory).cured_by(cure))
 }
 
 /// Returns the step that raises maxmemory by a tenth, or as far as the smallest memory limit in the set allows.
 fn make_room(set: &ServerSet, master: &Member, used_bytes: u64) -> Cure {
     let wanted = used_bytes.saturating_add((used_bytes / 10).max(2 * MIB));
     let limit = set.servers.iter().filter_map(|server| server.limit).min();
-    let fitting = limit.map_or(wanted, |limit| wanted.min(most_data_under(limit)));
+    let fitting = limit.map_or(wanted, |limit| wanted.min(max_data_bytes_under_limit(limit)));
     if fitting >= used_bytes.saturating_add(MIB) {
         let caveat =
             if limit.is_some() { "which leaves less room for snapshots" } else { "if its machine has the memory" };
-        let amount = size::about(fitting);
+        let amount = size::format_mb_rounded_up(fitting);
         let until = if master.lacks_config { "" } else { " until its next restart" };
         let advice = format!("raise maxmemory to {amount}{until}, {caveat}; then remove data or resize it");
         return reconfigure(master, &advice, MAXMEMORY, &amount);
     }
     // The step has no command: changing the limit restarts the server, which would bring back the old maxmemory.
-    let (limit, amount) = (size::rounded_up(floor_of_use(wanted).saturating_mul(2)), size::about(wanted));
+    let (limit, amount) = (
+        size::format_mi_rounded_up(memory_needed_without_fork(wanted).saturating_mul(2)),
+        size::format_mb_rounded_up(wanted),
+    );
     let advice = format!("deploy a memory limit of {limit} together with maxmemory {amount}, which restarts its Pods");
     guard_restart(&[master], &advice, Vec::new())
 }
@@ -231,7 +242,7 @@ fn check_saves(master: &Member) -> Option<Diagnosis> {
             .losing("until a save succeeds, a restart drops all new writes")
     };
     let message = format!("{name} can't write its {}, so writes get MISCONF", files.join(" or its "));
-    Some(Diagnosis::outage(Fault::SaveFailing, message).cured_by(cure).logged_by(master))
+    Some(Diagnosis::outage(OutageCause::SaveFailing, message).cured_by(cure).logged_by(master))
 }
 
 fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
@@ -250,7 +261,7 @@ fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
     let cure = reconfigure(master, &advice, MIN_REPLICAS, &good.to_string())
         .losing("new writes have fewer copies, and may be lost with the master");
     let message = format!("{name} has fewer working replicas ({good}) than {MIN_REPLICAS}, so writes get NOREPLICAS");
-    Some(Diagnosis::outage(Fault::TooFewReplicas, message).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::TooFewReplicas, message).cured_by(cure))
 }
 
 /// Diagnoses a long `CLIENT PAUSE` on a master. Only Valkey reports a pause in `INFO`.
@@ -261,5 +272,8 @@ fn check_pause(master: &Member) -> Option<Diagnosis> {
     }
     let cure =
         Cure::new("end the pause, unless somebody is moving the data", vec![master.send(&["CLIENT", "UNPAUSE"])]);
-    Some(Diagnosis::outage(Fault::Paused, format!("CLIENT PAUSE holds all writes to {}", master.name)).cured_by(cure))
+    Some(
+        Diagnosis::outage(OutageCause::Paused, format!("CLIENT PAUSE holds all writes to {}", master.name))
+            .cured_by(cure),
+    )
 }

@@ -7,7 +7,7 @@ use super::member::{Member, MemberPod, Response, name_all};
 use super::sets::ServerSet;
 use super::shape::{FrontService, Writer};
 use super::verdict::Diagnosis;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::workload::Topology;
 
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -29,7 +29,7 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
         if master.answers.is_fresh() {
             return Some(Diagnosis::unknown(message));
         }
-        return Some(Diagnosis::outage(Fault::MasterNotReady, message));
+        return Some(Diagnosis::outage(OutageCause::MasterNotReady, message));
     }
     let has_other_route = has_way_to_master(set, master, &master_services);
     for service in &services {
@@ -86,7 +86,7 @@ fn check_named_pod(set: &ServerSet, services: &[&FrontService], writer: &Writer,
     if replica.answers.is_fresh() {
         return Some(Diagnosis::unknown(message));
     }
-    Some(Diagnosis::outage(Fault::ServiceMissesMaster, message).cured_by(readdress(set, writer, master)))
+    Some(Diagnosis::outage(OutageCause::ServiceMissesMaster, message).cured_by(readdress(set, writer, master)))
 }
 
 /// Diagnoses a Service that receives writes, if it routes to a replica or fails to route to the master.
@@ -144,7 +144,7 @@ fn check_endpoints(
         Some(writer) if is_shared && find_role(service, master).is_none() => readdress(set, writer, master),
         _ => redirect(service, master, pod, &others),
     };
-    Some(Diagnosis::outage(Fault::ServiceMissesMaster, message).cured_by(cure))
+    Some(Diagnosis::outage(OutageCause::ServiceMissesMaster, message).cured_by(cure))
 }
 
 /// Diagnoses a `NetworkPolicy` that admits no client. The network plugin may not enforce it, so it counts as an outage
@@ -160,7 +160,7 @@ pub(super) fn check_policies(set: &ServerSet) -> Option<Diagnosis> {
             return Some(Diagnosis::unknown(message));
         }
         let cure = Cure::without_command("add a NetworkPolicy that admits its clients to that port");
-        return Some(Diagnosis::outage(Fault::NobodyAdmitted, message).cured_by(cure));
+        return Some(Diagnosis::outage(OutageCause::NobodyAdmitted, message).cured_by(cure));
     }
     let proxy = set.members().flat_map(|member| &member.shape.proxies).find(|proxy| proxy.closed_by.is_some())?;
     let policy = &proxy.closed_by.as_ref()?.name;

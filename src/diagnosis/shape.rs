@@ -109,9 +109,9 @@ impl Shape {
         }
         let mut containers = scene.workload().redis_containers();
         shape.closed_by = containers
-            .find_map(|container| scene.find_closing_policy(scene.pod_labels(), Some(container)))
+            .find_map(|container| scene.find_policy_blocking_all_ingress(scene.pod_labels(), Some(container)))
             .map(ObjectRef::of);
-        for service in scene.list(&Kind::SERVICE).unwrap_or_default() {
+        for service in scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default() {
             let Some(selector) = service["spec"]["selector"].as_object() else { continue };
             if selector.iter().any(|(key, value)| shape.may_have_label(key, value)) {
                 shape.services.push(FrontService::read(scene, service, selector));
@@ -165,11 +165,11 @@ impl Shape {
 
 impl FrontService {
     fn read(scene: &Scene, service: &Value, selector: &Map<String, Value>) -> Self {
-        let clients = scene.connections_to(text(service, "/metadata/name"));
+        let clients = scene.list_connections_to_service(text(service, "/metadata/name"));
         Self {
             object: ObjectRef::of(service),
             selector: selector.clone(),
-            ports: list(service, "/spec/ports").iter().filter_map(|entry| scene.target_port(entry)).collect(),
+            ports: list(service, "/spec/ports").iter().filter_map(|entry| scene.resolve_target_port(entry)).collect(),
             is_headless: text(service, "/spec/clusterIP") == "None",
             needs_ready_pods: service["spec"]["publishNotReadyAddresses"] != true,
             has_plain_client: clients
@@ -188,7 +188,7 @@ impl FrontService {
 impl Writer {
     fn list(scene: &Scene, service: &Value) -> Vec<Self> {
         let mut writers = Vec::new();
-        for connection in scene.connections_to(text(service, "/metadata/name")) {
+        for connection in scene.list_connections_to_service(text(service, "/metadata/name")) {
             let NamedClient { name, client } = &connection.from;
             if client.knows_sentinel || client.is_idle {
                 continue;
@@ -204,7 +204,7 @@ impl Writer {
                 let ports = if text(service, "/spec/clusterIP") == "None" && mention.host.port.is_some() {
                     named.to_vec()
                 } else {
-                    entries.iter().filter_map(|entry| scene.target_port(entry)).collect()
+                    entries.iter().filter_map(|entry| scene.resolve_target_port(entry)).collect()
                 };
                 let (application, pod) = (name.clone(), mention.host.pod.clone());
                 writers.push(Self { application, pod, ports, names_master: client.names_master });
@@ -224,7 +224,7 @@ impl FrontProxy {
     pub(crate) fn list(scene: &Scene, inventory: &dyn Inventory) -> Vec<Self> {
         let namespace = &scene.workload().object.namespace;
         let mut proxies: Vec<Self> = Vec::new();
-        for service in scene.all_service_names() {
+        for service in scene.service_names_including_single_pod() {
             let clients = Lookup::All(&Kind::CLIENTS, service_key(namespace, service));
             for summary in inventory.look(&clients).found().unwrap_or_default() {
                 let NamedClient { name, client } = NamedClient::read(summary);
@@ -232,7 +232,7 @@ impl FrontProxy {
                 let leads_here =
                     proxy.upstreams.iter().any(|host| host.service == service && host.namespace == *namespace);
                 if leads_here && !proxies.iter().any(|known| known.object == name) {
-                    let policy = scene.find_closing_policy(Some(&proxy.pod_labels), None);
+                    let policy = scene.find_policy_blocking_all_ingress(Some(&proxy.pod_labels), None);
                     let closed_by = policy.filter(|_| name.namespace == *namespace).map(ObjectRef::of);
                     proxies.push(Self { object: name, pod_labels: proxy.pod_labels, closed_by });
                 }

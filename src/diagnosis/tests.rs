@@ -11,7 +11,7 @@ use serde_json::json;
 use super::shape::FrontService;
 use super::{Action, Member, MemberPod, Response, ServingState, Shape, Target, Verdict, judge_sets};
 use crate::kubernetes::ObjectRef;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::workload::{Fields, Topology, Workload};
 
 fn shape(name: &str, topology: Topology, replicas: u64) -> Arc<Shape> {
@@ -62,7 +62,7 @@ fn reports_a_foreign_master_even_if_it_is_audited_too() {
     let verdicts = judge(&[replica(&cart, "a", "w", "up"), replica(&cart, "b", "w", "up"), server(&wiki, "w", "")]);
     assert_eq!(
         (verdicts[0].diagnosis.fault, verdicts[1].diagnosis.state),
-        (Some(Fault::ForeignMaster), ServingState::Serving)
+        (Some(OutageCause::ForeignMaster), ServingState::Serving)
     );
 }
 
@@ -75,7 +75,7 @@ fn groups_a_replica_workload_with_its_masters_workload() {
     assert_eq!(states(&members[..1]), [ServingState::Unknown]);
     assert_eq!(
         judge(&[server(&replicas, "b", ""), server(&master, "a", "")])[0].diagnosis.fault,
-        Some(Fault::TwoMasters)
+        Some(OutageCause::TwoMasters)
     );
 }
 
@@ -177,7 +177,7 @@ fn a_service_that_leads_to_a_silent_server_is_an_outage_once_the_master_is_known
     let mut members = behind_role_label(hung, server(&cart, "b", ""));
     assert_eq!(states(&members), [ServingState::Unknown]);
     members.push(sentinel(&["name:main runid:b"]));
-    assert_eq!(judge(&members)[0].diagnosis.fault, Some(Fault::ServiceMissesMaster));
+    assert_eq!(judge(&members)[0].diagnosis.fault, Some(OutageCause::ServiceMissesMaster));
     assert_eq!(list_commands(&members).len(), 2);
 }
 

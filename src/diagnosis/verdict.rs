@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::cure::{Console, Cure};
 use super::member::Member;
 use crate::kubernetes::ObjectRef;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 
 /// The health of a set of servers. The variants are ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -25,7 +25,7 @@ pub(crate) enum ServingState {
 pub(crate) struct Diagnosis {
     pub(crate) state: ServingState,
     #[serde(rename = "reason")]
-    pub(crate) fault: Option<Fault>,
+    pub(crate) fault: Option<OutageCause>,
     pub(crate) message: String,
     /// The recovery step; `None` if nothing is wrong, or if the step has to be derived from a Pod's status.
     #[serde(skip)]
@@ -66,11 +66,11 @@ impl ServingState {
 }
 
 impl Diagnosis {
-    pub(crate) fn outage(fault: Fault, message: impl Into<String>) -> Self {
+    pub(crate) fn outage(fault: OutageCause, message: impl Into<String>) -> Self {
         Self { state: ServingState::NotServing, fault: Some(fault), ..Self::unknown(message) }
     }
 
-    pub(super) fn degraded(fault: Fault, message: impl Into<String>) -> Self {
+    pub(super) fn degraded(fault: OutageCause, message: impl Into<String>) -> Self {
         Self::outage(fault, message).degraded_if(true)
     }
 
@@ -106,7 +106,7 @@ impl Diagnosis {
     pub(crate) fn is_incident(&self) -> bool {
         match self.state {
             ServingState::NotServing => true,
-            ServingState::Degraded => self.fault != Some(Fault::ServerDown),
+            ServingState::Degraded => self.fault != Some(OutageCause::ServerDown),
             ServingState::Unknown | ServingState::Serving => false,
         }
     }

@@ -16,7 +16,7 @@ pub(super) fn find_purpose(policies: &Policies, policy: &Policy, scene: &Scene) 
     // `check` simulates admission, and must not use evidence from the repository that the webhook would lack.
     let repository = if scene.context().door == Door::Admission { None } else { policies.evidence.as_deref() };
     let declared = scene.find_declared_purpose(policy.purpose, repository);
-    if declared.is_some() || !ruleset::follows_purposes(policy.ruleset) {
+    if declared.is_some() || !ruleset::should_infer_and_respect_server_purpose(policy.ruleset) {
         return declared;
     }
     scene.infer_purpose(repository)
@@ -36,13 +36,17 @@ pub(crate) fn find_purpose_outside_admission(
 /// Returns the names of the Services through which clients reach a workload.
 pub(crate) fn list_client_service_names(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
     let context = context_outside_admission(object);
-    Scene::new(&context, workload, object, inventory).service_names().into_iter().map(str::to_owned).collect()
+    Scene::new(&context, workload, object, inventory).selecting_service_names().into_iter().map(str::to_owned).collect()
 }
 
 /// Returns the names of a workload's Services, including Services that select a single Pod.
 pub(crate) fn list_all_service_names(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
     let context = context_outside_admission(object);
-    Scene::new(&context, workload, object, inventory).all_service_names().into_iter().map(str::to_owned).collect()
+    Scene::new(&context, workload, object, inventory)
+        .service_names_including_single_pod()
+        .into_iter()
+        .map(str::to_owned)
+        .collect()
 }
 
 fn context_outside_admission(object: &Value) -> Context<'static> {

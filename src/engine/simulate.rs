@@ -14,7 +14,7 @@ use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request};
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
-use crate::rules::{self, Finding, SettingGroup, settings_of};
+use crate::rules::{self, Finding, SettingGroup, setting_group_of_rule};
 
 /// The result of a simulated admission. The sets contain rule ids.
 #[derive(Debug, Default)]
@@ -182,7 +182,7 @@ pub(crate) fn with_adopt_annotation(object: &Value) -> Arc<Value> {
 
 fn is_request_fix_withheld_until_adoption(finding: &Finding) -> bool {
     finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
-        && settings_of(&finding.rule) == Some(SettingGroup::Request)
+        && setting_group_of_rule(&finding.rule) == Some(SettingGroup::Request)
 }
 
 fn is_directive_fix_withheld_until_adoption(finding: &Finding) -> bool {

@@ -110,21 +110,21 @@ impl fmt::Display for Danger {
             Self::Harm { message, step, .. } => write!(out, "{message}: {step}"),
             Self::NewFinding(id) => write!(out, "`check` would then fail for {0}; follow the advice of `plimsoll explain {0}` in the same change", id.rule),
             Self::Unmeasured => {
-                let step = Precaution::MeasureData.word(false);
+                let step = Precaution::CheckUsedMemory.format_instruction(false);
                 write!(out, "a full server would refuse writes or drop keys; first {step}")
             }
             Self::LosesData { purpose: None, effect } => write!(
                 out,
                 "it is not declared a cache, and applying this {effect}. First move its data to a volume \
                  (docs/moving-data.md), or {}; a cache takes `{PURPOSE}: cache`",
-                Precaution::GiveUpKeys.word(false)
+                Precaution::AcceptKeyLoss.format_instruction(false)
             ),
             Self::LosesData { purpose: Some(purpose), effect } => {
                 write!(out, "it is a {purpose}, and applying this {effect}. First move its data to a volume (docs/moving-data.md)")
             }
             Self::DeclaresCache => out.write_str("it would be declared a cache, which may lose its keys; first make sure that it is one"),
             Self::LosesCluster => {
-                let step = Precaution::GiveUpCluster.word(false);
+                let step = Precaution::AcceptClusterLoss.format_instruction(false);
                 write!(out, "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster: first {step}")
             }
             Self::SharesFolder => {
@@ -321,7 +321,8 @@ impl EditedWorkload<'_> {
     fn is_unmeasured(&self, old: &Container, new: &Container, selection: &Selection) -> bool {
         if selection.holds_as_in_0_6 {
             let keeps_keys = self.new.purpose(self.policies).is_some_and(|purpose| purpose.keeps_keys());
-            let may_evict = self.is_known_cache() || (!keeps_keys && Scene::is_cache(&self.new.workload, new));
+            let may_evict =
+                self.is_known_cache() || (!keeps_keys && Scene::has_disposable_data(&self.new.workload, new));
             return Ceiling::find(old, new, may_evict).is_some();
         }
         match Ceiling::find(old, new, self.is_known_cache()) {

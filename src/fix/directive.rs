@@ -13,7 +13,7 @@ use super::words::{add_line, means_the_same, replace_value};
 use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, list, plain};
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, is_unbounded};
+use crate::rules::{Edit, has_no_maxmemory};
 use crate::workload::{Container, Delivery, Fact, Setting, Surroundings, Workload};
 
 /// The maximum number of edits that are tried for one directive. Each attempt parses the workload again.
@@ -49,7 +49,7 @@ pub(super) fn write_directive(round: &Round, selected: &Due, directive: Directiv
     // `fix` as a Helm post-renderer has so far appended the first maxmemory of such a server as an argument. Moving the
     // value elsewhere would restart the server.
     let appends =
-        config.rests_on_shortcuts && name == MAXMEMORY && is_unbounded(server) && !selected.chosen.needs_config_map;
+        config.rests_on_shortcuts && name == MAXMEMORY && has_no_maxmemory(server) && !selected.chosen.needs_config_map;
     if !appends
         && let Some(edited) = config.directive(name).value().and_then(|setting| attempt.replace(server, setting))
     {

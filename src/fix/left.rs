@@ -15,7 +15,7 @@ use crate::kubernetes::{ObjectRef, printable};
 use crate::patch::stages::stage_of_finding;
 use crate::report::Page;
 use crate::rules::Stage;
-use crate::rules::lines::Lines;
+use crate::rules::lines::AdviceSnippet;
 use crate::yaml::print_block;
 
 const BOLD: Style = Style::new().bold();
@@ -41,7 +41,7 @@ pub(crate) struct Left {
     pub(super) is_in_values: bool,
     /// The objects that the user has to add.
     objects: Vec<Value>,
-    lines: Vec<Lines>,
+    lines: Vec<AdviceSnippet>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -184,7 +184,7 @@ pub(super) fn write_left(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()
             for object in objects {
                 print_block(object, 2).lines().try_for_each(|line| writeln!(page.out, "      {}", printable(line)))?;
             }
-            for Lines { heading, body, .. } in lines {
+            for AdviceSnippet { heading, body, .. } in lines {
                 writeln!(page.out, "    {}:", printable(heading))?;
                 let text = body.as_str().map_or_else(|| print_block(body, 2), str::to_owned);
                 text.lines().try_for_each(|line| writeln!(page.out, "      {}", printable(line)))?;

@@ -7,7 +7,7 @@ use crate::kubernetes::{Quantity, list, shell_word, text};
 use crate::manifests::ManifestWorkload;
 use crate::report::Page;
 use crate::rules::maxmemory::size;
-use crate::rules::{Answer, Context, Derivation, Door, Lifecycle, Scene, evicting_policy};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, Tristate, find_evicting_maxmemory_policy};
 use crate::workload::{Container, Topology};
 
 const DEFAULT_PORT: u16 = 6379;
@@ -46,7 +46,7 @@ impl Ceiling {
         let first_limit = if old.memory.limit_bytes().is_none() { limit } else { None };
         let policy = new.config.as_ref().and_then(|config| config.maxmemory_policy.value());
         let stops_evicting =
-            evicting_policy(old).is_some() && policy.is_some_and(|policy| policy.value == "noeviction");
+            find_evicting_maxmemory_policy(old).is_some() && policy.is_some_and(|policy| policy.value == "noeviction");
         // Without a maxmemory, even a cache is killed at its limit.
         let Some(bytes) = read_maxmemory(new) else { return first_limit.map(Self::Limit) };
         let is_lower = read_maxmemory(old).is_none_or(|before| before > bytes);
@@ -66,9 +66,9 @@ impl Ceiling {
         match self {
             Self::Limit(bytes) => format!("the new limit {}", Quantity::of_bytes(bytes)),
             Self::Maxmemory { bytes, .. } | Self::Both { maxmemory: bytes, .. } => {
-                format!("the new maxmemory {}", size::directive(bytes))
+                format!("the new maxmemory {}", size::format_redis_size(bytes))
             }
-            Self::EndOfEviction(bytes) => format!("its maxmemory {}", size::directive(bytes)),
+            Self::EndOfEviction(bytes) => format!("its maxmemory {}", size::format_redis_size(bytes)),
         }
     }
 
@@ -131,18 +131,19 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
     }
     let context = Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default());
     let scene = Scene::new(&context, &workload.workload, workload.object(), workload.inventory());
-    let auth = scene.auth(server);
+    let auth = scene.ports_and_auth(server);
     let program = ["valkey", "keydb"].into_iter().find(|product| server.image.contains(product)).unwrap_or("redis");
     let client = match auth.port.number()? {
         DEFAULT_PORT => format!("{program}-cli"),
         port => format!("{program}-cli -p {port}"),
     };
-    let has_cli_password = list(scene.container(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
+    let has_cli_password =
+        list(scene.container_json(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
     let (flags, query) = match (auth.password, find_password(&scene, server)) {
         _ if has_cli_password => ("", format!("{client} info memory")),
-        (Answer::No, _) | (Answer::Unknown, None) => ("", format!("{client} info memory")),
+        (Tristate::No, _) | (Tristate::Unknown, None) => ("", format!("{client} info memory")),
         (_, Some(password)) => ("", format!("sh -c 'REDISCLI_AUTH=\"{password}\" {client} info memory'")),
-        (Answer::Yes, None) => (" -it", format!("{client} --askpass info memory")),
+        (Tristate::Yes, None) => (" -it", format!("{client} --askpass info memory")),
     };
     let (namespace, name) = match object.namespace.as_str() {
         _ if is_name_guessed => (" -n NAMESPACE".to_owned(), "NAME"),
@@ -156,7 +157,7 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
 /// Returns a shell expression for the server's password; `None` unless exactly one environment variable may provide it.
 fn find_password(scene: &Scene, server: &Container) -> Option<String> {
     let mut expressions = Vec::new();
-    for entry in list(scene.container(server), "/env") {
+    for entry in list(scene.container_json(server), "/env") {
         let name = text(entry, "/name");
         let upper = name.to_ascii_uppercase();
         let is_for_others = ["SENTINEL", "MASTER", "PRIMARY", "ALLOW_EMPTY"].iter().any(|word| upper.contains(word));
@@ -184,7 +185,7 @@ mod tests {
             "{{apiVersion: v1, kind: Pod, metadata: {{name: a, namespace: shop}}, \
              spec: {{containers: [{{name: redis, image: 'redis:8.2.9', {fields}}}]}}}}"
         );
-        ManifestSet::of_text("a.yaml", &text, None)
+        ManifestSet::from_text("a.yaml", &text, None)
     }
 
     fn find_ceiling(old: (&str, &str), new: (&str, &str), may_evict: bool) -> Option<Ceiling> {

@@ -50,7 +50,7 @@ impl PlannedFixes {
         let withheld: Vec<&Left> = self.left.iter().filter(|unfixed| unfixed.has_step).collect();
         let released = withheld.iter().map(|unfixed| (unfixed.workload.clone(), unfixed.rule.clone())).collect();
         let workloads = withheld.iter().map(|unfixed| name_workload(&unfixed.workload)).collect();
-        let after_steps = Selection { workloads, released, ..selection.clone() };
+        let after_steps = Selection { workloads, precautions_done: released, ..selection.clone() };
         let mut unlimited: Vec<&Left> = self.left.iter().filter(|unfixed| unfixed.lacks_limit).collect();
         for (workload, planned) in self.plan_next(set, policies, &after_steps) {
             unlimited.retain(|unfixed| unfixed.workload != workload || !planned.sets_limit);
@@ -69,7 +69,10 @@ impl PlannedFixes {
             let danger = planned.dangers.iter().find(|danger| danger.has_step());
             let needs_new = has_step || danger.is_some() || !selection.rules.is_empty();
             let step = if has_step { None } else { danger.map(Danger::to_string) };
-            runs.0.insert(workload, NextRun { needs_new, gives_size: true, step, ..planned.run });
+            runs.0.insert(
+                workload,
+                NextRun { needs_new_flag: needs_new, gives_size: true, manual_step: step, ..planned.run },
+            );
         }
         runs
     }

@@ -6,7 +6,7 @@ use super::helm::apply_value_edits;
 use crate::kubernetes::plain;
 use crate::patch::ownership::{ChartValues, chart_values};
 use crate::patch::{AppliedValue, applied_values};
-use crate::rules::{ChartKeys, Step};
+use crate::rules::{AdviceStep, ChartKeys};
 use crate::workload::{ChartRelease, DirectiveForm, ValueEdit, Workload};
 
 pub(crate) struct OwnedValues {
@@ -60,8 +60,8 @@ fn is_in_whole_field(AppliedValue { key, .. }: &AppliedValue, chart_fields: &Cha
 fn to_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) -> Option<Vec<ValueEdit>> {
     let AppliedValue { key, entry, .. } = applied;
     let container = workload.containers.iter().find(|container| container.name == key.container)?;
-    ChartKeys::of(release, workload, container, "")?.to_edits(&match entry.via {
-        Some(_) => Step::directive(&key.path, plain(&entry.set)),
-        None => Step::of_change(container.at.join(&key.path.replace('.', "/")), &entry.set, None),
+    ChartKeys::for_container(release, workload, container, "")?.translate_step_to_value_edits(&match entry.via {
+        Some(_) => AdviceStep::set_directive(&key.path, plain(&entry.set)),
+        None => AdviceStep::from_field_change(container.at.join(&key.path.replace('.', "/")), &entry.set, None),
     })
 }

@@ -71,7 +71,7 @@ fn find_first_policy<'a>(old: &Container, new: &'a Container) -> Option<&'a str>
 
 fn list_directives<'a>(redis: &'a Container, skipped_directive: Option<&str>) -> Vec<(&'a str, &'a [Word])> {
     let mut directives = Vec::new();
-    for line in StartVariant::all(redis).flat_map(StartVariant::lines_read) {
+    for line in StartVariant::list_for_container(redis).flat_map(StartVariant::known_config_lines) {
         if Some(&*line.name) != skipped_directive {
             directives.push((&*line.name, line.words.as_slice()));
         }
@@ -107,7 +107,7 @@ mod tests {
             "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: a}}, \
              spec: {{template: {{spec: {{containers: [{{name: redis, image: 'redis:8.2.9', {fields}}}]}}}}}}}}"
         );
-        ManifestSet::of_text("a.yaml", &text, None)
+        ManifestSet::from_text("a.yaml", &text, None)
     }
 
     #[test]

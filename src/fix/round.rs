@@ -63,7 +63,7 @@ impl<'a> Round<'a> {
                 readers.entry(document).or_default().push(workload);
             }
         }
-        Self { set, policies, due: pending_fixes, config_map_readers: readers, drafts: BTreeMap::new() }
+        Self { set, policies, pending_fixes, config_map_readers: readers, drafts: BTreeMap::new() }
     }
 
     /// Returns an object as this round has changed it so far.

@@ -133,7 +133,7 @@ pub(crate) fn fix_manifests(
     }
     plan.add_effects(set, policies, selection);
     let next_runs = plan.plan_next_runs(set, policies, selection);
-    let PlannedFixes { applied, unsafe_left, over_quota, withheld, left, added_memory, .. } = plan;
+    let PlannedFixes { applied, unsafe_left, over_quota, withheld, unfixed: left, added_memory, .. } = plan;
     let is_partial = set.unread_redis > 0 || !set.list_passed_over().is_empty();
     let applied = applied.into_values().collect();
     Outcome {

@@ -169,7 +169,7 @@ mod tests {
 
     fn find_fixable_finding(rule: &str, least: FixTrust) -> Option<FixableFinding> {
         let policies = Policies::pinned_profile("resilient", Some(Ruleset::V0_4)).unwrap();
-        let set = ManifestSet::of_text("jobs.yaml", QUEUE, None);
+        let set = ManifestSet::from_text("jobs.yaml", QUEUE, None);
         set.workloads()[0].find_fixable(&policies, least).into_iter().find(|fixable| fixable.finding.rule == rule)
     }
 

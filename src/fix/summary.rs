@@ -18,7 +18,7 @@ use crate::kubernetes::printable;
 use crate::patch::stages::stage_of_finding;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
-use crate::rules::{Cost, Edit, MAXMEMORY_POLICY, Stage};
+use crate::rules::{Edit, FixSideEffect, MAXMEMORY_POLICY, Stage};
 
 const BOLD: Style = Style::new().bold();
 
@@ -31,7 +31,7 @@ pub(crate) enum Tense {
 
 /// Writes each fix under the name of its workload, and then the totals.
 pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { applied, by_hand, patched, in_refused, over_quota, .. } = outcome;
+    let Outcome { applied, by_hand, patched, fixes_in_refused_files: in_refused, over_quota, .. } = outcome;
     for fixes in applied.chunk_by(is_of_one_workload) {
         write_workload(page, fixes, "")?;
     }
@@ -57,7 +57,7 @@ pub(crate) fn write_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense
 /// Writes two lines for each workload, with the most serious effect first. Then writes the totals, and the withheld and
 /// unfixed findings.
 pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { applied, by_hand, patched, in_refused, .. } = outcome;
+    let Outcome { applied, by_hand, patched, fixes_in_refused_files: in_refused, .. } = outcome;
     let lists = [(applied, "fixes"), (in_refused, "not fixed:"), (by_hand, "not fixed:"), (patched, "not fixed:")];
     for (list, label) in lists {
         let mut workloads: Vec<&[Applied]> = list.chunk_by(is_of_one_workload).collect();
@@ -109,7 +109,17 @@ fn sets_ceiling(applied: &Applied) -> bool {
 }
 
 fn write_totals(page: &mut Page<'_>, outcome: &Outcome, tense: Tense) -> io::Result<()> {
-    let Outcome { files, applied, by_hand, patched, refused, unsafe_left, over_quota, is_partial, .. } = outcome;
+    let Outcome {
+        files,
+        applied,
+        by_hand,
+        fixes_under_deployer_patches: patched,
+        refused,
+        skipped_unsafe_count: unsafe_left,
+        over_quota,
+        is_partial,
+        ..
+    } = outcome;
     let verb = if tense == Tense::Fixed { "Fixed" } else { "Would fix" };
     let total = match (applied.len(), refused.len() + over_quota.len() + by_hand.len() + patched.len()) {
         (0, 0)
@@ -169,7 +179,7 @@ fn write_added_memory_requests(page: &mut Page<'_>, outcome: &Outcome, tense: Te
     if outcome.applied.is_empty() || outcome.added_memory == 0 {
         return page.wrapped(&format!("This run {verb} no memory requests."), 0);
     }
-    let added = size::rounded_up(outcome.added_memory);
+    let added = size::format_mi_rounded_up(outcome.added_memory);
     page.wrapped(&format!("This run {verb} {added} of memory requests, over all replicas."), 0)
 }
 
@@ -223,7 +233,7 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
             page.wrapped(&format!("or {}", in_values.description), 4)?;
         }
         for cost in list_costs(applied, fixes) {
-            page.wrapped(&format!("cost: {}", cost.word_for_file()), 4)?;
+            page.wrapped(&format!("cost: {}", cost.format_for_fix_command()), 4)?;
         }
         if let Some(note) = note {
             page.wrapped(&format!("note: {note}"), 4)?;
@@ -234,13 +244,13 @@ fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Re
 
 /// Lists the costs of one fix. The costs of a new maxmemory are dropped if another of `workload_fixes` sets the same
 /// server's eviction policy, since that policy decides what happens when memory is full.
-fn list_costs<'a>(Applied { fixable, chosen, .. }: &'a Applied, workload_fixes: &[Applied]) -> Vec<&'a Cost> {
-    let mut costs: Vec<&Cost> = chosen.costs.iter().collect();
+fn list_costs<'a>(Applied { fixable, chosen, .. }: &'a Applied, workload_fixes: &[Applied]) -> Vec<&'a FixSideEffect> {
+    let mut costs: Vec<&FixSideEffect> = chosen.costs.iter().collect();
     for applied in workload_fixes {
         let (other, mut edits) = (&applied.fixable.finding, applied.chosen.edits.iter());
         let adds_policy = edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == MAXMEMORY_POLICY));
         if adds_policy && other.subject == fixable.finding.subject && other.rule != fixable.finding.rule {
-            costs.retain(|cost| !matches!(cost, Cost::RefusesWrites | Cost::WakesEviction(_)));
+            costs.retain(|cost| !matches!(cost, FixSideEffect::RefusesWrites | FixSideEffect::ActivatesEviction(_)));
         }
     }
     costs

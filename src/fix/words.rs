@@ -8,7 +8,7 @@ const SEPARATORS: [char; 6] = [' ', '\t', '"', '\'', '\\', '\n'];
 /// Returns true if two values of a directive are equivalent, such as `1gb` and `1024MB`.
 pub(super) fn means_the_same(first: &str, second: &str) -> bool {
     first.trim_matches('"').eq_ignore_ascii_case(second.trim_matches('"'))
-        || size::of_directive(first).is_some_and(|bytes| size::of_directive(second) == Some(bytes))
+        || size::parse_redis_size(first).is_some_and(|bytes| size::parse_redis_size(second) == Some(bytes))
 }
 
 /// Replaces the value `old` of `directive` with `new`, outside comments. If `only_line` (counted from 1) is given, only

@@ -181,7 +181,7 @@ impl Quota {
         }
         let remaining = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
         let remaining = remaining.map_err(QuotaError::Scope);
-        Some(Self { name, hard: bound.hard, left: remaining })
+        Some(Self { name, hard: bound.hard, remaining })
     }
 }
 

@@ -81,5 +81,5 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
         take_out_uncounted(&mut counted);
         outcome.stored = Arc::new(counted);
     }
-    Some(Rollout { outcome, adoptable, side_effects })
+    Some(Rollout { outcome, rules_fixable_by_adoption: adoptable, side_effects })
 }

@@ -23,13 +23,13 @@ impl<'a> Layered<'a> {
     /// Returns a view of `base` in which `object` replaces the object of the same name.
     #[must_use]
     pub fn with(base: &'a dyn Inventory, object: Arc<Value>) -> Self {
-        Self { below: base, name: Lookup::Object(ObjectRef::of(&object)), list: None, object: Some(object) }
+        Self { base, name: Lookup::Object(ObjectRef::of(&object)), list: None, object: Some(object) }
     }
 
     /// Returns a view of `base` in which the object called `name` is absent.
     #[must_use]
     pub fn without(base: &'a dyn Inventory, name: ObjectRef) -> Self {
-        Self { below: base, name: Lookup::Object(name), list: None, object: None }
+        Self { base, name: Lookup::Object(name), list: None, object: None }
     }
 
     /// Makes the look-up `list` return only the replacement object.

@@ -20,7 +20,7 @@ pub(super) struct Seat<'a> {
 
 impl Seat<'_> {
     pub(super) fn to_member(self, server_name: &str, route: &Route, query_result: &Examination) -> Member {
-        let Examination { answers, refusals, peers, announced, needs_password, .. } = query_result;
+        let Examination { answers, refusals, peers, announce_directives: announced, needs_password, .. } = query_result;
         let response = self.classify(server_name, query_result);
         let current_limit = self.pod.zip(self.container).and_then(|(pod, container)| pod.limit(&container.name));
         let is_sentinel = match answers.info.text("run_id") {

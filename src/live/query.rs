@@ -121,10 +121,10 @@ impl ContainerQuery {
     fn new(scene: &Scene, container: &Container) -> Self {
         let is_sentinel = container.role == Role::Sentinel;
         // The scene also reads the environment variables from which Bitnami's images take their ports.
-        let auth = scene.auth(container);
+        let auth = scene.ports_and_auth(container);
         let plain = auth.port.number().or_else(|| configured_port(container, "port"));
         let tls = auth.tls_port.number().or_else(|| configured_port(container, "tls-port"));
-        let fallback = declared_port(scene.container(container), if is_sentinel { 26379 } else { 6379 });
+        let fallback = declared_port(scene.container_json(container), if is_sentinel { 26379 } else { 6379 });
         let settings = container.config.as_ref().map(Config::settings).unwrap_or_default();
         Self {
             name: container.name.clone(),

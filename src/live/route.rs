@@ -55,7 +55,7 @@ pub(crate) struct Asker {
 impl Asker {
     /// Queries one server, and returns the answers together with the errors.
     pub(crate) async fn ask(&self, query: &ServerToAsk<'_>) -> (Answers, Vec<Refusal>) {
-        let Examination { answers, refusals, .. } = self.examine(query).await;
+        let Examination { answers, errors: refusals, .. } = self.examine(query).await;
         (answers, refusals)
     }
 

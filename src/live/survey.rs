@@ -65,7 +65,7 @@ impl Survey {
         answers.sort_by_key(|(position, _)| *position);
         let mut refusals: BTreeMap<(usize, Refusal), Vec<String>> = BTreeMap::new();
         let mut queried_members: BTreeMap<usize, Vec<Member>> = BTreeMap::new();
-        for (_, (index, Target { mut server, way: server_query, seat: context }, query_result)) in answers {
+        for (_, (index, Target { mut server, way: server_query, context }, query_result)) in answers {
             queried_members.entry(index).or_default().push(context.to_member(
                 &server.name,
                 &server_query.route,

@@ -30,7 +30,12 @@ impl BaseCheckout {
         let working = fs::canonicalize(".")?;
         let real = fs::canonicalize(checked).unwrap_or_else(|_| working.clone());
         let checked = find_repository(&real).map_or(working, Path::to_owned);
-        Ok(Self { checked, folder: fs::canonicalize(base_folder)?, former_names: BTreeMap::new(), is_temporary: false })
+        Ok(Self {
+            checked_root: checked,
+            folder: fs::canonicalize(base_folder)?,
+            former_names: BTreeMap::new(),
+            is_temporary: false,
+        })
     }
 
     /// Treats `base_folder` as a checkout of the whole repository if it contains any of `checked_paths`. Otherwise

@@ -63,15 +63,8 @@ pub(super) fn search(
     }
     let ignores = if is_folder { GitIgnores::above(&root, excludes) } else { None };
     let excludes = Some(excludes).filter(|excludes| !excludes.is_empty());
-    Walk {
-        root,
-        excludes,
-        boundary: Some(boundary),
-        ignores,
-        finds_sources: separates_charts_and_overlays,
-        ..Walk::default()
-    }
-    .run(path)
+    Walk { root, excludes, boundary: Some(boundary), ignores, separates_charts_and_overlays, ..Walk::default() }
+        .run(path)
 }
 
 #[derive(Default)]

@@ -319,7 +319,7 @@ struct PartFacts {
 impl<'a> Reader<'a> {
     fn new(file: Arc<str>, source: Arc<Source>, bytes: &'a [u8], choose_retention: Option<Choice>) -> Self {
         let manifests = Manifests::default();
-        Self { file, source, bytes, choose: choose_retention, release_namespace: None, broken: Vec::new(), manifests }
+        Self { file, source, bytes, choose_retention, release_namespace: None, broken: Vec::new(), manifests }
     }
 
     /// Parses the text as one item of a List. Returns `None` on a parser error or note, so that the caller parses the

@@ -23,7 +23,7 @@ pub(crate) fn complete_policies<'a>(
         RepositoryPurposes { declarations: declared_purposes.to_vec(), ..RepositoryPurposes::default() };
     let mut namespaces = BTreeMap::new();
     let mut mistakes = Vec::new();
-    let infers_purposes = policies.any(|policy| ruleset::follows_purposes(policy.ruleset));
+    let infers_purposes = policies.any(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
     for set in sets {
         namespaces.extend(set.namespaces());
         mistakes.extend(add_deployed_purposes(&mut repository.declarations, set, boundary));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::chart_entry::ChartEntry;
-use crate::rules::ruleset::{Ruleset, fails_on_unjudged};
+use crate::rules::ruleset::{Ruleset, should_fail_on_unjudged_redis};
 use crate::yaml::Diagnostic;
 
 /// An overlay, chart, release, file or object that is not judged.
@@ -91,7 +91,7 @@ impl UnjudgedInput {
 
     /// Returns the first ruleset under which this input, if it is a likely server, fails `check` without `--strict`.
     pub(crate) fn ruleset_to_fail(&self) -> Ruleset {
-        self.since.max(Ruleset::first_with(fails_on_unjudged))
+        self.since.max(Ruleset::oldest_that_enables(should_fail_on_unjudged_redis))
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
     let mut found: Vec<(&ManifestWorkload, Place, String)> = Vec::new();
     let mut config_maps = HashSet::new();
     for workload in workloads {
-        for WrongType { at, found: type_name } in in_template(workload.object(), &workload.workload.template) {
+        for WrongType { at, type_name } in in_template(workload.object(), &workload.workload.template) {
             let place = workload.written_at(workload.workload.place(at));
             // Several components may share one field of their custom resource, which is reported only once.
             if workload.is_first() || found.iter().all(|(_, known, _)| *known != place) {
@@ -36,7 +36,7 @@ pub(crate) fn find_wrong_types(workloads: &[ManifestWorkload]) -> Vec<Diagnostic
             if name.kind != "ConfigMap" || !config_maps.insert(std::ptr::from_ref::<Value>(config_map)) {
                 continue;
             }
-            for WrongType { at, found: type_name } in in_map(config_map) {
+            for WrongType { at, type_name } in in_map(config_map) {
                 found.push((workload, Place::new(name.clone(), at), describe(&name.to_string(), type_name)));
             }
         }

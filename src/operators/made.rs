@@ -31,7 +31,7 @@ impl<B> WithMade<B> {
         for object in generated_objects {
             made.push(Made { name: ObjectRef::of(object), object: Arc::clone(object), list: OnceLock::new() });
         }
-        Self { below: base, made }
+        Self { below, generated: made }
     }
 
     fn list(&self, lookup: &Lookup, base_objects: &[Arc<Value>]) -> Vec<Arc<Value>> {

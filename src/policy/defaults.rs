@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::api::images::ImageAlias;
 use super::api::schema::WriteTo;
 use super::memory_size::MemorySize;
-use crate::rules::ruleset::{Ruleset, policies_inherit};
+use crate::rules::ruleset::{Ruleset, should_policies_inherit_install_defaults};
 use crate::yaml::{Diagnostic, Path};
 
 const BASELINE: &str = "baseline";
@@ -69,7 +69,7 @@ impl Defaults {
     /// Returns the `RedisPolicy` with unset `extends`, `ruleset` and `writeTo` inherited from these defaults.
     pub(super) fn complete<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
         // A `spec` that is not a mapping is left as it is, so that loading reports it.
-        if !policies_inherit(self.ruleset) || !policy["spec"].is_object() {
+        if !should_policies_inherit_install_defaults(self.ruleset) || !policy["spec"].is_object() {
             return Cow::Borrowed(policy);
         }
         let mut policy = policy.clone();
@@ -91,7 +91,7 @@ impl Defaults {
     pub(crate) fn warn_of_lowering(&self, policy: &Value) -> Vec<Diagnostic> {
         let declared_spec = &policy["spec"];
         let mut warnings = Vec::new();
-        for Lowered { field, installed, instead } in self.find_lowered(&self.complete(policy)["spec"]) {
+        for Lowered { field, installed, policy_value: instead } in self.find_lowered(&self.complete(policy)["spec"]) {
             let effect = format!("{instead} instead of the installation's {installed}");
             let message = if is_unset(declared_spec, field) {
                 format!("is left out, so its workloads get {effect}; to keep that, write `{field}: {installed}`")
@@ -143,7 +143,7 @@ pub(super) fn warn_of_possible_lowering(policy: &Value) -> Option<Diagnostic> {
     let message = format!(
         "this policy covers the whole cluster; add `{}`, or it may be laxer than a webhook with a ruleset before {}",
         unset.join("` and `"),
-        Ruleset::first_with(policies_inherit)
+        Ruleset::oldest_that_enables(should_policies_inherit_install_defaults)
     );
     Some(Diagnostic::new(Path::root("spec"), message))
 }
@@ -151,7 +151,7 @@ pub(super) fn warn_of_possible_lowering(policy: &Value) -> Option<Diagnostic> {
 /// Returns a warning if a `RedisPolicy` names a ruleset that this version of Plimsoll does not have.
 pub(super) fn warn_of_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
     let ruleset: Ruleset = policy["spec"]["ruleset"].as_str()?.parse().ok()?;
-    Some(Diagnostic::new(Path::root("spec").key("ruleset"), ruleset.warn_if_unknown()?))
+    Some(Diagnostic::new(Path::root("spec").key("ruleset"), ruleset.format_warning_if_unknown()?))
 }
 
 /// Returns the rank of a shipped profile, from 0 for the least strict; `None` for an unknown name.

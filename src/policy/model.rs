@@ -10,7 +10,9 @@ use super::api::schema::{DeliveryMode, OnBudget, OnError, OnRecovery, RawExcepti
 use super::custom_rules::CustomRule;
 use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
-use crate::rules::{self, Buffer, ConfiguredRule, Derivation, Door, RuleInfo, Ruleset, Severity, Violation, Writes};
+use crate::rules::{
+    self, ConfiguredRule, Derivation, Door, OutputBufferClass, RuleInfo, Ruleset, Severity, Violation, Writes,
+};
 
 /// A loaded and validated `RedisPolicy` or profile.
 #[derive(Debug, Clone)]
@@ -98,7 +100,7 @@ impl RuleSetting {
     /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes under any
     /// ruleset.
     pub(super) fn sizes_buffer(&self) -> bool {
-        self.info.adds_directive.and_then(Buffer::of_directive).is_some()
+        self.info.adds_directive.and_then(OutputBufferClass::from_directive_name).is_some()
     }
 
     fn is_off(&self) -> bool {
@@ -204,11 +206,13 @@ impl Policy {
     /// messages even on an empty server.
     fn drop_subscriber_limit(&mut self, named_rule_ids: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
-        if is_derived || !rules::ruleset::limits_subscribers_on_request(self.ruleset) {
+        if is_derived || !rules::ruleset::should_limit_pubsub_buffers_only_if_configured(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
-            if setting.adds(Buffer::Subscriber.directive()) && !named_rule_ids.iter().any(|id| id == setting.info.id) {
+            if setting.adds(OutputBufferClass::Subscriber.directive_name())
+                && !named_rule_ids.iter().any(|id| id == setting.info.id)
+            {
                 setting.response = Response { action: Action::Off, otherwise: Action::Off };
             }
         }
@@ -216,7 +220,7 @@ impl Policy {
 
     /// Enables the fix that writes `save ""`, for caches only. A cache then passes a profile that requires a volume.
     fn turn_off_snapshots_of_caches(&mut self, named_rule_ids: &[String]) {
-        if !rules::ruleset::spares_caches_denials(self.ruleset) {
+        if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
@@ -243,7 +247,7 @@ impl Policy {
     /// does.
     pub(crate) fn ruleset_to_count(&self, violation: &Violation) -> Option<Ruleset> {
         let rule_since = self.uncapped.get(violation.rule.as_str()).map(|uncapped| Ruleset(uncapped.info.since));
-        self.unnamed_widening(violation).or(rule_since).filter(|ruleset| *ruleset > Ruleset::LAST_COUNTED)
+        self.unnamed_widening(violation).or(rule_since).filter(|ruleset| *ruleset > Ruleset::NEWEST_COUNTED_BY_DEFAULT)
     }
 
     /// Returns a copy of this policy in which the rules up to `ruleset` have their uncapped actions.

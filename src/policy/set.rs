@@ -87,7 +87,8 @@ impl Policies {
     pub(crate) fn with_ignore_entries(self, entries: &[Ignored]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
-            entry.matches_findings = rules::ruleset::ignores_by_file_of_finding(self.newest_ruleset());
+            entry.matches_findings =
+                rules::ruleset::should_match_ignore_paths_against_finding_file(self.newest_ruleset());
         }
         self.with_ignored(&entries)
     }

@@ -140,7 +140,7 @@ impl TargetServer<'_> {
     }
 
     fn not_a_directive(&self, message_suffix: &str, certain: bool) -> Refused {
-        let message = format!("not a directive of {}{message_suffix}", self.server.name());
+        let message = format!("not a directive of {}{message_suffix}", self.server.display_name());
         Refused { kind: ProblemKind::UnknownDirective, message, certain }
     }
 }
@@ -222,7 +222,7 @@ impl Answers {
                     message: format!(
                         "{} (in some of the versions that {} may refer to)",
                         refused.message,
-                        server.name()
+                        server.display_name()
                     ),
                     certain: false,
                     ..refused

@@ -59,6 +59,6 @@ impl fmt::Display for Addition {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since: Vec<String> =
             self.since.iter().map(|[major, minor, patch]| format!("{major}.{minor}.{patch}")).collect();
-        write!(formatter, "{} {} and later", self.product.name(), since.join(", "))
+        write!(formatter, "{} {} and later", self.product.display_name(), since.join(", "))
     }
 }

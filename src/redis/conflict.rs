@@ -31,7 +31,7 @@ pub(crate) fn find_conflict(loaded: &Loaded) -> Option<Conflict<'_>> {
 }
 
 fn at<'a>(loaded: &'a Loaded, directive: &str, reason: &'static str, advice: &'static str) -> Option<Conflict<'a>> {
-    Some(Conflict { line: loaded.last(directive)?, reason, remedy: advice, may_be_lifted: false })
+    Some(Conflict { line: loaded.last(directive)?, reason, advice, may_be_lifted: false })
 }
 
 /// Returns the first word of the last line that sets `directive`; empty if no line sets it.

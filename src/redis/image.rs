@@ -198,7 +198,7 @@ mod tests {
 
     #[track_caller]
     fn assert_server_name(image: &str, name: &str) {
-        assert_eq!(Server::of_image(image).name(), name, "{image}");
+        assert_eq!(Server::of_image(image).display_name(), name, "{image}");
     }
 
     #[test]

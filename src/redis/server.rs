@@ -92,7 +92,7 @@ impl Server {
             None => (Knowledge::Outside, product_releases),
         };
         let line = Releases::which(|release| is_of_line(release, product, tag_version)).and(releases);
-        let name = Some(format!("{} {tag_version}", product.name()));
+        let name = Some(format!("{} {tag_version}", product.display_name()));
         let last_patches = Releases::which(|release| is_last_patch(product_releases, release, product, tag_version))
             .and(product_releases);
         Self {
@@ -156,7 +156,7 @@ impl Server {
     }
 
     /// Returns the server's name for messages, such as `Redis 7.2.4`.
-    pub(crate) fn name(&self) -> &str {
+    pub(crate) fn display_name(&self) -> &str {
         self.name.as_deref().unwrap_or("any version that is known")
     }
 

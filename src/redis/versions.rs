@@ -19,7 +19,7 @@ pub(crate) enum Product {
 
 impl Product {
     /// Returns the product's name in its official spelling.
-    pub(crate) fn name(self) -> &'static str {
+    pub(crate) fn display_name(self) -> &'static str {
         match self {
             Self::Redis => "Redis",
             Self::Valkey => "Valkey",

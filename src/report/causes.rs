@@ -12,7 +12,8 @@ use crate::policy::Action;
 use crate::rules::{self, Applicability, SameCause, Severity};
 
 /// The name suffixes of workloads that belong to one Redis installation, as in `cart-master` and `cart-replica`.
-const ROLES: [&str; 8] = ["master", "primary", "leader", "replica", "slave", "secondary", "follower", "sentinel"];
+const ROLE_SUFFIXES: [&str; 8] =
+    ["master", "primary", "leader", "replica", "slave", "secondary", "follower", "sentinel"];
 
 /// A workload and the findings that the report shows for it, as input for merging findings by cause.
 pub(super) struct Member<'a> {
@@ -263,7 +264,7 @@ fn is_same<'a>(first: &Member<'a>, second: &Member<'a>) -> bool {
 /// Removes a role suffix from a workload's name: `cart-replicas` becomes `cart`.
 fn without_role(workload_name: &str) -> &str {
     match workload_name.rsplit_once('-') {
-        Some((server, last)) if ROLES.contains(&last.strip_suffix('s').unwrap_or(last)) => server,
+        Some((server, last)) if ROLE_SUFFIXES.contains(&last.strip_suffix('s').unwrap_or(last)) => server,
         _ => workload_name,
     }
 }

@@ -106,7 +106,7 @@ impl CheckedWorkload {
     /// Returns the first unsuppressed finding that keeps the server from starting or from being reached.
     pub(super) fn find_fatal(&self) -> Option<&Finding> {
         let mut unsuppressed = self.findings.iter().filter(|finding| finding.counts()).map(CheckedFinding::finding);
-        unsuppressed.find(|finding| Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal)
+        unsuppressed.find(|finding| Urgency::from_rule_and_severity(&finding.rule, finding.severity) == Urgency::Fatal)
     }
 }
 
@@ -115,7 +115,7 @@ impl CheckedFinding {
     pub(crate) fn new(detailed: DetailedFinding) -> Self {
         let related = vec![None; detailed.judged.finding.related.len()];
         Self {
-            weighed: detailed,
+            detailed,
             newer: None,
             tried_fix: None,
             spot: None,

@@ -24,7 +24,7 @@ pub(crate) struct Inspection(pub(crate) Vec<(Model, ModelFacts)>);
 pub(crate) struct ModelFacts {
     /// For an operator's resource, the name of the workload that the operator makes.
     pub(crate) component: Option<String>,
-    pub(crate) endpoint: Option<crate::rules::Endpoint>,
+    pub(crate) endpoint: Option<crate::rules::ClientEndpoint>,
     pub(crate) purpose: Option<crate::purpose::KnownPurpose>,
 }
 

@@ -283,14 +283,7 @@ impl<'a> Key<'a> {
         severity: Severity,
         action: Action,
     ) -> Self {
-        Self {
-            file,
-            line_and_column,
-            words: texts,
-            grade: [severity.name(), action.name()],
-            name: None,
-            suppressed_by: None,
-        }
+        Self { file, line_and_column, texts, grade: [severity.name(), action.name()], name: None, suppressed_by: None }
     }
 }
 
@@ -299,7 +292,7 @@ fn list_workloads(group: &[Occurrence]) -> String {
     let overlays: Option<Vec<String>> = group.iter().map(|occurrence| name_overlay(occurrence.file)).collect();
     let (noun, mut names) = match overlays {
         Some(overlays) if files.len() == group.len() => ("overlays", overlays),
-        _ => ("workloads", group.iter().map(|occurrence| name_workload(occurrence, files.len() > 1)).collect()),
+        _ => ("workloads", group.iter().map(|occurrence| format_workload_name(occurrence, files.len() > 1)).collect()),
     };
     if names.len() > MAX_LISTED {
         names.truncate(MAX_LISTED);
@@ -314,7 +307,7 @@ fn name_overlay(file: &str) -> Option<String> {
     name.to_ascii_lowercase().starts_with("kustomization").then(|| folder.trim_start_matches("./").to_owned())
 }
 
-fn name_workload(Occurrence { workload, file, .. }: &Occurrence, with_file: bool) -> String {
+fn format_workload_name(Occurrence { workload, file, .. }: &Occurrence, with_file: bool) -> String {
     let name = format!("{}/{}", workload.namespace, workload.name);
     let name = name.trim_start_matches('/');
     if !with_file {

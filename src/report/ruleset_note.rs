@@ -57,7 +57,7 @@ impl RunReport {
 fn write_note(ruleset: Ruleset, source: RulesetSource, findings: &[&Finding]) -> String {
     let rules: BTreeSet<&str> = findings.iter().map(|finding| finding.rule.as_str()).collect();
     let rules = Vec::from_iter(rules).join(", ");
-    let chart = if ruleset <= Ruleset::CHART { ", as the Helm chart installs it," } else { "" };
+    let chart = if ruleset <= Ruleset::HELM_CHART_DEFAULT { ", as the Helm chart installs it," } else { "" };
     let advice = if source == RulesetSource::Flag {
         format!("add `--ruleset {ruleset}`")
     } else {

@@ -90,7 +90,7 @@ pub(crate) struct RunReport {
 impl RunReport {
     /// Returns true if the text format omits the details of findings unless the user requests them.
     pub(crate) fn is_brief(&self) -> bool {
-        ruleset::prints_briefly(self.ruleset)
+        ruleset::should_print_brief_findings(self.ruleset)
     }
 
     /// Adds inputs that could not be read. The first `redis_input_count` of `diagnostics` may contain Redis.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::gate::Gate;
 use crate::policy::{Action, Mode, Policies};
-use crate::rules::ruleset::follows_purposes;
+use crate::rules::ruleset::should_infer_and_respect_server_purpose;
 use crate::rules::{Ruleset, Severity};
 
 /// The maximum number of policies that a description of the settings lists by name.
@@ -73,7 +73,8 @@ impl RunSettings {
     /// Returns true if these settings can miss a risk of data loss: the ruleset does not recognise queues, or only the
     /// profile `baseline` applies, which allows unsaved data.
     pub(super) fn misses_data_loss(&self) -> bool {
-        !follows_purposes(self.newest_ruleset()) || (self.policies.is_empty() && self.profile == "baseline")
+        !should_infer_and_respect_server_purpose(self.newest_ruleset())
+            || (self.policies.is_empty() && self.profile == "baseline")
     }
 
     /// Returns the line `Judged by …` that a command prints about these settings.

@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::rules::maxmemory::headroom::BorneRate;
+use crate::rules::maxmemory::headroom::SafeWriteRate;
 use crate::rules::maxmemory::size;
 use crate::rules::{Demand, Derivation, Ratio, Writes};
 use crate::workload::{Container, Fact, Topology, Workload};
@@ -28,13 +28,20 @@ pub(super) struct SnapshotView<'a> {
 impl<'a> SnapshotView<'a> {
     /// Computes the highest safe write rate during a snapshot; `None` unless the server is known to fork and has a
     /// memory limit.
-    pub(super) fn of(workload: &Workload, server: &'a Container) -> Option<Self> {
+    pub(super) fn for_server(workload: &Workload, server: &'a Container) -> Option<Self> {
         let (config, limit) = (server.config.as_ref()?, server.memory.limit_bytes()?);
         let (maxmemory, assumed) = match &config.maxmemory {
             Fact::Set(setting) if setting.value > 0 => (setting.value, String::new()),
             Fact::Set(_) | Fact::Unset => {
                 let derived = Derivation::default().maxmemory(limit)?;
-                (derived, format!(", with a maxmemory of {} ({} of the limit)", size::directive(derived), Ratio::GUIDE))
+                (
+                    derived,
+                    format!(
+                        ", with a maxmemory of {} ({} of the limit)",
+                        size::format_redis_size(derived),
+                        Ratio::GUIDE
+                    ),
+                )
             }
             Fact::Unknown(_) => return None,
         };
@@ -45,15 +52,15 @@ impl<'a> SnapshotView<'a> {
         let demand = Demand::of(workload, server, Writes::ASSUMED);
         Some(Self {
             container: &server.name,
-            writes_per_second: demand.borne_rate(maxmemory, limit)?.stated(),
+            writes_per_second: demand.max_safe_write_rate(maxmemory, limit)?.capped_for_reporting(),
             maxmemory_bytes: maxmemory,
-            conditions: demand.speed().describe_limit() + &assumed,
+            conditions: demand.save_load_speed().describe_cpu_limit() + &assumed,
         })
     }
 }
 
 impl fmt::Display for SnapshotView<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}{}", BorneRate(self.writes_per_second), self.conditions)
+        write!(formatter, "{}{}", SafeWriteRate(self.writes_per_second), self.conditions)
     }
 }

@@ -10,21 +10,21 @@ use crate::workload::Workload;
 
 /// A workload as it was before a change. In files, the old workload may have another name or kind than the new one.
 #[derive(Clone, Copy)]
-pub(crate) struct Before<'a> {
+pub(crate) struct WorkloadBeforeChange<'a> {
     pub(crate) workload: &'a Workload,
     pub(crate) object: &'a Value,
     /// The other objects before the change. An admission request changes none of them.
     pub(crate) inventory: &'a dyn Inventory,
     /// True if the change removes the workload. The scene then has the old workload, with the new inventory.
     pub(crate) is_removed: bool,
-    pub(crate) elsewhere: Option<&'a Elsewhere>,
+    pub(crate) other_releases: Option<&'a ServicesInOtherReleases>,
     /// The way in which a deployment tool applies the change; `None` at admission.
     pub(crate) transition: Option<&'a Transition>,
 }
 
 /// The facts about a workload's Services that come from the repository's other Kustomize overlays and Helm releases.
 #[derive(Default)]
-pub(crate) struct Elsewhere {
+pub(crate) struct ServicesInOtherReleases {
     /// The names of the workload's Services that another Kustomize overlay or Helm release defines after the change.
     pub(crate) moved_services: Vec<String>,
     /// The summaries of the clients that, before the change, use a Service that the change removes everywhere.
@@ -45,8 +45,8 @@ pub(crate) enum ChangeHarm {
     Other,
 }
 
-impl<'a> Before<'a> {
+impl<'a> WorkloadBeforeChange<'a> {
     pub(crate) fn new(workload: &'a Workload, object: &'a Value, inventory: &'a dyn Inventory) -> Self {
-        Self { workload, object, inventory, is_removed: false, elsewhere: None, transition: None }
+        Self { workload, object, inventory, is_removed: false, other_releases: None, transition: None }
     }
 }

@@ -6,9 +6,9 @@ use serde_json::Value;
 use super::chart_values::ChartKeys;
 use super::context::Context;
 use super::finding::Fix;
-use super::lines::{Lines, name_secret, replace_by_values};
-use super::remedy::{Decision, Remedy, choose_separator};
-use super::step::Step;
+use super::lines::{AdviceSnippet, choose_password_secret_name, replace_manifest_snippets_with_helm_values};
+use super::remedy::{AdviceOption, Decision, choose_separator_between_options};
+use super::step::AdviceStep;
 use super::violation::Violation;
 use crate::workload::{
     ChartRelease, Container, ParentChart, Role, Topology, ValueEdit, ValueSetting, Workload, find_preset,
@@ -16,15 +16,15 @@ use crate::workload::{
 
 /// The advice of a finding for a user who installs the workload with a Helm chart.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Advice {
+pub(crate) enum HelmAdvice {
     /// The Helm values to set, as a message and as data. The message replaces the fix's description.
-    Set { words: String, remedies: Vec<Remedy> },
+    SetValues { message: String, remedies: Vec<AdviceOption> },
     /// A note that is appended to the fix's description.
     Note(String),
 }
 
 /// A function that translates a rule's fix into Helm values; it returns `None` if the chart has no value for the fix.
-pub(crate) type InValues = fn(&ChartFix) -> Option<Advice>;
+pub(crate) type TranslateToHelmValues = fn(&ChartFix) -> Option<HelmAdvice>;
 
 /// The part of a chart's values that a rule's findings are about.
 #[derive(Debug, Clone, Copy)]
@@ -72,20 +72,24 @@ impl<'a> ChartFix<'a> {
         if workload.containers.iter().find(|first| first.role == container.role)?.name != container.name {
             return None;
         }
-        let keys = ChartKeys::of(release, workload, container, parent.map_or("", |parent| &parent.prefix))?;
+        let keys = ChartKeys::for_container(release, workload, container, parent.map_or("", |parent| &parent.prefix))?;
         Some(Self { context, object, workload, finding, fix: finding.fix.as_ref()?, release, container, keys, parent })
     }
 
     /// Formats Helm keys with their values, such as `a to 1 and b to 2`, to follow the verb "set" in a message.
-    pub(super) fn list_settings(&self, settings: &[ValueSetting]) -> String {
+    pub(super) fn format_helm_settings(&self, settings: &[ValueSetting]) -> String {
         let mut text = String::new();
         for (index, setting) in settings.iter().enumerate() {
             let separator = if index + 1 == settings.len() { " and " } else { ", " };
             let setting = match setting {
                 ValueSetting::To(key, value) | ValueSetting::Chosen(key, value) => {
-                    format!("{}{} to {value}", if index == 0 { "" } else { separator }, self.keys.key(key))
+                    format!(
+                        "{}{} to {value}",
+                        if index == 0 { "" } else { separator },
+                        self.keys.with_subchart_prefix(key)
+                    )
                 }
-                ValueSetting::With(separator, key) => format!("{separator}{}", self.keys.key(key)),
+                ValueSetting::With(separator, key) => format!("{separator}{}", self.keys.with_subchart_prefix(key)),
             };
             text.push_str(&setting);
         }
@@ -93,20 +97,20 @@ impl<'a> ChartFix<'a> {
     }
 
     /// Returns a note that refers the user to a Helm key. The fix keeps its own description.
-    pub(super) fn point_to(&self, key: &str) -> Advice {
-        Advice::Note(self.name_chart(&format!("see {}", self.keys.key(key))))
+    pub(super) fn note_referring_to_key(&self, key: &str) -> HelmAdvice {
+        HelmAdvice::Note(self.append_chart_name(&format!("see {}", self.keys.with_subchart_prefix(key))))
     }
 
-    fn no_value(&self) -> Advice {
-        Advice::Note(format!("chart {} has no value for it", self.keys.chart.name))
+    fn note_that_chart_has_no_value(&self) -> HelmAdvice {
+        HelmAdvice::Note(format!("chart {} has no value for it", self.keys.chart.name))
     }
 
-    pub(super) fn resources_key(&self) -> String {
-        self.keys.key(self.keys.section.resources)
+    pub(super) fn helm_key_of_resources(&self) -> String {
+        self.keys.with_subchart_prefix(self.keys.section.resources)
     }
 
     /// Returns the name of the Bitnami `resourcesPreset` that the container's resources come from, if any.
-    pub(crate) fn preset(&self) -> Option<&'static str> {
+    pub(crate) fn find_resources_preset(&self) -> Option<&'static str> {
         if !self.keys.chart.has_presets {
             return None;
         }
@@ -115,142 +119,153 @@ impl<'a> ChartFix<'a> {
     }
 
     /// Translates the fix's steps into advice on Helm values. For a fix without steps, translates its suggestions.
-    pub(super) fn word_fix(&self) -> Option<Advice> {
+    pub(super) fn translate_fix_to_helm_advice(&self) -> Option<HelmAdvice> {
         match self.finding.steps.as_slice() {
-            [] => self.word_remedies(),
+            [] => self.translate_own_suggestions_to_helm_advice(),
             // A password inside a Secret with configuration lines would reach neither the probes nor the exporter.
-            [Step::Password(None)]
-                if self.keys.chart.password_keys.secret_key.is_none() && self.add_password().is_some() =>
+            [AdviceStep::Password(None)]
+                if self.keys.chart.password_keys.secret_key.is_none()
+                    && self.build_password_value_edits().is_some() =>
             {
-                let edits = self.add_password()?;
+                let edits = self.build_password_value_edits()?;
                 let keys: Vec<&str> = edits.iter().map(ValueEdit::key).collect();
-                Some(self.ask_for(&format!("set {} to pass a password from a Secret", keys.join(", "))))
+                Some(
+                    self.helm_advice_without_edits(&format!(
+                        "set {} to pass a password from a Secret",
+                        keys.join(", ")
+                    )),
+                )
             }
-            [Step::Password(None)] => match self.keys.chart.list_password_settings() {
-                Some(settings) => {
-                    Some(self.ask_for(&format!("set {}{}", self.list_settings(&settings), self.name_sentinel_secret())))
-                }
-                None => self.lacks_directive("requirepass"),
+            [AdviceStep::Password(None)] => match self.keys.chart.list_password_settings() {
+                Some(settings) => Some(self.helm_advice_without_edits(&format!(
+                    "set {}{}",
+                    self.format_helm_settings(&settings),
+                    self.format_sentinel_password_clause()
+                ))),
+                None => self.note_if_chart_cannot_set_directive("requirepass"),
             },
-            [step @ Step::ExporterPassword(_)] => {
-                let edits = self.keys.to_edits(step)?;
-                Some(self.ask_for(&format!("set REDIS_PASSWORD from the server's Secret in {}", edits.first()?.key())))
+            [step @ AdviceStep::ExporterPassword(_)] => {
+                let edits = self.keys.translate_step_to_value_edits(step)?;
+                Some(self.helm_advice_without_edits(&format!(
+                    "set REDIS_PASSWORD from the server's Secret in {}",
+                    edits.first()?.key()
+                )))
             }
-            [step @ Step::Directive { name, .. }] if !self.fix.edits.is_empty() => {
-                self.advise(step.clone()).or_else(|| self.lacks_directive(name))
-            }
+            [step @ AdviceStep::Directive { name, .. }] if !self.fix.edits.is_empty() => self
+                .translate_suggestion_to_helm_advice(step.clone())
+                .or_else(|| self.note_if_chart_cannot_set_directive(name)),
             // The advice sets both the request and the limit, because a difference between them is another finding.
-            [Step::Field { at, value: Value::String(amount), .. }, ..] if at.as_str().ends_with("/memory") => {
-                self.advise(Step::Memory(amount.clone()))
+            [AdviceStep::Field { at, value: Value::String(amount), .. }, ..] if at.as_str().ends_with("/memory") => {
+                self.translate_suggestion_to_helm_advice(AdviceStep::Memory(amount.clone()))
             }
-            steps => self.advise(steps.to_vec()),
+            steps => self.translate_suggestion_to_helm_advice(steps.to_vec()),
         }
     }
 
     /// Returns the finding's snippets, with Helm values instead of manifest fields. The finding's suggestions must
     /// already be translated into Helm values.
-    pub(crate) fn list_lines(&self) -> Vec<Lines> {
+    pub(crate) fn build_helm_values_snippets(&self) -> Vec<AdviceSnippet> {
         let edits: Option<Vec<ValueEdit>> = match self.finding.steps.as_slice() {
-            [Step::Password(None)] => self.add_password(),
-            [step] => self.keys.to_edits(step),
+            [AdviceStep::Password(None)] => self.build_password_value_edits(),
+            [step] => self.keys.translate_step_to_value_edits(step),
             _ => {
-                let first = self.finding.remedies.iter().find_map(Remedy::suggestion);
-                first.map(|first| first.steps.iter().flat_map(Step::value_edits).cloned().collect())
+                let first = self.finding.remedies.iter().find_map(AdviceOption::as_suggestion);
+                first.map(|first| first.steps.iter().flat_map(AdviceStep::helm_value_edits).cloned().collect())
             }
         };
-        replace_by_values(self.finding.lines.clone(), edits.unwrap_or_default())
+        replace_manifest_snippets_with_helm_values(self.finding.lines.clone(), edits.unwrap_or_default())
     }
 
     /// Returns a clause that names the Helm key for the Sentinels' password; empty if they need no separate key.
-    fn name_sentinel_secret(&self) -> String {
+    fn format_sentinel_password_clause(&self) -> String {
         match self.keys.chart.sentinel_secret {
             Some(key) if self.keys.topology == Topology::Sentinel => {
-                format!(", and {} to one with `sentinel auth-pass`", self.keys.key(key))
+                format!(", and {} to one with `sentinel auth-pass`", self.keys.with_subchart_prefix(key))
             }
             _ => String::new(),
         }
     }
 
-    fn add_password(&self) -> Option<Vec<ValueEdit>> {
-        self.keys.to_edits(&Step::Password(Some(name_secret(self.workload))))
+    fn build_password_value_edits(&self) -> Option<Vec<ValueEdit>> {
+        self.keys.translate_step_to_value_edits(&AdviceStep::Password(Some(choose_password_secret_name(self.workload))))
     }
 
     /// Returns a note that names the Helm key for `topic`, or that states that the chart has no such key.
-    pub(super) fn point_to_topic(&self, topic: ChartTopic) -> Option<Advice> {
+    pub(super) fn note_referring_to_key_for_topic(&self, topic: ChartTopic) -> Option<HelmAdvice> {
         let section = self.keys.section;
         let key = match (topic, section.probes) {
             (ChartTopic::Resources, _) => section.resources.to_owned(),
-            (ChartTopic::Field, _) => self.keys.find_key(&self.finding.at.at)?,
-            (ChartTopic::Directive(name), _) => return self.lacks_directive(name),
-            (ChartTopic::Probes | ChartTopic::StartupProbe, None) => return Some(self.no_value()),
+            (ChartTopic::Field, _) => self.keys.find_helm_key_for_field(&self.finding.at.at)?,
+            (ChartTopic::Directive(name), _) => return self.note_if_chart_cannot_set_directive(name),
+            (ChartTopic::Probes | ChartTopic::StartupProbe, None) => return Some(self.note_that_chart_has_no_value()),
             (ChartTopic::Probes, Some(_)) => return None,
             (ChartTopic::StartupProbe, Some(prefix)) => format!("{prefix}startupProbe"),
             (ChartTopic::Affinity, _) => section.affinity_key(),
-            (ChartTopic::Hook, _) => return self.keys.chart.lacks_hooks.then(|| self.no_value()),
+            (ChartTopic::Hook, _) => return self.keys.chart.lacks_hooks.then(|| self.note_that_chart_has_no_value()),
             (ChartTopic::SentinelLogin, _) if self.container.role != Role::Sentinel => return None,
             (ChartTopic::SentinelLogin, _) => self.keys.chart.sentinel_secret?.to_owned(),
         };
-        Some(self.point_to(&key))
+        Some(self.note_referring_to_key(&key))
     }
 
     /// Returns a note that the chart has no value for the directive; `None` if the chart has such a value.
-    pub(super) fn lacks_directive(&self, directive: &str) -> Option<Advice> {
-        self.keys.section.find_directives(directive).is_none().then(|| self.no_value())
+    pub(super) fn note_if_chart_cannot_set_directive(&self, directive: &str) -> Option<HelmAdvice> {
+        self.keys.section.find_directives(directive).is_none().then(|| self.note_that_chart_has_no_value())
     }
 
     /// Translates the fix's suggestions into advice on Helm values; `None` if the chart has a value for none of them.
-    pub(super) fn word_remedies(&self) -> Option<Advice> {
-        self.offer(&self.finding.remedies)
+    pub(super) fn translate_own_suggestions_to_helm_advice(&self) -> Option<HelmAdvice> {
+        self.translate_suggestions_to_helm_advice(&self.finding.remedies)
     }
 
     /// Translates one suggestion into advice on Helm values; `None` if the chart has no value for the suggestion.
-    pub(super) fn advise(&self, remedy: impl Into<Remedy>) -> Option<Advice> {
-        self.offer(&[remedy.into()])
+    pub(super) fn translate_suggestion_to_helm_advice(&self, remedy: impl Into<AdviceOption>) -> Option<HelmAdvice> {
+        self.translate_suggestions_to_helm_advice(&[remedy.into()])
     }
 
-    fn offer(&self, remedies: &[Remedy]) -> Option<Advice> {
-        let resources = self.resources_key();
+    fn translate_suggestions_to_helm_advice(&self, remedies: &[AdviceOption]) -> Option<HelmAdvice> {
+        let resources = self.helm_key_of_resources();
         let mut choices = Vec::new();
         let mut notes = Vec::new();
         let mut offered = Vec::new();
         for remedy in remedies {
             match remedy {
-                Remedy::Suggestion(suggestion) => {
-                    let Some(steps) = self.to_values(&suggestion.steps) else {
+                AdviceOption::Suggestion(suggestion) => {
+                    let Some(steps) = self.translate_steps_to_helm_values(&suggestion.steps) else {
                         // No Helm value can lower this maxmemory, because the user sets it in their own configuration
                         // file.
-                        if let [Step::LowerMaxmemory(_)] = suggestion.steps.as_slice() {
-                            notes.push(format!("or {}", suggestion.word_instructions(None)));
+                        if let [AdviceStep::LowerMaxmemory(_)] = suggestion.steps.as_slice() {
+                            notes.push(format!("or {}", suggestion.format_with_condition_and_precautions(None)));
                         }
                         continue;
                     };
                     let mut translated = suggestion.clone();
                     translated.steps = steps;
-                    choices.push(translated.word_instructions(None));
+                    choices.push(translated.format_with_condition_and_precautions(None));
                     notes.extend(translated.note.clone());
                     offered.push(translated.into());
                 }
-                Remedy::Decision(Decision::Other(text)) => notes.push(format!("or {text}")),
-                Remedy::Decision(Decision::MendLimit { verb, explanation }) => {
+                AdviceOption::Decision(Decision::Other(text)) => notes.push(format!("or {text}")),
+                AdviceOption::Decision(Decision::ChangeLimit { verb, explanation }) => {
                     choices.push(format!("first {verb} {resources}.limits.memory{explanation}"));
                 }
-                Remedy::Decision(decision) => choices.push(decision.word(&resources)),
+                AdviceOption::Decision(decision) => choices.push(decision.format_instruction(&resources)),
             }
         }
         if choices.is_empty() {
             return None;
         }
-        notes.insert(0, self.name_chart(&choices.join(choose_separator(remedies))));
-        Some(Advice::Set { words: notes.join("; "), remedies: offered })
+        notes.insert(0, self.append_chart_name(&choices.join(choose_separator_between_options(remedies))));
+        Some(HelmAdvice::SetValues { message: notes.join("; "), remedies: offered })
     }
 
     /// Returns advice without edits, for Helm values that only the user can supply, such as the name of a Secret.
-    pub(super) fn ask_for(&self, text: &str) -> Advice {
-        Advice::Set { words: self.name_chart(text), remedies: Vec::new() }
+    pub(super) fn helm_advice_without_edits(&self, text: &str) -> HelmAdvice {
+        HelmAdvice::SetValues { message: self.append_chart_name(text), remedies: Vec::new() }
     }
 
     /// Appends the name of the chart that the user installs to `text`. For a subchart, that is the parent chart.
-    pub(super) fn name_chart(&self, text: &str) -> String {
+    pub(super) fn append_chart_name(&self, text: &str) -> String {
         format!("{text} (Helm values of {})", self.parent.map_or(self.keys.chart.name, |parent| &parent.name))
     }
 }

@@ -6,78 +6,99 @@ use serde_json::{Value, json};
 use super::chart_fix::ChartFix;
 use super::info::Door;
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::step::{Clause, Step, word_value};
+use super::step::{AdviceClause, AdviceStep, format_value_as_yaml};
 use crate::kubernetes::{Place, Pointer};
 use crate::workload::{Directives, Probe, ValueEdit};
 
 impl ChartFix<'_> {
     /// Translates steps on a manifest into steps on Helm values; `None` if the chart has no value for one of them.
-    pub(super) fn to_values(&self, steps: &[Step]) -> Option<Vec<Step>> {
+    pub(super) fn translate_steps_to_helm_values(&self, steps: &[AdviceStep]) -> Option<Vec<AdviceStep>> {
         let mut values = Vec::new();
         for step in steps {
-            values.extend(self.values_of(step)?);
+            values.extend(self.translate_step_to_helm_values(step)?);
         }
-        values.extend(self.keep_preset(&values));
+        values.extend(self.build_step_keeping_resources_preset(&values));
         Some(values)
     }
 
-    fn values_of(&self, step: &Step) -> Option<Vec<Step>> {
+    fn translate_step_to_helm_values(&self, step: &AdviceStep) -> Option<Vec<AdviceStep>> {
         let mut edits = match step {
-            Step::Values { .. } => return Some(vec![step.clone()]),
-            Step::Directive { name, value } => return Some(vec![self.assignment(name, value)?]),
-            Step::LowerMaxmemory(bytes) => return Some(vec![self.assignment(MAXMEMORY, &size::directive(*bytes))?]),
-            Step::Claim(_) if self.keys.section.persistence.is_none() => return None,
-            _ => self.keys.to_edits(step)?,
+            AdviceStep::Values { .. } => return Some(vec![step.clone()]),
+            AdviceStep::Directive { name, value } => {
+                return Some(vec![self.build_step_setting_directive(name, value)?]);
+            }
+            AdviceStep::LowerMaxmemory(bytes) => {
+                return Some(vec![self.build_step_setting_directive(MAXMEMORY, &size::format_redis_size(*bytes))?]);
+            }
+            AdviceStep::Claim(_) if self.keys.section.persistence.is_none() => return None,
+            _ => self.keys.translate_step_to_value_edits(step)?,
         };
-        if let Step::ProbeTiming { at, seconds, command: command @ Some(_) } = step
-            && self.shares_timeout(at)
+        if let AdviceStep::ProbeTiming { at, seconds, command: command @ Some(_) } = step
+            && self.probe_uses_liveness_timeout(at)
         {
             let at = self.container.at.join("livenessProbe/timeoutSeconds");
-            edits.extend(self.keys.to_edits(&Step::of_change(at, &json!(seconds), command.clone()))?);
+            edits.extend(self.keys.translate_step_to_value_edits(&AdviceStep::from_field_change(
+                at,
+                &json!(seconds),
+                command.clone(),
+            ))?);
         }
         let (verb, clause_text) = match (step, edits.as_slice()) {
             // An admission warning is too short to list the whole resources preset.
-            (Step::RaiseLimit(amount) | Step::Memory(amount), _)
-                if self.context.door == Door::Admission && self.preset().is_some() =>
+            (AdviceStep::RaiseLimit(amount) | AdviceStep::Memory(amount), _)
+                if self.context.door == Door::Admission && self.find_resources_preset().is_some() =>
             {
-                ("copy", format!("the preset to {}, with a memory request and limit of {amount}", self.resources_key()))
+                (
+                    "copy",
+                    format!(
+                        "the preset to {}, with a memory request and limit of {amount}",
+                        self.helm_key_of_resources()
+                    ),
+                )
             }
-            (Step::Purpose(_), [ValueEdit::Set { key, value }]) => ("set", format!("{} in {key}", word_value(value))),
+            (AdviceStep::Purpose(_), [ValueEdit::Set { key, value }]) => {
+                ("set", format!("{} in {key}", format_value_as_yaml(value)))
+            }
             // The whole `podAntiAffinity` term is too long for a message, so the message only describes it.
-            (Step::Spread { .. }, [ValueEdit::Set { key, .. }]) => {
+            (AdviceStep::Spread { .. }, [ValueEdit::Set { key, .. }]) => {
                 ("set", format!("a preferred `podAntiAffinity` by `kubernetes.io/hostname` in {key}"))
             }
-            (Step::Exporter { .. }, _) => return Some(edits.into_iter().map(word_exporter_edit).collect()),
-            (_, [ValueEdit::Set { key, value }, ValueEdit::Set { key: other, value: same }]) if value == same => {
-                ("set", format!("{key} and {other} to {}", word_value(value)))
+            (AdviceStep::Exporter { .. }, _) => {
+                return Some(edits.into_iter().map(exporter_value_edit_to_step).collect());
             }
-            _ => return Some(edits.into_iter().map(word_edit).collect()),
+            (_, [ValueEdit::Set { key, value }, ValueEdit::Set { key: other, value: same }]) if value == same => {
+                ("set", format!("{key} and {other} to {}", format_value_as_yaml(value)))
+            }
+            _ => return Some(edits.into_iter().map(value_edit_to_step).collect()),
         };
-        Some(vec![values(verb, clause_text, edits)])
+        Some(vec![build_helm_values_step(verb, clause_text, edits)])
     }
 
     /// Returns true if the chart passes the livenessProbe's timeout to the command of the probe at `probe_field`.
-    fn shares_timeout(&self, probe_field: &Pointer) -> bool {
+    fn probe_uses_liveness_timeout(&self, probe_field: &Pointer) -> bool {
         let probes = &self.container.probes;
         let Some((kind, probe)) = probes.declared().find(|(_, probe)| probe_field.is_within(&probe.at)) else {
             return false;
         };
-        let is_like_liveness = probes.liveness.as_ref().is_some_and(|liveness| last_word(liveness) == last_word(probe));
+        let is_like_liveness = probes
+            .liveness
+            .as_ref()
+            .is_some_and(|liveness| last_word_of_probe_command(liveness) == last_word_of_probe_command(probe));
         self.keys.chart.has_probe_scripts && (kind == "startupProbe" || (kind == "readinessProbe" && is_like_liveness))
     }
 
     /// Returns a step that sets a key in the chart's values.
-    pub(super) fn set(&self, key: &str, value: impl Into<Value>) -> Step {
-        word_edit(self.keys.set(key, value))
+    pub(super) fn build_step_setting_helm_value(&self, key: &str, value: impl Into<Value>) -> AdviceStep {
+        value_edit_to_step(self.keys.build_set_value_edit(key, value))
     }
 
     /// Returns a step that copies the rest of Bitnami's resources preset, if `steps` set a field of `resources`. The
     /// chart ignores the whole preset as soon as one such field is set.
-    fn keep_preset(&self, steps: &[Step]) -> Option<Step> {
-        let key = self.resources_key();
-        let edits = steps.iter().flat_map(Step::value_edits);
+    fn build_step_keeping_resources_preset(&self, steps: &[AdviceStep]) -> Option<AdviceStep> {
+        let key = self.helm_key_of_resources();
+        let edits = steps.iter().flat_map(AdviceStep::helm_value_edits);
         let fields: Vec<&str> = edits.filter_map(|edit| edit.key().strip_prefix(&key)?.strip_prefix('.')).collect();
-        if fields.is_empty() || self.preset().is_none() {
+        if fields.is_empty() || self.find_resources_preset().is_none() {
             return None;
         }
         let resources = self.container.at.join("resources").find(self.object)?;
@@ -92,14 +113,14 @@ impl ChartFix<'_> {
         let text = match self.context.door {
             Door::Admission if fields.contains(&"limits.memory") => return None,
             Door::Admission => "the preset's memory".to_owned(),
-            Door::Files | Door::Cluster => format!("the preset's {} in {key}", word_value(&kept)),
+            Door::Files | Door::Cluster => format!("the preset's {} in {key}", format_value_as_yaml(&kept)),
         };
-        Some(values("keep", text, vec![ValueEdit::Set { key, value: kept }]))
+        Some(build_helm_values_step("keep", text, vec![ValueEdit::Set { key, value: kept }]))
     }
 
     /// Returns a step that sets a directive in Helm values. A directive that is already set is changed in the key that
     /// it comes from.
-    fn assignment(&self, directive: &str, value: &str) -> Option<Step> {
+    fn build_step_setting_directive(&self, directive: &str, value: &str) -> Option<AdviceStep> {
         let section = self.keys.section;
         if section.fixed_directives.contains(&directive) {
             return None;
@@ -108,25 +129,29 @@ impl ChartFix<'_> {
         let current = self.container.config.as_ref()?.directive(directive);
         let current = current.value().filter(|_| !is_owned);
         let keys = match current {
-            Some(current) => self.source_of(&current.origin)?,
-            None => section.directives.filter(|_| self.reads_charts_files())?,
+            Some(current) => self.find_helm_key_of_directive_at(&current.origin)?,
+            None => section.directives.filter(|_| self.reads_only_config_maps_of_chart())?,
         };
         let is_default = section.default_lines.iter().any(|line| line.split(' ').next() == Some(directive));
         let default_lines = section.lines_replaced_by(&keys.key(directive));
         let edit = keys.to_edit(self.keys.prefix, directive, value, default_lines);
         let plain = keys.assignment(self.keys.prefix, directive, value);
         let text = match (keys.other_key(directive), section.later_lines) {
-            _ if current.is_none() || is_default => plain + &self.keep_lines(default_lines, directive),
-            (Some(other), _) => format!("{} (or its line in {}) to {value}", edit.key, self.keys.key(other)),
-            (_, Some(later)) => format!("{plain} (or its line in {})", self.keys.key(later)),
+            _ if current.is_none() || is_default => {
+                plain + &self.format_reminder_to_keep_default_lines(default_lines, directive)
+            }
+            (Some(other), _) => {
+                format!("{} (or its line in {}) to {value}", edit.key, self.keys.with_subchart_prefix(other))
+            }
+            (_, Some(later)) => format!("{plain} (or its line in {})", self.keys.with_subchart_prefix(later)),
             _ => plain,
         };
-        Some(values("set", text, vec![ValueEdit::Directive(edit)]))
+        Some(build_helm_values_step("set", text, vec![ValueEdit::Directive(edit)]))
     }
 
     /// Returns a clause that asks the user to keep the chart's default redis.conf lines that are in effect, because
     /// setting their Helm key would drop them.
-    fn keep_lines(&self, default_lines: &[&str], changed_directive: &str) -> String {
+    fn format_reminder_to_keep_default_lines(&self, default_lines: &[&str], changed_directive: &str) -> String {
         let Some(config) = &self.container.config else { return String::new() };
         let mut kept = Vec::new();
         for line in default_lines {
@@ -142,7 +167,7 @@ impl ChartFix<'_> {
     }
 
     /// Returns the Helm key that renders the redis.conf line or the command-line option at `origin`.
-    pub(super) fn source_of(&self, origin: &Place) -> Option<Directives> {
+    pub(super) fn find_helm_key_of_directive_at(&self, origin: &Place) -> Option<Directives> {
         let file = origin.at.segments().last().unwrap_or_default();
         let is_in_config_map = origin.object.kind == "ConfigMap";
         let is_in_container = !is_in_config_map && origin.at.is_within(&self.container.at);
@@ -151,43 +176,43 @@ impl ChartFix<'_> {
         }
         // A directive from a file that an init script has edited has the whole container as its origin.
         if origin.at == self.container.at && !is_in_config_map {
-            return self.keys.section.directives.filter(|_| self.reads_charts_files());
+            return self.keys.section.directives.filter(|_| self.reads_only_config_maps_of_chart());
         }
         if is_in_container || (is_in_config_map && file.starts_with("start-")) {
             return self.keys.section.source_of_options();
         }
-        self.keys.section.source_of_file(&file).filter(|_| self.reads_charts_files())
+        self.keys.section.source_of_file(&file).filter(|_| self.reads_only_config_maps_of_chart())
     }
 
-    fn reads_charts_files(&self) -> bool {
+    fn reads_only_config_maps_of_chart(&self) -> bool {
         let files = self.container.config.iter().flat_map(|config| &config.files);
         let mut config_maps = files.map(|file| &file.object).filter(|object| object.kind == "ConfigMap");
         config_maps.all(|config_map| self.release.makes_config_map(&self.workload.object.name, &config_map.name))
     }
 }
 
-fn values(verb: &'static str, clause_text: String, edits: Vec<ValueEdit>) -> Step {
-    Step::Values { clause: Clause { verb, rest: clause_text }, edits }
+fn build_helm_values_step(verb: &'static str, clause_text: String, edits: Vec<ValueEdit>) -> AdviceStep {
+    AdviceStep::Values { clause: AdviceClause { verb, rest: clause_text }, edits }
 }
 
-fn word_edit(edit: ValueEdit) -> Step {
+fn value_edit_to_step(edit: ValueEdit) -> AdviceStep {
     let text = match &edit {
-        ValueEdit::Set { key, value } => format!("{key} to {}", word_value(value)),
+        ValueEdit::Set { key, value } => format!("{key} to {}", format_value_as_yaml(value)),
         ValueEdit::AtLeast { key, size } => format!("{key} to {size} or more"),
         ValueEdit::Directive(edit) => format!("`{} {}` in {}", edit.name, edit.value, edit.key),
     };
-    values("set", text, vec![edit])
+    build_helm_values_step("set", text, vec![edit])
 }
 
 /// Converts an edit of the exporter's values to a step. A map is too long for a message, so only its key is named; the
 /// finding's snippet shows the map.
-fn word_exporter_edit(edit: ValueEdit) -> Step {
+fn exporter_value_edit_to_step(edit: ValueEdit) -> AdviceStep {
     match &edit {
-        ValueEdit::Set { key, value: Value::Object(_) } => values("fill in", key.clone(), vec![edit]),
-        _ => word_edit(edit),
+        ValueEdit::Set { key, value: Value::Object(_) } => build_helm_values_step("fill in", key.clone(), vec![edit]),
+        _ => value_edit_to_step(edit),
     }
 }
 
-fn last_word(probe: &Probe) -> Option<&str> {
+fn last_word_of_probe_command(probe: &Probe) -> Option<&str> {
     probe.declared.pointer("/exec/command")?.as_array()?.last()?.as_str()?.rsplit(' ').next()
 }

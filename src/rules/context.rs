@@ -88,15 +88,20 @@ impl<'a> Context<'a> {
         {
             return Some(owned.bytes); // An earlier Plimsoll release may have used another formula for this value.
         }
-        Some(self.not_below_owned(&server.name, limit_bytes, derived))
+        Some(self.raise_derived_maxmemory_to_owned_value(&server.name, limit_bytes, derived))
     }
 
     /// Returns true if the request updates an existing Pod, as a resize does. A Pod's arguments can't be changed.
-    pub(crate) fn is_running_pod(&self, workload: &Workload) -> bool {
+    pub(crate) fn is_update_of_existing_pod(&self, workload: &Workload) -> bool {
         self.door == Door::Admission && workload.object.kind == "Pod" && self.old.is_some()
     }
 
-    pub(super) fn not_below_owned(&self, container: &str, limit_bytes: u64, derived_bytes: u64) -> u64 {
+    pub(super) fn raise_derived_maxmemory_to_owned_value(
+        &self,
+        container: &str,
+        limit_bytes: u64,
+        derived_bytes: u64,
+    ) -> u64 {
         match self.owned.maxmemory(container) {
             // Even with a higher limit, the current formula may give less than the maxmemory that Plimsoll owns.
             Some(owned) if owned.limit_bytes <= limit_bytes && self.derivation.is_resilient() => {
@@ -133,40 +138,40 @@ pub struct OwnedValues {
 
 impl OwnedValues {
     /// Records the formula that derived a container's maxmemory, under its name in the mark, such as `ratio:0.75`.
-    pub(crate) fn derived_by(&mut self, container: &str, derivation_name: &str) {
+    pub(crate) fn record_maxmemory_derivation(&mut self, container: &str, derivation_name: &str) {
         self.derivations.push((container.to_owned(), derivation_name.to_owned()));
     }
 
-    pub(crate) fn add_default_limit(&mut self, container: &str) {
+    pub(crate) fn record_limit_from_limit_range(&mut self, container: &str) {
         self.default_limits.push(container.to_owned());
     }
 
     /// Returns true if Plimsoll wrote a container's limit from a LimitRange's default.
-    pub(crate) fn has_default_limit(&self, container: &str) -> bool {
+    pub(crate) fn is_limit_from_limit_range(&self, container: &str) -> bool {
         self.default_limits.iter().any(|name| name == container)
     }
 
     /// Returns true if Plimsoll owns the value at this path of a container.
     #[must_use]
     pub fn contains(&self, container: &str, path: &str) -> bool {
-        self.find(container, path).is_some_and(|value| !value.is_waiting)
+        self.find_value(container, path).is_some_and(|value| !value.is_waiting)
     }
 
     /// Returns true if the mark lists the directive as awaited: Plimsoll may set it once the user's configuration does
     /// not.
     #[must_use]
     pub fn is_waiting(&self, container: &str, path: &str) -> bool {
-        self.find(container, path).is_some_and(|value| value.is_waiting)
+        self.find_value(container, path).is_some_and(|value| value.is_waiting)
     }
 
-    fn find(&self, container: &str, path: &str) -> Option<&OwnedValue> {
+    fn find_value(&self, container: &str, path: &str) -> Option<&OwnedValue> {
         self.values.iter().find(|value| value.container == container && value.path == path)
     }
 
     /// The owned maxmemory of a container.
     #[must_use]
     pub fn maxmemory(&self, container: &str) -> Option<OwnedMaxmemory> {
-        self.find(container, size::MAXMEMORY)?.maxmemory
+        self.find_value(container, size::MAXMEMORY)?.maxmemory
     }
 }
 
@@ -216,9 +221,9 @@ mod tests {
         };
         let owned = std::iter::once(maxmemory).collect();
         let context = Context::new(Door::Admission, Lifecycle::MayHoldData, Derivation::default()).owned(owned);
-        assert_eq!(context.not_below_owned("redis", GIB, 768 * MIB), 800 * MIB);
-        assert_eq!(context.not_below_owned("redis", GIB / 2, 384 * MIB), 384 * MIB);
-        assert_eq!(context.not_below_owned("other", GIB, 768 * MIB), 768 * MIB);
+        assert_eq!(context.raise_derived_maxmemory_to_owned_value("redis", GIB, 768 * MIB), 800 * MIB);
+        assert_eq!(context.raise_derived_maxmemory_to_owned_value("redis", GIB / 2, 384 * MIB), 384 * MIB);
+        assert_eq!(context.raise_derived_maxmemory_to_owned_value("other", GIB, 768 * MIB), 768 * MIB);
         assert_eq!(context.safe_on_create("redis", "maxmemory"), Applicability::Safe);
         assert_eq!(context.safe_on_create("redis", "resources.limits.memory"), Applicability::Unsafe);
     }

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use super::maxmemory::disk::Speed;
-use super::maxmemory::resilient::Buffer;
+use super::maxmemory::disk::SaveLoadSpeed;
+use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{Container, Fact};
 
@@ -12,63 +12,65 @@ pub(crate) const MAXMEMORY_POLICY: &str = "maxmemory-policy";
 
 /// A harmful side effect that a value written by Plimsoll can have on the server's clients.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Cost {
+pub(crate) enum FixSideEffect {
     /// A server at maxmemory refuses writes. That also stops a queue's workers, because taking a job is a write.
     RefusesWrites,
     /// A server at maxmemory either refuses writes or evicts keys; its eviction policy is unknown.
     RefusesOrEvicts,
     /// A server at maxmemory evicts keys: either any key, or only keys with a TTL.
-    Evicts(Keys),
+    Evicts(EvictableKeys),
     /// A server with an eviction policy gets a lower maxmemory, and so evicts keys sooner.
     EvictsSooner,
     /// The new maxmemory activates the user's eviction policy, which had no effect without a maxmemory.
-    WakesEviction(Keys),
+    ActivatesEviction(EvictableKeys),
     /// The new maxmemory activates eviction for a known application. The string describes the harm to that application.
-    WakesRiskyEviction(&'static str),
+    ActivatesRiskyEviction(&'static str),
     /// A server that could grow beyond its request gets a memory limit.
-    Ceiling,
+    CapsMemory,
     /// A server without a memory request or limit gets the default memory limit. The fields are that limit and the
     /// amount of data that fits, both in bytes.
     DefaultLimit {
         limit: u64,
-        holds: u64,
+        data_capacity: u64,
     },
     /// A Service is made headless.
     NoClusterIp,
     NoSnapshots,
     DropsSubscribers,
     /// An operator sends the value only after the server has started. The string is that operator's message about it.
-    GapAtStart(&'static str),
+    AppliedAfterStart(&'static str),
     /// A replica's full sync starts over if clients write more than `bytes_per_second`, because its output buffer
     /// fills.
     RestartsSync {
         bytes_per_second: u64,
-        speed: Speed,
+        speed: SaveLoadSpeed,
     },
 }
 
 /// The keys that an eviction policy may drop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Keys {
+pub(crate) enum EvictableKeys {
     All,
     Expiring,
 }
 
-impl Cost {
+impl FixSideEffect {
     /// Returns the side effect of setting a directive on a server; `None` if these arguments alone don't imply one.
-    pub(crate) fn of_directive(server: &Container, directive: &str, value: &str) -> Option<Self> {
+    pub(crate) fn from_setting_directive(server: &Container, directive: &str, value: &str) -> Option<Self> {
         match directive {
-            MAXMEMORY => Self::of_maxmemory(server),
-            MAXMEMORY_POLICY => Some(Keys::of_policy(value).map_or(Self::RefusesWrites, Self::Evicts)),
-            _ if directive == Buffer::Subscriber.directive() => Some(Self::DropsSubscribers),
+            MAXMEMORY => Self::from_setting_maxmemory(server),
+            MAXMEMORY_POLICY => {
+                Some(EvictableKeys::from_maxmemory_policy(value).map_or(Self::RefusesWrites, Self::Evicts))
+            }
+            _ if directive == OutputBufferClass::Subscriber.directive_name() => Some(Self::DropsSubscribers),
             _ => None,
         }
     }
 
-    fn of_maxmemory(server: &Container) -> Option<Self> {
+    fn from_setting_maxmemory(server: &Container) -> Option<Self> {
         let config = server.config.as_ref()?;
         let keys = match &config.maxmemory_policy {
-            Fact::Set(policy) => Keys::of_policy(&policy.value),
+            Fact::Set(policy) => EvictableKeys::from_maxmemory_policy(&policy.value),
             Fact::Unset => None,
             Fact::Unknown(_) => return Some(Self::RefusesOrEvicts),
         };
@@ -76,27 +78,32 @@ impl Cost {
         Some(match keys {
             None => Self::RefusesWrites,
             Some(_) if is_bounded => Self::EvictsSooner,
-            Some(keys) => Self::WakesEviction(keys),
+            Some(keys) => Self::ActivatesEviction(keys),
         })
     }
 
     /// Returns true if the side effect loses data without an error. Such a side effect is shown with advice too; the
     /// others are shown only when Plimsoll writes the value.
-    pub(crate) fn is_silent_loss(&self) -> bool {
-        matches!(self, Self::Evicts(_) | Self::WakesEviction(_) | Self::WakesRiskyEviction(_) | Self::DropsSubscribers)
+    pub(crate) fn loses_data_silently(&self) -> bool {
+        matches!(
+            self,
+            Self::Evicts(_) | Self::ActivatesEviction(_) | Self::ActivatesRiskyEviction(_) | Self::DropsSubscribers
+        )
     }
 
     /// Formats the side effect as an item in the list of all side effects of an admission request.
-    pub(crate) fn word_for_list(&self) -> String {
+    pub(crate) fn format_as_list_item(&self) -> String {
         match self {
             Self::RefusesWrites => "a full server refuses writes, which stops a queue's workers".to_owned(),
-            Self::Evicts(keys) | Self::WakesEviction(keys) => format!("a full server {}", keys.describe_loss()),
-            Self::Ceiling => "the server can't grow beyond its new limit".to_owned(),
+            Self::Evicts(keys) | Self::ActivatesEviction(keys) => {
+                format!("a full server {}", keys.describe_eviction_risk())
+            }
+            Self::CapsMemory => "the server can't grow beyond its new limit".to_owned(),
             Self::DropsSubscribers => "a slow subscriber is disconnected and loses messages".to_owned(),
             Self::RestartsSync { bytes_per_second, .. } => {
                 format!(
                     "a replica can't finish its sync while clients write over about {} a second",
-                    size::about(*bytes_per_second)
+                    size::format_mb_rounded_up(*bytes_per_second)
                 )
             }
             _ => self.to_string(),
@@ -105,7 +112,7 @@ impl Cost {
 
     /// Formats the side effect of a value that `plimsoll fix` writes into the user's file. Plimsoll never removes such
     /// a value again.
-    pub(crate) fn word_for_file(&self) -> String {
+    pub(crate) fn format_for_fix_command(&self) -> String {
         match self {
             Self::NoSnapshots => format!("{self}; remove this when you add a volume"),
             _ => self.to_string(),
@@ -113,7 +120,7 @@ impl Cost {
     }
 }
 
-impl fmt::Display for Cost {
+impl fmt::Display for FixSideEffect {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::RefusesWrites => formatter
@@ -121,40 +128,42 @@ impl fmt::Display for Cost {
             Self::RefusesOrEvicts => {
                 formatter.write_str("once maxmemory is full, writes are refused or keys are evicted")
             }
-            Self::Evicts(keys) => formatter.write_str(keys.describe_loss()),
+            Self::Evicts(keys) => formatter.write_str(keys.describe_eviction_risk()),
             Self::EvictsSooner => formatter.write_str("keys beyond the lower maxmemory are evicted"),
-            Self::WakesEviction(keys) => write!(formatter, "its maxmemory-policy then {}", keys.describe_loss()),
-            Self::WakesRiskyEviction(risk) => write!(formatter, "it then evicts keys: {risk}"),
-            Self::Ceiling => {
+            Self::ActivatesEviction(keys) => {
+                write!(formatter, "its maxmemory-policy then {}", keys.describe_eviction_risk())
+            }
+            Self::ActivatesRiskyEviction(risk) => write!(formatter, "it then evicts keys: {risk}"),
+            Self::CapsMemory => {
                 formatter.write_str("the request was no ceiling, but the server can't grow beyond this limit")
             }
-            Self::DefaultLimit { limit, holds } => write!(
+            Self::DefaultLimit { limit, data_capacity: holds } => write!(
                 formatter,
                 "it names no memory, and the default limit {} holds {} of data (set resources.limits.memory for more)",
-                size::quantity(*limit),
-                size::directive(*holds)
+                size::format_quantity(*limit),
+                size::format_redis_size(*holds)
             ),
             Self::NoClusterIp => {
                 formatter.write_str("clients need its DNS name, since it sets no *_SERVICE_HOST variable")
             }
             Self::NoSnapshots => formatter.write_str("no snapshots are made"),
-            Self::GapAtStart(gap) => formatter.write_str(gap),
+            Self::AppliedAfterStart(gap) => formatter.write_str(gap),
             Self::DropsSubscribers => {
                 formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
             }
             Self::RestartsSync { bytes_per_second, speed } => write!(
                 formatter,
                 "a replica may never finish its sync: above about {} of writes a second{}, it starts over",
-                size::about(*bytes_per_second),
-                speed.describe_limit()
+                size::format_mb_rounded_up(*bytes_per_second),
+                speed.describe_cpu_limit()
             ),
         }
     }
 }
 
-impl Keys {
+impl EvictableKeys {
     /// Returns the keys that a `maxmemory-policy` evicts; `None` for `noeviction`.
-    fn of_policy(policy: &str) -> Option<Self> {
+    fn from_maxmemory_policy(policy: &str) -> Option<Self> {
         match policy.split_once('-')? {
             ("allkeys", _) => Some(Self::All),
             ("volatile", _) => Some(Self::Expiring),
@@ -162,7 +171,7 @@ impl Keys {
         }
     }
 
-    fn describe_loss(self) -> &'static str {
+    fn describe_eviction_risk(self) -> &'static str {
         match self {
             Self::All => "evicts any key: queues can lose jobs",
             Self::Expiring => "evicts keys that have a TTL: locks and sessions can be lost",

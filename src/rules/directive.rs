@@ -1,11 +1,11 @@
 //! Builds the fixes that set a directive on a server, each with its delivery, its applicability and its description.
 
 use super::context::Context;
-use super::cost::Cost;
+use super::cost::FixSideEffect;
 use super::finding::{Applicability, Derived, Edit, Fix};
-use super::proposal::Proposal;
-use super::remark::{ReasonStyle, Remark, word_advice};
-use super::step::Step;
+use super::proposal::ProposedFix;
+use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks};
+use super::step::AdviceStep;
 use crate::workload::{Container, Delivery, Fact, describe_assumptions};
 
 /// The redis.conf directive that schedules RDB snapshots.
@@ -56,30 +56,31 @@ impl Fix {
     /// that Plimsoll may write to.
     #[must_use]
     pub fn directive(context: &Context, server: &Container, name: &str, value: impl Into<DirectiveValue>) -> Self {
-        let Proposal { fix, mut remarks, .. } = Proposal::directive(context, server, name, value.into(), Vec::new());
-        remarks.retain(Remark::is_shown_with_advice);
-        Self { description: word_advice(fix.description, &remarks, ReasonStyle::Parenthesis), ..fix }
+        let ProposedFix { fix, mut remarks, .. } =
+            ProposedFix::for_setting_directive(context, server, name, value.into(), Vec::new());
+        remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
+        Self { description: format_advice_with_remarks(fix.description, &remarks, ReasonStyle::Parenthesis), ..fix }
     }
 }
 
-impl Proposal {
+impl ProposedFix {
     /// Builds the fix that sets a directive, like [`Fix::directive`], but keeps its reasons, side effect and
     /// assumptions as separate remarks. The given `remarks` explain the value.
-    pub(crate) fn directive(
+    pub(crate) fn for_setting_directive(
         context: &Context,
         server: &Container,
         name: &str,
         value: DirectiveValue,
-        mut remarks: Vec<Remark>,
+        mut remarks: Vec<ViolationRemark>,
     ) -> Self {
         let DirectiveValue { text, reason, derived } = value;
-        remarks.extend(reason.map(Remark::Reason));
+        remarks.extend(reason.map(ViolationRemark::Reason));
         // For an owned directive, the user was already warned of the side effect when Plimsoll first set it.
         if !context.owned.contains(&server.name, name) {
-            remarks.extend(Cost::of_directive(server, name, &text).map(Remark::Cost));
+            remarks.extend(FixSideEffect::from_setting_directive(server, name, &text).map(ViolationRemark::Cost));
         }
         let line = format!("{name} {text}");
-        let by_hand = by_hand(server, &line, remarks.clone());
+        let by_hand = format_manual_edit_advice(server, &line, remarks.clone());
         let description = match &*server.delivery_of(name) {
             _ if server.delivers_in_script(name) => format!("add `--{line}` to the start script"),
             Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
@@ -89,51 +90,51 @@ impl Proposal {
             Delivery::Env(variable) => format!("add `--{line}` to env {variable}"),
             Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
             Delivery::Display(reason) => {
-                remarks.push(Remark::Caveat(reason.clone()));
+                remarks.push(ViolationRemark::Caveat(reason.clone()));
                 return Self { remarks, ..Fix::display(&format!("set `{line}`")).into() };
             }
             Delivery::Unknown(needs) => {
-                remarks.push(Remark::Caveat(format!("where it takes effect is unknown: {}", needs.reason())));
+                remarks.push(ViolationRemark::Caveat(format!("where it takes effect is unknown: {}", needs.reason())));
                 let fix = Fix { needs: Some(needs.clone()), ..Fix::display(&format!("set `{line}`")) };
                 return Self { remarks, ..fix.into() };
             }
         };
         if !server.delivery_assumptions().is_empty() {
-            remarks.push(Remark::FixAssumption(describe_assumptions(server.delivery_assumptions())));
+            remarks.push(ViolationRemark::FixAssumption(describe_assumptions(server.delivery_assumptions())));
         }
-        let withheld = context.check_data(server, name, &text).err();
+        let withheld = context.check_directive_is_safe_for_existing_data(server, name, &text).err();
         let applicability = if withheld.is_none() { Applicability::Safe } else { Applicability::Unsafe };
         let mut fix = Fix::new(applicability, &description);
         fix.withheld = withheld;
         fix.by_hand = Some(by_hand);
-        fix.replaces = is_set(server, name);
-        let steps = vec![Step::directive(name, &text)];
+        fix.replaces = is_directive_set(server, name);
+        let steps = vec![AdviceStep::set_directive(name, &text)];
         fix.edits.push(Edit::Directive { container: server.name.clone(), name: name.to_owned(), value: text, derived });
         Self { steps, remarks, ..fix.into() }
     }
 }
 
 /// Returns true if a server's data directory is known to be on no volume.
-pub(crate) fn is_on_no_volume(server: &Container) -> bool {
+pub(crate) fn has_data_directory_on_no_volume(server: &Container) -> bool {
     server.storage.as_ref().is_some_and(|storage| storage.volume.is_unset() && storage.missed.is_empty())
 }
 
 /// Returns the advice for a user who adds the redis.conf line by hand, with the file to edit if it is known.
-fn by_hand(server: &Container, config_line: &str, mut remarks: Vec<Remark>) -> String {
-    remarks.retain(Remark::is_shown_with_advice);
+fn format_manual_edit_advice(server: &Container, config_line: &str, mut remarks: Vec<ViolationRemark>) -> String {
+    remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
     let file = server.config.as_ref().and_then(|config| config.files.last());
     let advice = if let Some(file) = file
         && let Some(key) = file.at.segments().last()
     {
         format!("write `{config_line}` into {key} of {}", file.object)
     } else {
-        remarks.push(Remark::Caveat("the policy's `delivery` leaves that to you".to_owned()));
+        remarks.push(ViolationRemark::Caveat("the policy's `delivery` leaves that to you".to_owned()));
         format!("set `{config_line}`")
     };
-    word_advice(advice, &remarks, ReasonStyle::Parenthesis)
+    format_advice_with_remarks(advice, &remarks, ReasonStyle::Parenthesis)
 }
 
-fn is_set(server: &Container, directive: &str) -> bool {
+fn is_directive_set(server: &Container, directive: &str) -> bool {
     let setting = server.config.as_ref().map(|config| config.directive(directive));
     matches!(setting, Some(Fact::Set(_)))
 }

@@ -8,7 +8,7 @@ use crate::purpose::PURPOSE;
 ///
 /// The example's keys `pod` and `set` are merged into the specs of the Pod and of the StatefulSet. The key `purpose`
 /// becomes the purpose annotation.
-pub(crate) fn expand_fragment(document: Value) -> Value {
+pub(crate) fn expand_example_to_statefulset(document: Value) -> Value {
     if document.get("kind").is_some() {
         return document;
     }

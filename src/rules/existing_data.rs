@@ -11,9 +11,9 @@ use super::withheld::Withheld;
 use crate::workload::{Container, Fact};
 
 /// The value that a server had for a directive before the request.
-enum Before {
+enum PreviousDirective {
     /// The directive was not set, or maxmemory was 0.
-    Nothing,
+    Unset,
     Value(String),
     Unseen,
 }
@@ -23,18 +23,24 @@ impl Context<'_> {
     ///
     /// # Errors
     /// Returns the reason to withhold the fix if the server may have data that the directive could harm.
-    pub(crate) fn check_data(&self, server: &Container, directive: &str, value: &str) -> Result<(), Withheld> {
+    pub(crate) fn check_directive_is_safe_for_existing_data(
+        &self,
+        server: &Container,
+        directive: &str,
+        value: &str,
+    ) -> Result<(), Withheld> {
         if self.lifecycle == Lifecycle::Creating || self.owned.contains(&server.name, directive) {
             return Ok(());
         }
-        let before = self.before(server, directive);
-        let is_harmless = before.is_kept_by(directive, value);
+        let before = self.read_previous_directive(server, directive);
+        let is_harmless = before.is_kept_or_raised_by(directive, value);
         // If the server now has no maxmemory at all, even a lower value than before is an improvement.
-        let is_only_bound = directive == MAXMEMORY && is_unbounded(server);
+        let is_only_bound = directive == MAXMEMORY && has_no_maxmemory(server);
         let is_owned_again =
-            self.owned.is_waiting(&server.name, directive) && (is_harmless || before.is_nothing() || is_only_bound);
+            self.owned.is_waiting(&server.name, directive) && (is_harmless || before.is_unset() || is_only_bound);
         // Set other directives only along with the first maxmemory: eviction would surprise users who already had one.
-        let is_adoptable = directive == MAXMEMORY || self.old.is_none() || self.before(server, MAXMEMORY).is_nothing();
+        let is_adoptable =
+            directive == MAXMEMORY || self.old.is_none() || self.read_previous_directive(server, MAXMEMORY).is_unset();
         let is_allowed_by_policy = match self.derivation.existing {
             Existing::Keep => false,
             Existing::Raise => directive == MAXMEMORY && is_harmless,
@@ -44,55 +50,57 @@ impl Context<'_> {
             return Ok(());
         }
         let why = match before {
-            Before::Value(before) if !is_harmless => format!("it had {}", show_value(directive, &before)),
+            PreviousDirective::Value(before) if !is_harmless => {
+                format!("it had {}", format_redacted_directive_value(directive, &before))
+            }
             _ => self.data_holder.clone().unwrap_or_else(|| "it may already hold data".to_owned()),
         };
         Err(Withheld { why, is_adoptable })
     }
 
-    fn before(&self, server: &Container, directive: &str) -> Before {
+    fn read_previous_directive(&self, server: &Container, directive: &str) -> PreviousDirective {
         let before = self.old.and_then(|old| old.servers().find(|before| before.name == server.name));
-        let Some(config) = before.and_then(|before| before.config.as_ref()) else { return Before::Unseen };
+        let Some(config) = before.and_then(|before| before.config.as_ref()) else { return PreviousDirective::Unseen };
         match config.directive(directive) {
-            Fact::Set(setting) if directive == MAXMEMORY && size::of_directive(&setting.value) == Some(0) => {
-                Before::Nothing
+            Fact::Set(setting) if directive == MAXMEMORY && size::parse_redis_size(&setting.value) == Some(0) => {
+                PreviousDirective::Unset
             }
-            Fact::Set(setting) => Before::Value(setting.value),
-            Fact::Unset => Before::Nothing,
-            Fact::Unknown(_) => Before::Unseen,
+            Fact::Set(setting) => PreviousDirective::Value(setting.value),
+            Fact::Unset => PreviousDirective::Unset,
+            Fact::Unknown(_) => PreviousDirective::Unseen,
         }
     }
 }
 
-impl Before {
-    fn is_nothing(&self) -> bool {
-        matches!(self, Self::Nothing)
+impl PreviousDirective {
+    fn is_unset(&self) -> bool {
+        matches!(self, Self::Unset)
     }
 
     /// Returns true if `new_value` equals the directive's previous value, or is a higher maxmemory.
-    fn is_kept_by(&self, directive: &str, new_value: &str) -> bool {
-        matches!(self, Self::Value(old_value) if is_kept(directive, old_value, new_value))
+    fn is_kept_or_raised_by(&self, directive: &str, new_value: &str) -> bool {
+        matches!(self, Self::Value(old_value) if is_same_value_or_higher_maxmemory(directive, old_value, new_value))
     }
 }
 
 /// Returns true if a server is known to have no maxmemory, or a maxmemory of 0.
-pub(crate) fn is_unbounded(server: &Container) -> bool {
+pub(crate) fn has_no_maxmemory(server: &Container) -> bool {
     let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
     maxmemory.is_some_and(|fact| fact.is_unset() || fact.value().is_some_and(|setting| setting.value == 0))
 }
 
 /// Returns true if the new value of a directive equals the old value, or is a higher maxmemory.
-fn is_kept(directive: &str, old_value: &str, new_value: &str) -> bool {
+fn is_same_value_or_higher_maxmemory(directive: &str, old_value: &str, new_value: &str) -> bool {
     if directive != MAXMEMORY {
         return old_value.eq_ignore_ascii_case(new_value);
     }
-    let sizes = size::of_directive(old_value).zip(size::of_directive(new_value));
+    let sizes = size::parse_redis_size(old_value).zip(size::parse_redis_size(new_value));
     sizes.is_some_and(|(old_value, new_value)| old_value <= new_value)
 }
 
 /// Formats a directive's value for a message. Only a maxmemory is shown, as a size; any other value is replaced by
 /// "another", because it may come from a looked-up object.
-fn show_value(directive: &str, value: &str) -> String {
-    let size = size::of_directive(value).filter(|_| directive == MAXMEMORY);
-    size.map_or_else(|| "another".to_owned(), size::directive)
+fn format_redacted_directive_value(directive: &str, value: &str) -> String {
+    let size = size::parse_redis_size(value).filter(|_| directive == MAXMEMORY);
+    size.map_or_else(|| "another".to_owned(), size::format_redis_size)
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// `RuleTraits::explains` the causes that its findings can lead to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Fault {
+pub(crate) enum OutageCause {
     Full,
     SaveFailing,
     TooFewReplicas,
@@ -61,7 +61,7 @@ pub(crate) enum Fault {
     LateMaxmemory,
 }
 
-impl Fault {
+impl OutageCause {
     /// Returns the kebab-case name of the cause, as used in JSON output, in metrics and in the manual.
     pub(crate) fn name(self) -> String {
         serde_json::json!(self).as_str().unwrap_or_default().to_owned()

@@ -132,7 +132,7 @@ impl Finding {
     }
 
     /// Returns true if the finding depends on an assumed fact. Such a finding never causes a denial.
-    pub(crate) fn is_assumed(&self) -> bool {
+    pub(crate) fn depends_on_assumed_fact(&self) -> bool {
         self.fact.is_some() && self.needs.is_none()
     }
 

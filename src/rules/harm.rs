@@ -24,7 +24,7 @@ pub(crate) enum Harm {
 
 impl Harm {
     /// Returns true if a high-severity finding with this harm keeps a server from serving at all.
-    pub(super) fn is_fatal(self) -> bool {
+    pub(super) fn prevents_serving(self) -> bool {
         match self {
             Self::ProbeKill | Self::FailedStart | Self::FailedPull | Self::Unreachable | Self::Outage => true,
             Self::OomKill | Self::NodeLoss | Self::Intrusion => false,

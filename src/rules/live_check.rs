@@ -6,20 +6,20 @@ use std::collections::BTreeMap;
 use super::context::Context;
 use super::finding::{Applicability, Edit, Fix, Severity};
 use super::info::Door;
-use super::maxmemory::headroom::floor_of_use;
+use super::maxmemory::headroom::memory_needed_without_fork;
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::remark::Remark;
+use super::remark::ViolationRemark;
 use super::rule::{Described, new_violation};
 use super::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
 /// The maximum number of other affected servers that a message lists by name. Above it, the message gives a count.
-const MAX_NAMED: usize = 4;
+const MAX_LISTED_SERVERS: usize = 4;
 /// The maximum length, in bytes, of a text from a server that a message quotes.
-const MAX_SHOWN: usize = 64;
+const MAX_QUOTED_BYTES: usize = 64;
 
 /// A problem that a rule found on one running server.
-pub(crate) struct Wrong {
+pub(crate) struct ServerProblem {
     /// The severity of the resulting finding.
     pub(crate) severity: Severity,
     /// The distance of the measured value from the allowed value, as a fraction of the allowed value.
@@ -32,12 +32,12 @@ pub(crate) struct Wrong {
 
 /// Checks each running server, and adds one finding for each container name. The finding describes the server with the
 /// worst problem and lists the other affected servers.
-pub(crate) fn check_running<R: Described>(
+pub(crate) fn check_running_servers<R: Described>(
     findings: &mut Vec<Violation>,
     workload: &Workload,
-    check_server: impl Fn(&LiveServer) -> Option<Wrong>,
+    check_server: impl Fn(&LiveServer) -> Option<ServerProblem>,
 ) {
-    let mut containers: BTreeMap<&str, Vec<(&LiveServer, Wrong)>> = BTreeMap::new();
+    let mut containers: BTreeMap<&str, Vec<(&LiveServer, ServerProblem)>> = BTreeMap::new();
     for server in &workload.live {
         if let Some(problem) = check_server(server) {
             containers.entry(&server.container).or_default().push((server, problem));
@@ -48,20 +48,22 @@ pub(crate) fn check_running<R: Described>(
             second.severity.cmp(&first.severity).then_with(|| second.gap.total_cmp(&first.gap))
         });
         let mut problems = problems.into_iter();
-        let Some((server, Wrong { severity, gap, message, fix })) = problems.next() else { continue };
+        let Some((server, ServerProblem { severity, gap, message, fix })) = problems.next() else { continue };
         let others: Vec<&str> = problems.map(|(server, _)| server.name.as_str()).collect();
-        let message = format!("{}: {message}{}", server.name, mention_others(&others));
+        let message = format!("{}: {message}{}", server.name, format_other_affected_servers(&others));
         let at = workload.container_of(server).map(|container| container.at.clone()).unwrap_or_default();
         let subject = if container.is_empty() { "server" } else { container };
         let finding = new_violation(&R::INFO, workload, subject, workload.place(at), message.into());
-        findings.push(finding.severity(severity).gap(gap).fix(Fix::display(&fix)));
+        findings.push(finding.with_severity(severity).with_gap_to_allowed_value(gap).with_fix(Fix::display(&fix)));
     }
 }
 
-fn mention_others(other_server_names: &[&str]) -> String {
+fn format_other_affected_servers(other_server_names: &[&str]) -> String {
     match other_server_names {
         [] => String::new(),
-        _ if other_server_names.len() <= MAX_NAMED => format!("; also affected: {}", other_server_names.join(", ")),
+        _ if other_server_names.len() <= MAX_LISTED_SERVERS => {
+            format!("; also affected: {}", other_server_names.join(", "))
+        }
         _ => format!("; also affected: {} other servers", other_server_names.len()),
     }
 }
@@ -69,7 +71,7 @@ fn mention_others(other_server_names: &[&str]) -> String {
 /// Marks a fix as unsafe if it sets a maxmemory below the data that a running server holds now.
 ///
 /// The added remarks contain no measured size, so that a continuous audit's report stays the same as the data grows.
-pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &Workload) {
+pub(crate) fn mark_fix_unsafe_if_data_exceeds_maxmemory(finding: &mut Violation, workload: &Workload) {
     let mut remarks = Vec::new();
     let Some(fix) = finding.fix.as_mut() else { return };
     for edit in &fix.edits {
@@ -77,11 +79,14 @@ pub(crate) fn distrust_maxmemory_below_data(finding: &mut Violation, workload: &
         if name != MAXMEMORY {
             continue;
         }
-        let Some(bytes) = size::of_directive(value) else { continue };
+        let Some(bytes) = size::parse_redis_size(value) else { continue };
         let mut servers = workload.live.iter().filter(|server| server.container == *container);
         let Some(server) = servers.find(|server| server.answers.counted_memory() > Some(bytes)) else { continue };
-        remarks.push(Remark::Detail(format!("{} already holds more than the derived maxmemory {value}", server.name)));
-        remarks.push(Remark::Caveat(
+        remarks.push(ViolationRemark::Detail(format!(
+            "{} already holds more than the derived maxmemory {value}",
+            server.name
+        )));
+        remarks.push(ViolationRemark::Caveat(
             "raise the memory limit first, or the server will evict keys or refuse writes".to_owned(),
         ));
         if fix.applicability == Applicability::Safe {
@@ -102,7 +107,11 @@ pub(crate) struct MeasuredLimit {
 /// if no server was queried.
 ///
 /// The sizes are rounded up in coarse steps, so that a continuous audit's report seldom changes.
-pub(crate) fn measure_limit(context: &Context, workload: &Workload, container_name: &str) -> Option<MeasuredLimit> {
+pub(crate) fn estimate_limit_from_used_memory(
+    context: &Context,
+    workload: &Workload,
+    container_name: &str,
+) -> Option<MeasuredLimit> {
     const LIMIT_STEP: u64 = 32 << 20;
     // The webhook cannot query running servers, so a simulation of admission must not use their replies.
     let servers =
@@ -111,34 +120,34 @@ pub(crate) fn measure_limit(context: &Context, workload: &Workload, container_na
         servers.filter_map(|server| Some((server.answers.info.number("used_memory")?, &server.name))).max()?;
     let used = used.checked_next_multiple_of((used.checked_next_power_of_two()? / 32).max(2 << 20))?;
     let bytes = context.derivation.limit_for(used.checked_add(used / 4)?).checked_next_multiple_of(LIMIT_STEP)?;
-    Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::rounded_up(used)) })
+    Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::format_mi_rounded_up(used)) })
 }
 
 /// Returns the memory limit of the running container, or else the limit in the Pod template.
-pub(crate) fn current_limit(workload: &Workload, server: &LiveServer) -> Option<u64> {
+pub(crate) fn current_memory_limit(workload: &Workload, server: &LiveServer) -> Option<u64> {
     server.limit_bytes.or_else(|| workload.container_of(server)?.memory.most_bytes()).filter(|limit| *limit > 0)
 }
 
 /// Returns true if a server would be OOMKilled at `limit` before its data reaches `maxmemory`.
-pub(crate) fn outgrows_limit(context: &Context, maxmemory: u64, limit: u64) -> bool {
-    maxmemory > context.derivation.ratio.of(limit) && floor_of_use(maxmemory) > limit
+pub(crate) fn is_maxmemory_too_high_for_limit(context: &Context, maxmemory: u64, limit: u64) -> bool {
+    maxmemory > context.derivation.ratio.of(limit) && memory_needed_without_fork(maxmemory) > limit
 }
 
 /// Counts the slots that are unassigned, or whose master the Cluster has declared failed. Slots in `pfail` do not
 /// count, because only this node suspects their master.
-pub(crate) fn uncovered_slots(server: &LiveServer) -> Option<u64> {
+pub(crate) fn count_uncovered_slots(server: &LiveServer) -> Option<u64> {
     let cluster = &server.answers.cluster;
     let unassigned = u64::from(SLOTS).saturating_sub(cluster.number("cluster_slots_assigned")?);
     Some(unassigned.saturating_add(cluster.number("cluster_slots_fail").unwrap_or(0)))
 }
 
 /// Returns the advice to run `CONFIG SET`, which changes a directive until the server's next start.
-pub(crate) fn config_set(server: &LiveServer, directive: &str, value: &str) -> String {
-    format!("run `CONFIG SET {directive} {}` on {}", quote(value), server.name)
+pub(crate) fn format_config_set_advice(server: &LiveServer, directive: &str, value: &str) -> String {
+    format!("run `CONFIG SET {directive} {}` on {}", quote_for_redis_cli(value), server.name)
 }
 
 /// Quotes an argument for the prompt of redis-cli, unless it is a plain word.
-pub(crate) fn quote(argument: &str) -> String {
+pub(crate) fn quote_for_redis_cli(argument: &str) -> String {
     let is_plain = argument.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte));
     if is_plain && !argument.is_empty() {
         return argument.to_owned();
@@ -148,25 +157,28 @@ pub(crate) fn quote(argument: &str) -> String {
 
 /// Returns the advice for a full server: to raise maxmemory at once if the current memory limit allows it, or else to
 /// raise both.
-pub(crate) fn make_room(context: &Context, workload: &Workload, server: &LiveServer) -> String {
+pub(crate) fn advise_on_full_server(context: &Context, workload: &Workload, server: &LiveServer) -> String {
     let running_maxmemory = server.answers.info.number(MAXMEMORY).unwrap_or(0);
     let limit = server.limit_bytes.zip(workload.container_of(server));
     let higher = limit.and_then(|(limit, container)| context.maxmemory_for(workload, container, limit));
     match higher.filter(|higher| *higher > running_maxmemory) {
         Some(higher) => {
-            format!("{}; the memory limit has room for it", config_set(server, MAXMEMORY, &size::directive(higher)))
+            format!(
+                "{}; the memory limit has room for it",
+                format_config_set_advice(server, MAXMEMORY, &size::format_redis_size(higher))
+            )
         }
         None => "raise the memory limit and maxmemory together, or store less".to_owned(),
     }
 }
 
 /// Returns `text` if it is short, printable ASCII, or else a placeholder. Text from a server is untrusted.
-pub(crate) fn shown(text: &str) -> &str {
-    let is_plain = text.len() <= MAX_SHOWN && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
+pub(crate) fn sanitize_server_text(text: &str) -> &str {
+    let is_plain = text.len() <= MAX_QUOTED_BYTES && text.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
     if is_plain { text } else { "(unprintable)" }
 }
 
 /// Returns `part` as a percentage of `whole`, rounded down.
-pub(crate) fn percent(part: u64, whole: u64) -> u64 {
+pub(crate) fn percent_of_whole(part: u64, whole: u64) -> u64 {
     u64::try_from(u128::from(part) * 100 / u128::from(whole.max(1))).unwrap_or(u64::MAX)
 }

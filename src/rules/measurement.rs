@@ -10,12 +10,12 @@ use serde_json::Value;
 use crate::kubernetes::field;
 
 /// The name of the annotation. It is on the workload and not on the Pod template, so writing it restarts no Pod.
-pub(crate) const MEASURED: &str = "plimsoll.dev/measured";
+pub(crate) const MEASURED_ANNOTATION: &str = "plimsoll.dev/measured";
 
 const VERSION: u8 = 1;
 const DAY: i64 = 24 * 60 * 60;
 /// The age in days at which a measurement becomes too old to rely on.
-const MAX_DAYS: i64 = 7;
+const STALE_AFTER_DAYS: i64 = 7;
 
 /// The content of the annotation `plimsoll.dev/measured`, which `plimsoll adopt` writes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,8 +69,8 @@ impl Measurement {
     }
 
     /// Reads the annotation of an object; `None` if it is absent or malformed.
-    pub(crate) fn of(object: &Value) -> Option<Self> {
-        let text = field(object, "/metadata/annotations", MEASURED)?;
+    pub(crate) fn read_from_annotation(object: &Value) -> Option<Self> {
+        let text = field(object, "/metadata/annotations", MEASURED_ANNOTATION)?;
         serde_json::from_str::<Self>(text).ok().filter(|measurement| measurement.v == VERSION)
     }
 
@@ -79,13 +79,13 @@ impl Measurement {
     }
 
     /// Returns the highest maxmemory that `plimsoll adopt` set on the servers of a container.
-    pub(crate) fn bound_of(&self, container_name: &str) -> Option<u64> {
+    pub(crate) fn highest_maxmemory_set(&self, container_name: &str) -> Option<u64> {
         let running = self.set.iter().filter(|set| set.container == container_name).map(|set| set.bytes);
         running.max().or(self.earlier.get(container_name).copied())
     }
 
     /// Returns the measurement's age in days if it is too old to rely on.
-    pub(crate) fn days_if_old(&self, now: Timestamp) -> Option<i64> {
-        Some((now.as_second() - self.time.as_second()) / DAY).filter(|days| *days >= MAX_DAYS)
+    pub(crate) fn age_in_days_if_stale(&self, now: Timestamp) -> Option<i64> {
+        Some((now.as_second() - self.time.as_second()) / DAY).filter(|days| *days >= STALE_AFTER_DAYS)
     }
 }

@@ -72,39 +72,39 @@ mod withheld;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-pub(crate) use self::before::{Before, ChangeHarm, Elsewhere};
-pub(crate) use self::chart_fix::{Advice, ChartFix};
+pub(crate) use self::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBeforeChange};
+pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
 pub(crate) use self::chart_values::ChartKeys;
 pub use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
-pub(crate) use self::cost::{Cost, MAXMEMORY_POLICY};
+pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
 pub use self::directive::DirectiveValue;
-pub(crate) use self::directive::{SAVE, is_on_no_volume};
-pub(crate) use self::example::expand_fragment;
-pub(crate) use self::existing_data::is_unbounded;
-pub(crate) use self::fault::Fault;
+pub(crate) use self::directive::{SAVE, has_data_directory_on_no_volume};
+pub(crate) use self::example::expand_example_to_statefulset;
+pub(crate) use self::existing_data::has_no_maxmemory;
+pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::{Applicability, Derived, Edit, Finding, Fix, Identity, Related, Severity};
 pub(crate) use self::harm::Harm;
 pub use self::info::{AtResize, Door, Doors, FixSafety, RuleInfo, Stage, Strongest};
-pub(crate) use self::live_check::distrust_maxmemory_below_data;
+pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
 pub use self::maxmemory::derivation::Derivation;
 pub use self::maxmemory::existing::Existing;
 pub use self::maxmemory::headroom::{Demand, Peak, Writes};
 pub use self::maxmemory::ratio::Ratio;
-pub(crate) use self::maxmemory::resilient::Buffer;
-pub(crate) use self::measurement::{MEASURED, Measurement, SetMaxmemory};
+pub(crate) use self::maxmemory::resilient::OutputBufferClass;
+pub(crate) use self::measurement::{MEASURED_ANNOTATION, Measurement, SetMaxmemory};
 pub(crate) use self::memory::memory_request_missing::SENTINEL_MEMORY;
-pub(crate) use self::memory::replica_smaller_than_master::rule_on_larger_master;
+pub(crate) use self::memory::replica_smaller_than_master::rule_id_if_master_outgrows_replicas;
 pub use self::notice::{
     EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, IGNORE_UNUSED, NOTICES, Notice, UNKNOWN_FACT, notice,
 };
 pub(crate) use self::precaution::Precaution;
 pub use self::profile::{ProfileAction, ProfileSetting, Profiles};
-pub(crate) use self::proposal::Proposal;
+pub(crate) use self::proposal::ProposedFix;
 pub use self::public_rule::{Check, Rule};
 pub use self::registry::{Entry, ParamError};
-pub(crate) use self::remark::Remark;
-pub(crate) use self::remedy::{Decision, Remedy, Suggestion, word_remedies};
+pub(crate) use self::remark::ViolationRemark;
+pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
 pub(crate) use self::resource_fix::ResourceFix;
 pub(crate) use self::rule::ConfiguredRule;
 pub use self::rule::Described;
@@ -112,16 +112,18 @@ pub use self::rule_id::RuleId;
 pub(crate) use self::ruleset::Ruleset;
 pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{
-    Answer, BusProtection, DataFate, Endpoint, LastingVolume, MemoryScaler, Port, Readability, Scene, StartVariant,
-    Succession, evicting_policy, exposes, find_overlapped_volume, refuses_format,
+    BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, MemoryAutoscaler, Port, PredictedDataOutcome,
+    Scene, ServerChange, StartVariant, Tristate, find_evicting_maxmemory_policy, find_volume_shared_during_rollout,
+    may_expose_workload_externally, new_release_refuses_old_rdb_format,
 };
-pub(crate) use self::step::Step;
-pub(crate) use self::step_edits::Recipient;
+pub(crate) use self::step::AdviceStep;
+pub(crate) use self::step_edits::SuggestionTarget;
 pub(crate) use self::traits::SettingGroup;
 pub(crate) use self::transition::{
-    Applier, ApplyMode, DroppedObject, OnRefusal, Relocation, Teardown, TeardownCause, Tool, Transition,
+    ApplyMode, DeployOptions, DeployTool, DroppedObject, RefusedUpdateAction, Relocation, Teardown, TeardownCause,
+    Transition,
 };
-pub(crate) use self::violation::{BriefWording, Message, Violation, WhenLoaded};
+pub(crate) use self::violation::{BriefText, ConfigLoadEffect, Violation, ViolationMessage};
 pub use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group, in the order in which Plimsoll lists them.
@@ -155,13 +157,13 @@ pub fn all() -> Vec<RuleInfo> {
 }
 
 /// Returns the canonical rule id for an id or alias that a user wrote. An unknown id is returned unchanged.
-pub(crate) fn resolve_alias(id_or_alias: &str) -> &str {
+pub(crate) fn resolve_rule_alias(id_or_alias: &str) -> &str {
     entry(id_or_alias).map_or(id_or_alias, |entry| entry.info.id)
 }
 
 /// Returns the group of settings that a rule checks; `None` for a custom rule, and for a rule that belongs to no such
 /// group.
-pub(crate) fn settings_of(rule_id: &str) -> Option<SettingGroup> {
+pub(crate) fn setting_group_of_rule(rule_id: &str) -> Option<SettingGroup> {
     entry(rule_id)?.traits.settings
 }
 
@@ -190,8 +192,9 @@ pub(crate) enum Urgency {
 }
 
 impl Urgency {
-    pub(crate) fn of(rule_id: &str, severity: Severity) -> Self {
-        if severity == Severity::High && entry(rule_id).and_then(|entry| entry.traits.harm).is_some_and(Harm::is_fatal)
+    pub(crate) fn from_rule_and_severity(rule_id: &str, severity: Severity) -> Self {
+        if severity == Severity::High
+            && entry(rule_id).and_then(|entry| entry.traits.harm).is_some_and(Harm::prevents_serving)
         {
             return Self::Fatal;
         }

@@ -1,7 +1,7 @@
 //! Precautions: the steps that a user must take before applying a suggestion to a server that is already running. The
 //! tests in `tests/it/node/rehearsals` run each precaution on a real node.
 
-use super::step::Step;
+use super::step::AdviceStep;
 use crate::kubernetes::{ObjectRef, shell_word};
 
 /// A step that the user must take before applying the edits of a suggestion to a running server.
@@ -15,19 +15,19 @@ pub(crate) enum Precaution {
     /// Turns on the append-only file in the running server. A server that is first given `appendonly yes` at a restart
     /// ignores its snapshot.
     TurnOnAof,
-    AllowExpansion,
+    AllowVolumeExpansion,
     /// Empties a job queue, because its jobs are not copied to a new PersistentVolumeClaim.
-    Drain,
+    DrainQueue,
     /// Copies the keys to a spare server, because they are lost with the old Pod. `docs/moving-data.md` has the
     /// commands.
-    CopyData,
+    CopyKeysToSpareServer,
     /// Warns that the keys will be lost. They can't be kept in a spare server, because Sentinels would make that server
     /// a replica of the empty master.
-    GiveUpKeys,
+    AcceptKeyLoss,
     /// Warns that a Redis Cluster will lose its keys, and that its nodes will also forget each other.
-    GiveUpCluster,
+    AcceptClusterLoss,
     /// Checks that the data fits the new maxmemory, because a server that uses more memory refuses writes.
-    MeasureData,
+    CheckUsedMemory,
 }
 
 /// The effect that deleting a workload has on its Pods.
@@ -38,42 +38,44 @@ pub(crate) enum Cascade {
     Delete,
     Orphan,
     /// The Pods keep running, and keep their DNS names under the old governing Service.
-    OrphanWithOldNames,
+    OrphanWithOldDnsNames,
 }
 
 impl Precaution {
     /// Returns the precaution of deleting a bare Pod, whose containers can't be updated; `None` for other workloads.
-    pub(crate) fn for_replacement(workload: &ObjectRef) -> Option<Self> {
+    pub(crate) fn delete_if_bare_pod(workload: &ObjectRef) -> Option<Self> {
         (workload.kind == "Pod").then(|| Self::Delete(workload.clone(), Cascade::Delete))
     }
 
     /// Returns the precaution without which the API server would refuse the edit of `step`; `None` if none is needed.
-    pub(super) fn for_update(step: &Step, workload: &ObjectRef) -> Option<Self> {
-        let replace = Self::for_replacement(workload);
+    pub(super) fn required_before_step(step: &AdviceStep, workload: &ObjectRef) -> Option<Self> {
+        let replace = Self::delete_if_bare_pod(workload);
         let recreate = |cascade| (workload.kind == "StatefulSet").then(|| Self::Delete(workload.clone(), cascade));
         match step {
-            Step::Recreate if workload.kind == "Deployment" => Some(Self::DropRollingUpdate(workload.clone())),
-            Step::Claim(_) => recreate(Cascade::Delete).or(replace),
-            Step::ClaimSize { request, .. } if request.object != *workload => Some(Self::AllowExpansion),
-            Step::ClaimSize { request, .. } if request.at.as_str().starts_with("/spec/volumeClaimTemplates") => {
+            AdviceStep::Recreate if workload.kind == "Deployment" => Some(Self::DropRollingUpdate(workload.clone())),
+            AdviceStep::Claim(_) => recreate(Cascade::Delete).or(replace),
+            AdviceStep::ClaimSize { request, .. } if request.object != *workload => Some(Self::AllowVolumeExpansion),
+            AdviceStep::ClaimSize { request, .. } if request.at.as_str().starts_with("/spec/volumeClaimTemplates") => {
                 recreate(Cascade::Orphan)
             }
-            Step::Field { object: Some(other), at, .. } if at.as_str() == "/spec/clusterIP" => {
+            AdviceStep::Field { object: Some(other), at, .. } if at.as_str() == "/spec/clusterIP" => {
                 Some(Self::Delete(other.clone(), Cascade::Delete))
             }
-            Step::Field { at, .. } if at.as_str() == "/spec/serviceName" => recreate(Cascade::OrphanWithOldNames),
-            Step::Field { at, .. } if at.as_str() == "/spec/podManagementPolicy" => recreate(Cascade::Orphan),
-            Step::Field { object: Some(_), .. }
-            | Step::Purpose(_)
-            | Step::DisruptionBudget
-            | Step::HeadlessService(_) => None,
+            AdviceStep::Field { at, .. } if at.as_str() == "/spec/serviceName" => {
+                recreate(Cascade::OrphanWithOldDnsNames)
+            }
+            AdviceStep::Field { at, .. } if at.as_str() == "/spec/podManagementPolicy" => recreate(Cascade::Orphan),
+            AdviceStep::Field { object: Some(_), .. }
+            | AdviceStep::Purpose(_)
+            | AdviceStep::DisruptionBudget
+            | AdviceStep::HeadlessService(_) => None,
             _ => replace,
         }
     }
 
     /// Replaces the namespace and name in the precaution's kubectl command with `NAMESPACE` and `NAME`, because a
     /// guessed name may belong to another server.
-    pub(super) fn use_placeholders(&mut self) {
+    pub(super) fn replace_object_names_with_placeholders(&mut self) {
         if let Self::Delete(object, _) | Self::DropRollingUpdate(object) = self {
             "NAMESPACE".clone_into(&mut object.namespace);
             "NAME".clone_into(&mut object.name);
@@ -82,49 +84,53 @@ impl Precaution {
 
     /// Formats the precaution as an instruction. The brief form is for webhook warnings, which are too short for a
     /// whole command.
-    pub(crate) fn word(&self, is_brief: bool) -> String {
+    pub(crate) fn format_instruction(&self, is_brief: bool) -> String {
         let instruction = match self {
-            Self::Delete(object, cascade) => return word_deletion(object, *cascade, is_brief),
+            Self::Delete(object, cascade) => return format_delete_instruction(object, *cascade, is_brief),
             Self::DropRollingUpdate(_) if is_brief => "drop rollingUpdate by a patch",
             Self::DropRollingUpdate(deployment) => {
                 let patch = r#" -p '{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}'"#;
-                return run_kubectl("patch deployment", deployment, patch);
+                return format_kubectl_instruction("patch deployment", deployment, patch);
             }
             Self::TurnOnAof if is_brief => "run `CONFIG SET appendonly yes` and wait for the rewrite",
             Self::TurnOnAof => {
                 "run `CONFIG SET appendonly yes` on each server and wait for the rewrite, with no restart before the edit"
             }
-            Self::AllowExpansion => "set allowVolumeExpansion in the claim's StorageClass",
-            Self::CopyData if is_brief => "copy its keys to a spare server",
-            Self::CopyData => "park its keys in a spare server (docs/moving-data.md)",
-            Self::GiveUpKeys | Self::GiveUpCluster if is_brief => "accept the loss of its keys",
-            Self::GiveUpKeys => "make sure that its keys may be lost",
-            Self::GiveUpCluster => "make sure that its keys may be lost (you will have to create the Cluster again)",
-            Self::MeasureData => "check that its used_memory is below the new maxmemory",
-            Self::Drain if is_brief => "drain the queue",
-            Self::Drain => "drain the queue (keep its producers stopped until the new Pods run)",
+            Self::AllowVolumeExpansion => "set allowVolumeExpansion in the claim's StorageClass",
+            Self::CopyKeysToSpareServer if is_brief => "copy its keys to a spare server",
+            Self::CopyKeysToSpareServer => "park its keys in a spare server (docs/moving-data.md)",
+            Self::AcceptKeyLoss | Self::AcceptClusterLoss if is_brief => "accept the loss of its keys",
+            Self::AcceptKeyLoss => "make sure that its keys may be lost",
+            Self::AcceptClusterLoss => {
+                "make sure that its keys may be lost (you will have to create the Cluster again)"
+            }
+            Self::CheckUsedMemory => "check that its used_memory is below the new maxmemory",
+            Self::DrainQueue if is_brief => "drain the queue",
+            Self::DrainQueue => "drain the queue (keep its producers stopped until the new Pods run)",
         };
         instruction.to_owned()
     }
 }
 
-fn word_deletion(object: &ObjectRef, cascade: Cascade, is_brief: bool) -> String {
-    let run = |options| run_kubectl(&format!("delete {}", object.kind.to_lowercase()), object, options);
+fn format_delete_instruction(object: &ObjectRef, cascade: Cascade, is_brief: bool) -> String {
+    let run = |options| format_kubectl_instruction(&format!("delete {}", object.kind.to_lowercase()), object, options);
     match (object.kind.as_str(), cascade) {
         ("Service", _) if is_brief => run(""),
         ("Service", _) => format!("{}, which breaks its connections", run("")),
         (_, Cascade::Delete) if is_brief => "delete it, which stops the server".to_owned(),
-        (_, Cascade::Orphan | Cascade::OrphanWithOldNames) if is_brief => "delete it with --cascade=orphan".to_owned(),
+        (_, Cascade::Orphan | Cascade::OrphanWithOldDnsNames) if is_brief => {
+            "delete it with --cascade=orphan".to_owned()
+        }
         ("Pod", _) => format!("{}, which stops the server and loses the keys that are on no claim", run("")),
         (_, Cascade::Delete) => format!("{}, which stops its Pods", run(" --cascade=foreground")),
         (_, Cascade::Orphan) => run(" --cascade=orphan"),
-        (_, Cascade::OrphanWithOldNames) => {
+        (_, Cascade::OrphanWithOldDnsNames) => {
             format!("{} (each Pod trades its DNS name for a new one when it is replaced)", run(" --cascade=orphan"))
         }
     }
 }
 
-fn run_kubectl(verb: &str, object: &ObjectRef, options: &str) -> String {
+fn format_kubectl_instruction(verb: &str, object: &ObjectRef, options: &str) -> String {
     let name = shell_word(&object.name);
     let kubectl = match object.namespace.as_str() {
         "" => "kubectl".to_owned(),
@@ -154,15 +160,15 @@ mod tests {
                 _ => "which stops its Pods",
             },
             Precaution::Delete(_, Cascade::Orphan) => "--cascade=orphan",
-            Precaution::Delete(_, Cascade::OrphanWithOldNames) => "trades its DNS name",
+            Precaution::Delete(_, Cascade::OrphanWithOldDnsNames) => "trades its DNS name",
             Precaution::DropRollingUpdate(_) => "patch deployment",
             Precaution::TurnOnAof => "CONFIG SET appendonly yes",
-            Precaution::AllowExpansion => "allowVolumeExpansion",
-            Precaution::Drain => "drain the queue",
-            Precaution::CopyData => "spare server",
-            Precaution::GiveUpKeys => "its keys may be lost",
-            Precaution::GiveUpCluster => "create the Cluster again",
-            Precaution::MeasureData => "used_memory",
+            Precaution::AllowVolumeExpansion => "allowVolumeExpansion",
+            Precaution::DrainQueue => "drain the queue",
+            Precaution::CopyKeysToSpareServer => "spare server",
+            Precaution::AcceptKeyLoss => "its keys may be lost",
+            Precaution::AcceptClusterLoss => "create the Cluster again",
+            Precaution::CheckUsedMemory => "used_memory",
         }
     }
 
@@ -174,18 +180,18 @@ mod tests {
             Precaution::Delete(object("Pod"), Cascade::Delete),
             Precaution::Delete(object("StatefulSet"), Cascade::Delete),
             Precaution::Delete(object("StatefulSet"), Cascade::Orphan),
-            Precaution::Delete(object("StatefulSet"), Cascade::OrphanWithOldNames),
+            Precaution::Delete(object("StatefulSet"), Cascade::OrphanWithOldDnsNames),
             Precaution::DropRollingUpdate(object("Deployment")),
             Precaution::TurnOnAof,
-            Precaution::AllowExpansion,
-            Precaution::Drain,
-            Precaution::CopyData,
-            Precaution::GiveUpKeys,
-            Precaution::GiveUpCluster,
-            Precaution::MeasureData,
+            Precaution::AllowVolumeExpansion,
+            Precaution::DrainQueue,
+            Precaution::CopyKeysToSpareServer,
+            Precaution::AcceptKeyLoss,
+            Precaution::AcceptClusterLoss,
+            Precaution::CheckUsedMemory,
         ] {
             let phrase = expected_phrase(&precaution);
-            assert!(precaution.word(false).contains(phrase), "{precaution:?} does not say `{phrase}`");
+            assert!(precaution.format_instruction(false).contains(phrase), "{precaution:?} does not say `{phrase}`");
             let mut expectations = REHEARSALS.lines().filter(|line| line.trim_start().starts_with("says:"));
             assert!(expectations.any(|line| line.contains(phrase)), "no rehearsal expects `{phrase}`");
         }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::context::Context;
 use super::finding::Finding;
 use super::resource_fix::ResourceFix;
-use super::rule::{ConfiguredRule, Described, applies_to};
+use super::rule::{ConfiguredRule, Described, rule_applies_to_workload};
 use super::scene::Scene;
 use super::violation::Violation;
 use crate::kubernetes::{ObjectRef, Place};
@@ -46,7 +46,7 @@ pub trait Rule: Described + Default + DeserializeOwned + JsonSchema + std::fmt::
     /// Returns a finding of this rule on an object to which no workload refers.
     #[must_use]
     fn finding_on(object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
-        Violation::of_rule(&Self::INFO, object, subject, at, message.into()).into_finding()
+        Violation::for_rule(&Self::INFO, object, subject, at, message.into()).into_finding()
     }
 }
 
@@ -73,7 +73,7 @@ pub trait Check: std::fmt::Debug + Send + Sync {
 
 impl<R: Rule> Check for R {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
-        if applies_to(&R::INFO, workload) {
+        if rule_applies_to_workload(&R::INFO, workload) {
             Rule::check(self, context, findings, workload);
         }
     }
@@ -83,7 +83,7 @@ impl<R: Rule> Check for R {
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
-        if applies_to(&R::INFO, scene.workload()) {
+        if rule_applies_to_workload(&R::INFO, scene.workload()) {
             Rule::check_scene(self, scene, findings);
         }
     }
@@ -95,9 +95,9 @@ impl<R: Rule> Check for R {
 
 /// An adapter that exposes an internal [`ConfiguredRule`] through the public trait [`Check`].
 #[derive(Debug)]
-pub(super) struct Exported(pub(super) Box<dyn ConfiguredRule>);
+pub(super) struct PublicCheckAdapter(pub(super) Box<dyn ConfiguredRule>);
 
-impl Check for Exported {
+impl Check for PublicCheckAdapter {
     fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let mut violations = Vec::new();
         self.0.check_model(context, &mut violations, workload);
@@ -106,7 +106,7 @@ impl Check for Exported {
 
     fn check_unnamed(&self, findings: &mut Vec<Finding>, object: &Value) {
         let mut violations = Vec::new();
-        self.0.check_unnamed(&mut violations, object);
+        self.0.check_object_without_workload(&mut violations, object);
         findings.extend(violations.into_iter().map(Violation::into_finding));
     }
 
@@ -119,16 +119,16 @@ impl Check for Exported {
 
 /// An adapter that lets the engine run a public [`Check`] as an internal [`ConfiguredRule`].
 #[derive(Debug)]
-pub(super) struct Imported(pub(super) Box<dyn Check>);
+pub(super) struct InternalRuleAdapter(pub(super) Box<dyn Check>);
 
-impl ConfiguredRule for Imported {
+impl ConfiguredRule for InternalRuleAdapter {
     fn check_model(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let mut public_findings = Vec::new();
         self.0.check(context, &mut public_findings, workload);
         findings.extend(public_findings.into_iter().map(Violation::from));
     }
 
-    fn check_unnamed(&self, findings: &mut Vec<Violation>, object: &Value) {
+    fn check_object_without_workload(&self, findings: &mut Vec<Violation>, object: &Value) {
         let mut public_findings = Vec::new();
         self.0.check_unnamed(&mut public_findings, object);
         findings.extend(public_findings.into_iter().map(Violation::from));

@@ -5,10 +5,10 @@ use schemars::{Schema, SchemaGenerator};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::chart_fix::{Advice, ChartFix};
+use super::chart_fix::{ChartFix, HelmAdvice};
 use super::info::RuleInfo;
-use super::public_rule::{Check, Exported, Imported, Rule};
-use super::rule::{ConfiguredRule, ModelRule, SceneCheck, SceneRule};
+use super::public_rule::{Check, InternalRuleAdapter, PublicCheckAdapter, Rule};
+use super::rule::{ConfiguredRule, ModelRule, SceneRule, SceneRuleAdapter};
 use super::traits::{HasTraits, RuleTraits};
 
 /// The error for invalid rule parameters. Its message names the invalid parameter and what the rule accepts.
@@ -21,35 +21,37 @@ pub struct ParamError(String);
 pub struct Entry {
     /// The rule's metadata, such as its id and severity.
     pub info: &'static RuleInfo,
-    build: Build,
+    build: RuleConstructor,
     schema: fn(&mut SchemaGenerator) -> Schema,
     pub(crate) traits: &'static RuleTraits,
 }
 
-type Build = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
+type RuleConstructor = fn(Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError>;
 
 impl Entry {
     /// Returns the registry entry for the rule `R`.
     #[must_use]
     pub const fn new<R: Rule>() -> Self {
-        Self { info: &R::INFO, traits: &RuleTraits::DEFAULT, build: build_public::<R>, schema: R::json_schema }
+        Self { info: &R::INFO, traits: &RuleTraits::DEFAULT, build: build_public_rule::<R>, schema: R::json_schema }
     }
 
     /// Returns the registry entry for a rule that needs only the model.
-    pub(crate) const fn with_model<R: ModelRule + HasTraits>() -> Self {
-        Self { info: &R::INFO, traits: &R::TRAITS, build: build_with_model::<R>, schema: R::json_schema }
+    pub(crate) const fn for_model_rule<R: ModelRule + HasTraits>() -> Self {
+        Self { info: &R::INFO, traits: &R::TRAITS, build: build_model_rule::<R>, schema: R::json_schema }
     }
 
     /// Returns the registry entry for a rule that reads a scene.
-    pub(crate) const fn with_scene<R: SceneRule + HasTraits>() -> Self {
-        Self { info: &R::INFO, traits: &R::TRAITS, build: build_with_scene::<R>, schema: R::json_schema }
+    pub(crate) const fn for_scene_rule<R: SceneRule + HasTraits>() -> Self {
+        Self { info: &R::INFO, traits: &R::TRAITS, build: build_scene_rule::<R>, schema: R::json_schema }
     }
 
     /// Returns advice on the Helm values that fix a finding of this rule; `None` if there is none for the chart.
-    pub(crate) fn in_values(&self, fix: &ChartFix) -> Option<Advice> {
+    pub(crate) fn advise_chart_values(&self, fix: &ChartFix) -> Option<HelmAdvice> {
         match self.traits.in_values {
             Some(in_values) => in_values(fix),
-            None => fix.word_fix().or_else(|| fix.point_to_topic(self.traits.chart_topic?)),
+            None => fix
+                .translate_fix_to_helm_advice()
+                .or_else(|| fix.note_referring_to_key_for_topic(self.traits.chart_topic?)),
         }
     }
 
@@ -58,11 +60,11 @@ impl Entry {
     /// # Errors
     /// Fails if a parameter is unknown or has the wrong type.
     pub fn build(&self, params: Option<&Value>) -> Result<Box<dyn Check>, ParamError> {
-        Ok(Box::new(Exported(self.configure(params)?)))
+        Ok(Box::new(PublicCheckAdapter(self.build_configured_rule(params)?)))
     }
 
     /// Builds the rule with these parameters, as the internal trait object that the engine runs.
-    pub(crate) fn configure(&self, params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
+    pub(crate) fn build_configured_rule(&self, params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
         (self.build)(params)
     }
 
@@ -73,19 +75,19 @@ impl Entry {
     }
 }
 
-fn build_public<R: Rule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
-    Ok(Box::new(Imported(Box::new(read_params::<R>(params)?))))
+fn build_public_rule<R: Rule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
+    Ok(Box::new(InternalRuleAdapter(Box::new(deserialize_params_or_default::<R>(params)?))))
 }
 
-fn build_with_model<R: ModelRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
-    Ok(Box::new(read_params::<R>(params)?))
+fn build_model_rule<R: ModelRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
+    Ok(Box::new(deserialize_params_or_default::<R>(params)?))
 }
 
-fn build_with_scene<R: SceneRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
-    Ok(Box::new(SceneCheck(read_params::<R>(params)?)))
+fn build_scene_rule<R: SceneRule>(params: Option<&Value>) -> Result<Box<dyn ConfiguredRule>, ParamError> {
+    Ok(Box::new(SceneRuleAdapter(deserialize_params_or_default::<R>(params)?)))
 }
 
-fn read_params<R: Default + DeserializeOwned>(params: Option<&Value>) -> Result<R, ParamError> {
+fn deserialize_params_or_default<R: Default + DeserializeOwned>(params: Option<&Value>) -> Result<R, ParamError> {
     match params {
         None => Ok(R::default()),
         Some(params) => R::deserialize(params).map_err(|error| ParamError(error.to_string())),

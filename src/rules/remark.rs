@@ -2,19 +2,20 @@
 
 use std::fmt;
 
-use super::cost::Cost;
-use super::maxmemory::headroom::BorneRate;
+use super::cost::FixSideEffect;
+use super::maxmemory::headroom::SafeWriteRate;
 use super::maxmemory::size;
 use super::rule_id::RuleId;
 
 // Descriptions of risks that the advice of several rules shares.
-pub(super) const OUTSIDE_CUT_OFF: &str = "clients outside the cluster are cut off until they follow the change";
-pub(super) const NEW_PASSWORD: &str = "a new password cuts off each client and replica until it has that one";
-pub(super) const NAMED_MASTER: &str = "the Pod that you name must be the master now";
+pub(super) const EXTERNAL_CLIENTS_CUT_OFF_RISK: &str =
+    "clients outside the cluster are cut off until they follow the change";
+pub(super) const NEW_PASSWORD_RISK: &str = "a new password cuts off each client and replica until it has that one";
+pub(super) const WRONG_MASTER_RISK: &str = "the Pod that you name must be the master now";
 
 /// A reason, cost or caveat that the engine or a rule adds to a finding.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Remark {
+pub(crate) enum ViolationRemark {
     /// The key of a Helm value that the user has set and that the chart ignores.
     IgnoredValue(String),
     /// The name of the Helm chart's resource preset that sets the server's requests and limits.
@@ -26,13 +27,13 @@ pub(crate) enum Remark {
     /// An explanation of how the value that the fix writes was derived.
     Reason(String),
     /// The bytes that the fix adds to the memory request of each Pod, and the number of Pods.
-    MoreToSchedule {
+    AddedMemoryRequest {
         bytes: u64,
         pods: Option<u64>,
     },
     /// The write rate that the server can sustain during a snapshot once the fix is applied.
-    WriteRate(BorneRate),
-    Cost(Cost),
+    WriteRate(SafeWriteRate),
+    Cost(FixSideEffect),
     /// The assumptions on which the fix rests, as a clause for the advice.
     FixAssumption(String),
     /// The condition under which an operator applies the custom resource's field that the fix sets.
@@ -45,44 +46,48 @@ pub(crate) enum Remark {
     /// The harm that following the advice can do to a running server, as a clause.
     Risk(String),
     /// The rules that may report new findings once the user has followed the advice.
-    Next(Vec<RuleId>),
+    FollowUpRules(Vec<RuleId>),
 }
 
 /// The position at which a remark is printed, relative to a finding's message and advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Position {
+enum RemarkPosition {
     Message,
     BeforeAdvice,
     Parenthesis,
     AfterAdvice,
 }
 
-impl Remark {
-    fn position(&self) -> Position {
+impl ViolationRemark {
+    fn position(&self) -> RemarkPosition {
         match self {
-            Self::IgnoredValue(_) | Self::Preset(_) | Self::Assumption(_) | Self::Detail(_) => Position::Message,
-            Self::Reason(_) | Self::MoreToSchedule { .. } | Self::WriteRate(_) | Self::Cost(_) => Position::Parenthesis,
-            Self::Risk(_) => Position::BeforeAdvice,
-            Self::FixAssumption(_) | Self::Condition { .. } | Self::Caveat(_) | Self::Next(_) => Position::AfterAdvice,
+            Self::IgnoredValue(_) | Self::Preset(_) | Self::Assumption(_) | Self::Detail(_) => RemarkPosition::Message,
+            Self::Reason(_) | Self::AddedMemoryRequest { .. } | Self::WriteRate(_) | Self::Cost(_) => {
+                RemarkPosition::Parenthesis
+            }
+            Self::Risk(_) => RemarkPosition::BeforeAdvice,
+            Self::FixAssumption(_) | Self::Condition { .. } | Self::Caveat(_) | Self::FollowUpRules(_) => {
+                RemarkPosition::AfterAdvice
+            }
         }
     }
 
     pub(crate) fn is_about_fix(&self) -> bool {
-        self.position() != Position::Message
+        self.position() != RemarkPosition::Message
     }
 
     /// Returns true if the remark is shown even when the fix is only advised, not applied. Of the costs, only a silent
     /// loss of data is shown then.
-    pub(crate) fn is_shown_with_advice(&self) -> bool {
-        self.cost().is_none_or(Cost::is_silent_loss)
+    pub(crate) fn is_shown_for_unapplied_fix(&self) -> bool {
+        self.as_cost().is_none_or(FixSideEffect::loses_data_silently)
     }
 
     /// Returns true if the remark only explains the value that a fix writes.
-    pub(super) fn is_derivation(&self) -> bool {
+    pub(super) fn explains_fix_value(&self) -> bool {
         matches!(self, Self::Reason(_) | Self::WriteRate(_))
     }
 
-    pub(crate) fn cost(&self) -> Option<&Cost> {
+    pub(crate) fn as_cost(&self) -> Option<&FixSideEffect> {
         match self {
             Self::Cost(cost) => Some(cost),
             _ => None,
@@ -90,22 +95,24 @@ impl Remark {
     }
 }
 
-impl fmt::Display for Remark {
+impl fmt::Display for ViolationRemark {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::IgnoredValue(key) => write!(formatter, "the chart ignores your value `{key}`"),
             Self::Preset(preset) => write!(formatter, "you set no resources, so the chart's preset {preset} applies"),
-            Self::MoreToSchedule { bytes, pods } => match pods {
-                Some(0) => write!(formatter, "{} more to schedule for each replica", size::rounded_up(*bytes)),
-                None | Some(1) => write!(formatter, "{} more to schedule", size::rounded_up(*bytes)),
+            Self::AddedMemoryRequest { bytes, pods } => match pods {
+                Some(0) => {
+                    write!(formatter, "{} more to schedule for each replica", size::format_mi_rounded_up(*bytes))
+                }
+                None | Some(1) => write!(formatter, "{} more to schedule", size::format_mi_rounded_up(*bytes)),
                 Some(pods) => {
-                    let all = size::rounded_up(bytes.saturating_mul(*pods));
+                    let all = size::format_mi_rounded_up(bytes.saturating_mul(*pods));
                     write!(formatter, "{all} more to schedule over {pods} replicas")
                 }
             },
             Self::WriteRate(rate) => rate.fmt(formatter),
             Self::Cost(cost) => cost.fmt(formatter),
-            Self::Next(rules) => {
+            Self::FollowUpRules(rules) => {
                 let ids: Vec<&str> = rules.iter().map(RuleId::as_str).collect();
                 write!(formatter, "{} may follow", ids.join(" and "))
             }
@@ -129,13 +136,13 @@ pub(super) enum ReasonStyle {
 }
 
 /// Returns a finding's message, joined with those remarks that describe the problem rather than the fix.
-pub(super) fn word_message(mut message: String, remarks: &[Remark]) -> String {
+pub(super) fn format_message_with_remarks(mut message: String, remarks: &[ViolationRemark]) -> String {
     for remark in remarks {
         message = match remark {
-            Remark::IgnoredValue(_) => format!("{remark}; {message}"),
-            Remark::Preset(_) => format!("{remark}: {message}"),
-            Remark::Assumption(_) => format!("{message} ({remark})"),
-            Remark::Detail(_) => format!("{message}; {remark}"),
+            ViolationRemark::IgnoredValue(_) => format!("{remark}; {message}"),
+            ViolationRemark::Preset(_) => format!("{remark}: {message}"),
+            ViolationRemark::Assumption(_) => format!("{message} ({remark})"),
+            ViolationRemark::Detail(_) => format!("{message}; {remark}"),
             _ => message,
         };
     }
@@ -143,8 +150,12 @@ pub(super) fn word_message(mut message: String, remarks: &[Remark]) -> String {
 }
 
 /// Returns a piece of advice, joined with those remarks that describe the fix.
-pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonStyle) -> String {
-    let reasons = word_reasons(remarks);
+pub(super) fn format_advice_with_remarks(
+    mut advice: String,
+    remarks: &[ViolationRemark],
+    style: ReasonStyle,
+) -> String {
+    let reasons = format_reasons_and_costs(remarks);
     if !reasons.is_empty() {
         advice = match style {
             ReasonStyle::Parenthesis => format!("{advice} ({reasons})"),
@@ -153,9 +164,9 @@ pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonS
     }
     for remark in remarks {
         advice = match remark {
-            Remark::FixAssumption(_) | Remark::Condition { .. } => format!("{advice}, {remark}"),
-            Remark::Risk(_) => format!("note that {remark}; {advice}"),
-            Remark::Caveat(_) | Remark::Next(_) => format!("{advice}; {remark}"),
+            ViolationRemark::FixAssumption(_) | ViolationRemark::Condition { .. } => format!("{advice}, {remark}"),
+            ViolationRemark::Risk(_) => format!("note that {remark}; {advice}"),
+            ViolationRemark::Caveat(_) | ViolationRemark::FollowUpRules(_) => format!("{advice}; {remark}"),
             _ => advice,
         };
     }
@@ -163,7 +174,7 @@ pub(super) fn word_advice(mut advice: String, remarks: &[Remark], style: ReasonS
 }
 
 /// Joins the reasons and costs among the remarks with semicolons.
-pub(super) fn word_reasons(remarks: &[Remark]) -> String {
-    let reasons = remarks.iter().filter(|remark| remark.position() == Position::Parenthesis);
-    reasons.map(Remark::to_string).collect::<Vec<String>>().join("; ")
+pub(super) fn format_reasons_and_costs(remarks: &[ViolationRemark]) -> String {
+    let reasons = remarks.iter().filter(|remark| remark.position() == RemarkPosition::Parenthesis);
+    reasons.map(ViolationRemark::to_string).collect::<Vec<String>>().join("; ")
 }

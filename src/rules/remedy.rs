@@ -3,13 +3,13 @@
 use super::context::{Context, Lifecycle};
 use super::info::Door;
 use super::precaution::Precaution;
-use super::step::{Step, name_resources, word_steps};
+use super::step::{AdviceStep, format_steps_as_sentence, resources_field_name};
 use crate::kubernetes::ObjectRef;
 use crate::operators::Component;
 
 /// One option for resolving a finding: a suggestion with concrete edits, or a decision that the user has to make.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Remedy {
+pub(crate) enum AdviceOption {
     Suggestion(Suggestion),
     Decision(Decision),
 }
@@ -17,7 +17,7 @@ pub(crate) enum Remedy {
 /// Concrete edits that resolve a finding, with the precautions to take first.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Suggestion {
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<AdviceStep>,
     pub(crate) precautions: Vec<Precaution>,
     /// A condition that only the user can confirm. `plimsoll fix` never applies a suggestion that has a condition.
     pub(crate) condition: Option<String>,
@@ -25,18 +25,18 @@ pub(crate) struct Suggestion {
     pub(crate) is_left_to_user: bool,
     /// A reason or a cost, which is printed in parentheses after the suggestion.
     pub(super) note: Option<String>,
-    audience: Audience,
+    audience: PrecautionAudience,
 }
 
 /// The kind of user who reads a suggestion's precautions, which decides how they are phrased.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-enum Audience {
+enum PrecautionAudience {
     /// The author of manifest files. Files don't show whether the server is deployed, so precautions are conditional.
     #[default]
-    Author,
-    Operator,
+    FileAuthor,
+    ClusterAdmin,
     /// The sender of an admission request, who gets the brief form of the precautions.
-    Sender,
+    RequestSender,
 }
 
 /// A change for which the user has to supply something: a size, a Secret, an image, or knowledge of the application.
@@ -46,37 +46,37 @@ pub(crate) enum Decision {
     /// limit.
     ChooseLimit { amount: String, is_first: bool },
     /// The user must change the memory limit before the fix can be applied.
-    MendLimit { verb: &'static str, explanation: String },
+    ChangeLimit { verb: &'static str, explanation: String },
     /// The user must set the memory request and limit to the same size.
-    EqualMemory,
+    EqualRequestAndLimit,
     /// Any other decision, as a fixed text that does not depend on the kind of object.
     Other(String),
 }
 
 impl Suggestion {
-    pub(crate) fn new(steps: Vec<Step>) -> Self {
+    pub(crate) fn new(steps: Vec<AdviceStep>) -> Self {
         Self { steps, ..Self::default() }
     }
 
-    pub(crate) fn only_if(mut self, condition: impl Into<String>) -> Self {
+    pub(crate) fn with_condition(mut self, condition: impl Into<String>) -> Self {
         self.condition = Some(condition.into());
         self
     }
 
-    pub(crate) fn note(mut self, note: impl Into<String>) -> Self {
+    pub(crate) fn with_note(mut self, note: impl Into<String>) -> Self {
         self.note = Some(note.into());
         self
     }
 
     /// Adds the precautions that are needed to apply the suggestion to the running workload, and sets their audience.
     /// For a create at admission, the precautions that concern only a running server are dropped.
-    pub(super) fn fit_precautions(&mut self, context: &Context, workload: Option<&ObjectRef>) {
-        self.precautions.extend(self.steps.iter().filter_map(|step| Precaution::for_update(step, workload?)));
+    pub(super) fn add_required_precautions(&mut self, context: &Context, workload: Option<&ObjectRef>) {
+        self.precautions.extend(self.steps.iter().filter_map(|step| Precaution::required_before_step(step, workload?)));
         self.precautions.dedup();
         self.audience = match context.door {
-            Door::Files => Audience::Author,
-            Door::Cluster => Audience::Operator,
-            Door::Admission => Audience::Sender,
+            Door::Files => PrecautionAudience::FileAuthor,
+            Door::Cluster => PrecautionAudience::ClusterAdmin,
+            Door::Admission => PrecautionAudience::RequestSender,
         };
         if context.door == Door::Admission && context.old.is_none() {
             self.precautions.retain(|precaution| match precaution {
@@ -87,18 +87,21 @@ impl Suggestion {
     }
 
     /// Formats the suggestion's edits, without its condition, precautions and note.
-    pub(crate) fn word_steps(&self, component: Option<&Component>) -> String {
-        word_steps(&self.steps, component)
+    pub(crate) fn format_edits(&self, component: Option<&Component>) -> String {
+        format_steps_as_sentence(&self.steps, component)
     }
 
     /// Formats the suggestion's condition, precautions and edits, without its note.
-    pub(super) fn word_instructions(&self, component: Option<&Component>) -> String {
+    pub(super) fn format_with_condition_and_precautions(&self, component: Option<&Component>) -> String {
         let mut conditions = Vec::from_iter(self.condition.as_ref().map(|condition| format!("if {condition}")));
-        let mut instructions = self.word_steps(component);
+        let mut instructions = self.format_edits(component);
         if !self.precautions.is_empty() {
-            let precautions: Vec<String> =
-                self.precautions.iter().map(|precaution| precaution.word(self.audience == Audience::Sender)).collect();
-            if self.audience == Audience::Author {
+            let precautions: Vec<String> = self
+                .precautions
+                .iter()
+                .map(|precaution| precaution.format_instruction(self.audience == PrecautionAudience::RequestSender))
+                .collect();
+            if self.audience == PrecautionAudience::FileAuthor {
                 conditions.push("if it is deployed".to_owned());
             }
             instructions = format!("first {}; then {instructions}", precautions.join(" and "));
@@ -110,14 +113,14 @@ impl Suggestion {
 impl Decision {
     /// Formats the decision as an instruction. `resources_field` is the path of the field that has the container's
     /// requests and limits.
-    pub(super) fn word(&self, resources_field: &str) -> String {
+    pub(super) fn format_instruction(&self, resources_field: &str) -> String {
         match self {
             Self::ChooseLimit { amount, is_first: true } => {
                 format!("first set {resources_field}.limits.memory to {amount}")
             }
             Self::ChooseLimit { amount, is_first: false } => format!("set {resources_field}.limits.memory to {amount}"),
-            Self::MendLimit { verb, explanation } => format!("first {verb} the memory limit{explanation}"),
-            Self::EqualMemory => {
+            Self::ChangeLimit { verb, explanation } => format!("first {verb} the memory limit{explanation}"),
+            Self::EqualRequestAndLimit => {
                 format!("set {resources_field}.requests.memory and {resources_field}.limits.memory to the same amount")
             }
             Self::Other(text) => text.clone(),
@@ -125,12 +128,12 @@ impl Decision {
     }
 }
 
-impl Remedy {
-    pub(crate) fn decision(text: impl Into<String>) -> Self {
+impl AdviceOption {
+    pub(crate) fn from_decision_text(text: impl Into<String>) -> Self {
         Self::Decision(Decision::Other(text.into()))
     }
 
-    pub(crate) fn suggestion(&self) -> Option<&Suggestion> {
+    pub(crate) fn as_suggestion(&self) -> Option<&Suggestion> {
         match self {
             Self::Suggestion(suggestion) => Some(suggestion),
             Self::Decision(_) => None,
@@ -138,35 +141,35 @@ impl Remedy {
     }
 }
 
-impl Step {
-    pub(crate) fn only_if(self, condition: impl Into<String>) -> Suggestion {
-        Suggestion::new(vec![self]).only_if(condition)
+impl AdviceStep {
+    pub(crate) fn suggest_with_condition(self, condition: impl Into<String>) -> Suggestion {
+        Suggestion::new(vec![self]).with_condition(condition)
     }
 
-    pub(crate) fn note(self, note: impl Into<String>) -> Suggestion {
-        Suggestion::new(vec![self]).note(note)
+    pub(crate) fn suggest_with_note(self, note: impl Into<String>) -> Suggestion {
+        Suggestion::new(vec![self]).with_note(note)
     }
 }
 
-impl From<Step> for Remedy {
-    fn from(step: Step) -> Self {
+impl From<AdviceStep> for AdviceOption {
+    fn from(step: AdviceStep) -> Self {
         vec![step].into()
     }
 }
 
-impl From<Vec<Step>> for Remedy {
-    fn from(steps: Vec<Step>) -> Self {
+impl From<Vec<AdviceStep>> for AdviceOption {
+    fn from(steps: Vec<AdviceStep>) -> Self {
         Suggestion::new(steps).into()
     }
 }
 
-impl From<Suggestion> for Remedy {
+impl From<Suggestion> for AdviceOption {
     fn from(suggestion: Suggestion) -> Self {
         Self::Suggestion(suggestion)
     }
 }
 
-impl From<Decision> for Remedy {
+impl From<Decision> for AdviceOption {
     fn from(decision: Decision) -> Self {
         Self::Decision(decision)
     }
@@ -174,23 +177,23 @@ impl From<Decision> for Remedy {
 
 /// Formats advice options as one sentence. With a `component`, the sentence names the fields of the operator's custom
 /// resource.
-pub(crate) fn word_remedies(options: &[Remedy], component: Option<&Component>) -> String {
+pub(crate) fn format_advice_options(options: &[AdviceOption], component: Option<&Component>) -> String {
     let mut choices = Vec::new();
     for option in options {
         choices.push(match option {
-            Remedy::Suggestion(suggestion) => match &suggestion.note {
-                Some(note) => format!("{} ({note})", suggestion.word_instructions(component)),
-                None => suggestion.word_instructions(component),
+            AdviceOption::Suggestion(suggestion) => match &suggestion.note {
+                Some(note) => format!("{} ({note})", suggestion.format_with_condition_and_precautions(component)),
+                None => suggestion.format_with_condition_and_precautions(component),
             },
-            Remedy::Decision(decision) => decision.word(&name_resources(component)),
+            AdviceOption::Decision(decision) => decision.format_instruction(&resources_field_name(component)),
         });
     }
-    choices.join(choose_separator(options))
+    choices.join(choose_separator_between_options(options))
 }
 
 /// Returns the separator between advice options: "; or " if any option has several parts itself, otherwise ", or ".
-pub(super) fn choose_separator(options: &[Remedy]) -> &'static str {
-    let mut suggestions = options.iter().filter_map(Remedy::suggestion);
+pub(super) fn choose_separator_between_options(options: &[AdviceOption]) -> &'static str {
+    let mut suggestions = options.iter().filter_map(AdviceOption::as_suggestion);
     let has_parts = suggestions.any(|suggestion| {
         suggestion.steps.len() > 1 || suggestion.condition.is_some() || !suggestion.precautions.is_empty()
     });

@@ -11,12 +11,12 @@ pub struct ResourceFix<'a> {
     pub(crate) workload: &'a Workload,
     pub(crate) finding: &'a Violation,
     /// True if the operator would apply a new maxmemory to the running Pods before they get their higher memory limit.
-    pub(crate) is_early: bool,
+    pub(crate) is_maxmemory_applied_before_limit: bool,
 }
 
 impl ResourceFix<'_> {
     /// Returns the container that the finding is about.
-    pub(super) fn container(&self) -> Option<&Container> {
+    pub(super) fn find_container_of_finding(&self) -> Option<&Container> {
         let name = self.finding.container.as_deref()?;
         self.workload.redis_containers().find(|container| container.name == name)
     }

@@ -9,10 +9,10 @@ use serde_json::Value;
 
 use super::context::Context;
 use super::info::RuleInfo;
-use super::proposal::Proposal;
+use super::proposal::ProposedFix;
 use super::resource_fix::ResourceFix;
 use super::scene::Scene;
-use super::violation::{Message, Violation};
+use super::violation::{Violation, ViolationMessage};
 use crate::kubernetes::{ObjectRef, Place};
 use crate::workload::{Container, Workload};
 
@@ -32,7 +32,7 @@ pub(crate) trait ModelRule:
 
     /// Adds the findings on an object of the kind [`RuleInfo::fixes_kind`] that is created before any workload refers
     /// to it.
-    fn check_unnamed(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
+    fn check_object_without_workload(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
 
     /// Adds the findings of [`Self::check`], and refines their advice with the other objects of the scene.
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -40,7 +40,7 @@ pub(crate) trait ModelRule:
         self.check(scene.context(), findings, scene.workload());
         for finding in findings.iter_mut().skip(earlier_count) {
             if let Some(server) = scene.workload().servers().find(|server| server.name == finding.subject)
-                && let Some(fix) = Self::advise(scene, server, finding)
+                && let Some(fix) = Self::refine_fix_with_scene(scene, server, finding)
             {
                 finding.set_fix(fix);
             }
@@ -48,24 +48,24 @@ pub(crate) trait ModelRule:
     }
 
     /// Returns a fix that uses the scene to improve on the model-only fix of a finding; `None` to keep that fix.
-    fn advise(_scene: &Scene, _server: &Container, _finding: &Violation) -> Option<Proposal> {
+    fn refine_fix_with_scene(_scene: &Scene, _server: &Container, _finding: &Violation) -> Option<ProposedFix> {
         None
     }
 
     /// Describes a fix in terms of an operator's custom resource; `None` if the usual description, followed by the
     /// resource's field, is enough.
-    fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
+    fn describe_fix_for_custom_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
     }
 
     /// Returns a finding of this rule, with the rule's severity.
-    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<Message>) -> Violation {
+    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<ViolationMessage>) -> Violation {
         new_violation(&Self::INFO, workload, subject, at, message.into())
     }
 
     /// Returns a finding of this rule on an object to which no workload refers.
-    fn finding_on(object: &ObjectRef, subject: &str, at: Place, message: String) -> Violation {
-        Violation::of_rule(&Self::INFO, object, subject, at, message.into())
+    fn finding_on_object(object: &ObjectRef, subject: &str, at: Place, message: String) -> Violation {
+        Violation::for_rule(&Self::INFO, object, subject, at, message.into())
     }
 }
 
@@ -78,7 +78,7 @@ pub(crate) trait SceneRule:
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>);
 
     /// Returns a finding of this rule, with the rule's severity.
-    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<Message>) -> Violation {
+    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<ViolationMessage>) -> Violation {
         new_violation(&Self::INFO, workload, subject, at, message.into())
     }
 }
@@ -88,9 +88,9 @@ pub(super) fn new_violation(
     workload: &Workload,
     subject: &str,
     at: Place,
-    message: Message,
+    message: ViolationMessage,
 ) -> Violation {
-    let mut violation = Violation::of_rule(rule, &workload.object, subject, at, message);
+    let mut violation = Violation::for_rule(rule, &workload.object, subject, at, message);
     if violation.container.is_none() && workload.containers.iter().any(|container| container.name == subject) {
         violation.container = Some(subject.to_owned());
     }
@@ -105,27 +105,27 @@ pub(crate) trait ConfiguredRule: Debug + Send + Sync {
     fn check_model(&self, _context: &Context, _findings: &mut Vec<Violation>, _workload: &Workload) {}
 
     /// Adds the findings on a new object to which no workload refers yet, as [`ModelRule::check_unnamed`] does.
-    fn check_unnamed(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
+    fn check_object_without_workload(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
 
     /// Describes a fix in terms of an operator's custom resource, as [`ModelRule::describe_in_resource`] does.
-    fn describe_in_resource(&self, _fix: &ResourceFix) -> Option<String> {
+    fn describe_fix_for_custom_resource(&self, _fix: &ResourceFix) -> Option<String> {
         None
     }
 }
 
 /// Returns true if the rule applies to the workload. A Dragonfly workload gets only the rules of the group `dragonfly`,
 /// and of the groups `changes` and `operators`, which judge Kubernetes objects rather than Redis.
-pub(super) fn applies_to(rule: &RuleInfo, workload: &Workload) -> bool {
+pub(super) fn rule_applies_to_workload(rule: &RuleInfo, workload: &Workload) -> bool {
     !workload.is_dragonfly() || rule.group == workload.flavour.name() || matches!(rule.group, "changes" | "operators")
 }
 
 /// An adapter that lets the engine run a [`SceneRule`] as a [`ConfiguredRule`].
 #[derive(Debug)]
-pub(super) struct SceneCheck<R>(pub(super) R);
+pub(super) struct SceneRuleAdapter<R>(pub(super) R);
 
-impl<R: SceneRule> ConfiguredRule for SceneCheck<R> {
+impl<R: SceneRule> ConfiguredRule for SceneRuleAdapter<R> {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        if applies_to(&R::INFO, scene.workload()) {
+        if rule_applies_to_workload(&R::INFO, scene.workload()) {
             self.0.check(scene, findings);
         }
     }
@@ -133,22 +133,22 @@ impl<R: SceneRule> ConfiguredRule for SceneCheck<R> {
 
 impl<R: ModelRule> ConfiguredRule for R {
     fn check_model(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        if applies_to(&R::INFO, workload) {
+        if rule_applies_to_workload(&R::INFO, workload) {
             ModelRule::check(self, context, findings, workload);
         }
     }
 
-    fn check_unnamed(&self, findings: &mut Vec<Violation>, object: &Value) {
-        ModelRule::check_unnamed(self, findings, object);
+    fn check_object_without_workload(&self, findings: &mut Vec<Violation>, object: &Value) {
+        ModelRule::check_object_without_workload(self, findings, object);
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        if applies_to(&R::INFO, scene.workload()) {
+        if rule_applies_to_workload(&R::INFO, scene.workload()) {
             ModelRule::check_scene(self, scene, findings);
         }
     }
 
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        ModelRule::describe_in_resource(self, fix)
+    fn describe_fix_for_custom_resource(&self, fix: &ResourceFix) -> Option<String> {
+        ModelRule::describe_fix_for_custom_resource(self, fix)
     }
 }

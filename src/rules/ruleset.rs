@@ -29,290 +29,290 @@ impl Ruleset {
     /// ruleset does.
     pub(crate) const CURRENT: Self = Self::V0_7;
     /// The ruleset with which Plimsoll's Helm chart installs the webhook by default.
-    pub(crate) const CHART: Self = Self::V0_2;
+    pub(crate) const HELM_CHART_DEFAULT: Self = Self::V0_2;
     /// The ruleset under which `check --before` judges a change, as if the user had configured it.
-    pub(crate) const OF_CHANGES: Self = Self::V0_4;
+    pub(crate) const FOR_CHECK_BEFORE: Self = Self::V0_4;
     /// The newest ruleset whose findings affect the exit code even if the user has not opted into it.
-    pub(crate) const LAST_COUNTED: Self = Self::V0_2;
+    pub(crate) const NEWEST_COUNTED_BY_DEFAULT: Self = Self::V0_2;
 
     /// The rulesets that a user must opt into before their rules deny or patch, oldest first.
     pub(crate) const AFTER_FIRST: [Self; 5] = [Self::V0_2, Self::V0_3, Self::V0_4, Self::V0_6, Self::V0_7];
 
     /// Parses the `since` field of an entry in the built-in data on images, such as a known vulnerability. An invalid
     /// value counts as the newest ruleset, so that the entry causes no unexpected denial.
-    pub(crate) fn of_dated_fact(since: &str) -> Self {
+    pub(crate) fn parse_or_default_to_current(since: &str) -> Self {
         since.parse().unwrap_or(Self::CURRENT)
     }
 
     /// Parses a ruleset number or `latest`. The webhook's settings use [`FromStr`] instead, which accepts only numbers.
-    pub(crate) fn parse_or_latest(text: &str) -> Result<Self, BadRuleset> {
+    pub(crate) fn parse_number_or_latest(text: &str) -> Result<Self, RulesetParseError> {
         if text == LATEST { Ok(Self::CURRENT) } else { text.parse() }
     }
 
     /// Returns a warning if this version of Plimsoll has no such ruleset. This is not an error, because a later version
     /// may have written the number.
-    pub(crate) fn warn_if_unknown(self) -> Option<String> {
+    pub(crate) fn format_warning_if_unknown(self) -> Option<String> {
         if self > Self::CURRENT {
             let effect = format!("it acts as {}, and an upgrade may start to deny more", Self::CURRENT);
-            return Some(format!("ruleset {self} is unknown: {effect}; {}", list_rulesets()));
+            return Some(format!("ruleset {self} is unknown: {effect}; {}", format_known_rulesets()));
         }
         if self < Self::FIRST {
-            return Some(format!("ruleset {self} is unknown, and enforces no rule; {}", list_rulesets()));
+            return Some(format!("ruleset {self} is unknown, and enforces no rule; {}", format_known_rulesets()));
         }
-        let known = self.nearest_known();
-        (known != self).then(|| format!("ruleset {self} is unknown: it acts as {known}; {}", list_rulesets()))
+        let known = self.round_down_to_known_ruleset();
+        (known != self).then(|| format!("ruleset {self} is unknown: it acts as {known}; {}", format_known_rulesets()))
     }
 
     /// Returns the newest known ruleset that is not newer than `self`, or else the first ruleset.
-    pub(crate) fn nearest_known(self) -> Self {
+    pub(crate) fn round_down_to_known_ruleset(self) -> Self {
         Self::AFTER_FIRST.into_iter().rfind(|known| *known <= self).unwrap_or(Self::FIRST)
     }
 
     /// Returns the oldest ruleset for which `gate` returns true.
-    pub(crate) fn first_with(gate: RulesetGate) -> Self {
+    pub(crate) fn oldest_that_enables(gate: RulesetGate) -> Self {
         Self::AFTER_FIRST.into_iter().find(|ruleset| gate(Some(*ruleset))).unwrap_or(Self::CURRENT)
     }
 }
 
 /// Returns true if `check` and `audit` fail when they find a Redis that they could not judge.
-pub(crate) fn fails_on_unjudged(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_fail_on_unjudged_redis(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_3)
 }
 
 /// Returns true if a finding is enforced even when it depends on a configuration file behind a symbolic link.
-pub(crate) fn follows_links(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_enforce_findings_behind_symlinks(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if the paths of an `[[ignore]]` entry in `plimsoll.toml` also match the file that a finding points at,
 /// such as a Kustomize base.
-pub(crate) fn ignores_by_file_of_finding(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_match_ignore_paths_against_finding_file(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if `check` and `audit` print findings in the brief form unless the user asks for details.
-pub(crate) fn prints_briefly(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_print_brief_findings(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if the webhook's warnings summarise its changes, their costs and the minor findings, and mention each
 /// cause only once.
-pub(crate) fn answers_briefly(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_shorten_webhook_messages(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if two findings have low severity: a CPU limit on a small server, and a memory request that an
 /// autoscaler sets.
-pub(crate) fn lowers_minor_resources(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_rate_minor_cpu_and_memory_findings_low(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if the finding on a server without a metrics exporter has low severity.
-pub(crate) fn lowers_missing_exporter(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_rate_missing_exporter_low(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_6)
 }
 
 /// Returns true if `fix --suggested` only prints the YAML for a metrics exporter, and does not write it.
-pub(crate) fn leaves_exporter_to_user(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_print_exporter_fix_without_applying(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if a Helm chart is rendered even though values that the deployment pipeline would pass are missing.
-pub(crate) fn renders_without_all_values(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_render_charts_with_missing_values(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_6)
 }
 
 /// Returns true if `check` and `fix` skip the files and charts of a repository that are not deployed.
-pub(crate) fn follows_deployments(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_skip_undeployed_manifests(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if `--fail-on deny` counts every finding that the policy denies, including findings that show only in
 /// files and not at admission.
-pub(crate) fn counts_denials_in_files(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_fail_on_denials_found_only_in_files(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_3)
 }
 
 /// Returns true if `--fail-on` counts the webhook's warnings about Services other than a workload's governing Service.
-pub(crate) fn counts_unnamed_services(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_fail_on_non_governing_service_findings(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_3)
 }
 
 /// Returns true if unknown facts of a Dragonfly server affect the exit code.
-pub(crate) fn counts_unknown_facts_of_other_servers(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_fail_on_unknown_dragonfly_facts(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_3)
 }
 
 /// Returns true if a policy that sets no profile, ruleset or `writeTo` inherits them from the installation.
-pub(crate) fn policies_inherit(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_policies_inherit_install_defaults(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if the commands `try`, `audit` and `adopt` use the ruleset and the profile from `plimsoll.toml`.
-pub(crate) fn shares_settings(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_use_settings_file_in_try_audit_and_adopt(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if the whole demo of `plimsoll try` runs under the configured ruleset, not only its first part.
-pub(crate) fn covers_whole_demo(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_run_whole_try_demo_under_ruleset(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if a server's purpose is inferred, and older rules and their fixes take the purpose into account.
-pub(crate) fn follows_purposes(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_infer_and_respect_server_purpose(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if, under `derive: resilient`, a user's maxmemory is compared with the resilient derivation's own
 /// threshold, not only with the allowed ratio of the memory limit.
-pub(crate) fn judges_by_resilient_line(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_check_maxmemory_against_resilient_threshold(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if a user's maxmemory is never denied while it is within the allowed ratio of the memory limit, even
 /// above the threshold of `derive: resilient`.
-pub(crate) fn admits_up_to_ratio(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_admit_maxmemory_within_limit_ratio(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_6)
 }
 
 /// Returns true if the output buffers of Pub/Sub clients are limited only when the maxmemory derivation or the policy's
 /// `rules` require it.
-pub(crate) fn limits_subscribers_on_request(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_limit_pubsub_buffers_only_if_configured(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if `save ""` is neither applied nor advised for a server that explicitly sets `noeviction`.
-pub(crate) fn keeps_snapshots_under_noeviction(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_keep_snapshots_under_noeviction(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_4)
 }
 
 /// Returns true if the webhook denies a ConfigMap with a directive that makes a server exit or outgrow its memory
 /// limit.
-pub(crate) fn refuses_bad_config_maps(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_deny_config_maps_that_crash_servers(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_6)
 }
 
 /// Returns true if `audit` and `adopt` default to the settings of the installed webhook, which has this ruleset.
-pub(crate) fn lends_settings(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_cli_default_to_webhook_settings(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_6)
 }
 
 /// Returns true if `report diff` uses the failure threshold saved in the later report, unless a flag sets a threshold.
-pub(crate) fn keeps_gate(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_diff_reuse_saved_fail_threshold(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_6)
 }
 
 /// Returns true if the webhook denies a new server that it can't give a maxmemory, because the server's ConfigMap is
 /// missing or because its volume might already contain data.
-pub(crate) fn bounds_every_new_server(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_deny_new_server_if_maxmemory_cannot_be_set(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the webhook denies every edit of a ConfigMap after which a server would start without a maxmemory,
 /// or fail to start.
-pub(crate) fn refuses_harmful_edits(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_deny_all_harmful_config_map_edits(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the mark records the denied findings of each rollout, so that a problem which a ConfigMap adds later
 /// does not pass as an existing one.
-pub(crate) fn records_findings(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_record_denied_findings_in_mark(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the webhook's denial includes the lines that fix the problem, and comes without separate warnings.
-pub(crate) fn denies_alone(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_omit_warnings_from_denials(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if a cache gets `save ""` under every profile, and is never denied because it could lose its data.
-pub(crate) fn spares_caches_denials(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_exempt_caches_from_data_loss_denials(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the stricter part of the `plimsoll try` demo uses the profile `bounded` instead of `production`.
-pub(crate) fn shows_bounded(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_try_demo_use_bounded_profile(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if a finding is enforced even when it depends on a file in a projected volume that also has a Secret.
-pub(crate) fn reads_beside_secrets(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_read_projected_volumes_with_secrets(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if probes must allow time for loading an append-only file, however small the data set is.
-pub(crate) fn waits_for_append_only_files(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_probes_wait_for_aof_load(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the webhook keeps an operator from copying Plimsoll's annotations from a custom resource into its
 /// Pod templates.
-pub(crate) fn hides_annotations_from_pods(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_keep_annotations_out_of_operator_pods(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the mark records the memory limits with which a custom resource was created, for operators that
 /// increment the resource's `generation` themselves.
-pub(crate) fn records_first_limits(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_record_initial_memory_limits(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if `check --before` fails for a change that restarts a Redis Cluster whose nodes lose their
 /// `nodes.conf`.
-pub(crate) fn finds_dissolved_clusters(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_report_restart_that_loses_nodes_conf(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if `fix - --suggested` withholds the same restart-causing changes on standard input as in files. This
 /// needs a ruleset, because Helm pipes a release through the command at every upgrade, so newly withholding a change
 /// would itself restart the server.
-pub(crate) fn spares_streams_restarts(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_withhold_restarting_fixes_on_stdin(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if `check --before` fails when a change adds a first memory limit that is small or below the old memory
 /// request.
-pub(crate) fn doubts_first_limits(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_report_low_first_memory_limit(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if the finding on a maxmemory that a profile allows, but does not advise, has low severity.
-pub(crate) fn lowers_allowed_maxmemory(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_rate_allowed_maxmemory_finding_low(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// Returns true if Plimsoll renders the releases of a helmfile that uses no templating.
-pub(crate) fn reads_helmfiles(ruleset: Option<Ruleset>) -> bool {
+pub(crate) fn should_render_helmfiles(ruleset: Option<Ruleset>) -> bool {
     ruleset >= Some(Ruleset::V0_7)
 }
 
 /// The error for a string that is not a ruleset number.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum BadRuleset {
-    #[error("{}; a new project should use {}", list_rulesets(), Ruleset::CURRENT)]
+pub(crate) enum RulesetParseError {
+    #[error("{}; a new project should use {}", format_known_rulesets(), Ruleset::CURRENT)]
     Unknown,
     #[error("with `latest`, an upgrade would start to deny workloads; write the number, which is {}", Ruleset::CURRENT)]
     Latest,
 }
 
-fn list_rulesets() -> String {
+fn format_known_rulesets() -> String {
     let [between @ .., newest] = Ruleset::AFTER_FIRST.map(|ruleset| ruleset.to_string());
     format!("the rulesets are {}, {} and {newest}", Ruleset::FIRST, between.join(", "))
 }
 
 impl FromStr for Ruleset {
-    type Err = BadRuleset;
+    type Err = RulesetParseError;
 
-    fn from_str(text: &str) -> Result<Self, BadRuleset> {
+    fn from_str(text: &str) -> Result<Self, RulesetParseError> {
         if text == LATEST {
-            return Err(BadRuleset::Latest);
+            return Err(RulesetParseError::Latest);
         }
-        let (major, minor) = text.split_once('.').ok_or(BadRuleset::Unknown)?;
-        parse_number(major).zip(parse_number(minor)).map(Self).ok_or(BadRuleset::Unknown)
+        let (major, minor) = text.split_once('.').ok_or(RulesetParseError::Unknown)?;
+        parse_version_component(major).zip(parse_version_component(minor)).map(Self).ok_or(RulesetParseError::Unknown)
     }
 }
 
-fn parse_number(text: &str) -> Option<u16> {
+fn parse_version_component(text: &str) -> Option<u16> {
     text.parse().ok().filter(|_| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
@@ -335,9 +335,12 @@ mod tests {
     #[test]
     fn a_number_between_two_rulesets_acts_as_the_older_one() {
         let between: Ruleset = "0.5".parse().unwrap();
-        assert_eq!(between.nearest_known(), Ruleset::V0_4);
-        let warning = between.warn_if_unknown().unwrap();
+        assert_eq!(between.round_down_to_known_ruleset(), Ruleset::V0_4);
+        let warning = between.format_warning_if_unknown().unwrap();
         assert!(warning.starts_with("ruleset 0.5 is unknown: it acts as 0.4; "), "{warning}");
-        assert_eq!(Ruleset::AFTER_FIRST.map(Ruleset::warn_if_unknown), [const { None }; Ruleset::AFTER_FIRST.len()]);
+        assert_eq!(
+            Ruleset::AFTER_FIRST.map(Ruleset::format_warning_if_unknown),
+            [const { None }; Ruleset::AFTER_FIRST.len()]
+        );
     }
 }

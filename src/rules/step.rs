@@ -13,7 +13,7 @@ pub(super) const ANTI_AFFINITY: &str = "a preferred podAntiAffinity with topolog
 
 /// One suggested change to a server, or to an object around the server.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Step {
+pub(crate) enum AdviceStep {
     /// Sets a directive of redis.conf.
     Directive {
         name: String,
@@ -104,56 +104,56 @@ pub(crate) enum Step {
     },
     /// Sets Helm values. Only the module `chart_words` creates this variant, by translating one of the other variants.
     Values {
-        clause: Clause,
+        clause: AdviceClause,
         edits: Vec<ValueEdit>,
     },
 }
 
 /// The text for one step of a suggestion, split into the verb and the rest so that consecutive steps can share a verb.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Clause {
+pub(crate) struct AdviceClause {
     pub(super) verb: &'static str,
     pub(super) rest: String,
 }
 
-impl Step {
-    pub(crate) fn directive(name: &str, value: impl Into<String>) -> Self {
+impl AdviceStep {
+    pub(crate) fn set_directive(name: &str, value: impl Into<String>) -> Self {
         Self::Directive { name: name.to_owned(), value: value.into() }
     }
 
     /// Creates a step that sets a field of the workload.
-    pub(crate) fn field(at: Pointer, value: impl Into<Value>) -> Self {
+    pub(crate) fn set_workload_field(at: Pointer, value: impl Into<Value>) -> Self {
         Self::Field { object: None, at, value: value.into() }
     }
 
     /// Creates the step that sets the field `at`. If the field is a probe's timing, `probe_command` is the accompanying
     /// change to the probe's command.
-    pub(crate) fn of_change(at: Pointer, value: &Value, probe_command: Option<(Pointer, Value)>) -> Self {
+    pub(crate) fn from_field_change(at: Pointer, value: &Value, probe_command: Option<(Pointer, Value)>) -> Self {
         match value.as_i64() {
             Some(seconds) if at.parent().is_some_and(|probe| probe.as_str().ends_with("Probe")) => {
                 Self::ProbeTiming { at, seconds, command: probe_command }
             }
-            _ => Self::field(at, value.clone()),
+            _ => Self::set_workload_field(at, value.clone()),
         }
     }
 
     /// Creates a step that sets a field of an object other than the workload.
-    pub(crate) fn field_of(object: &ObjectRef, at: Pointer, value: impl Into<Value>) -> Self {
+    pub(crate) fn set_field_of_object(object: &ObjectRef, at: Pointer, value: impl Into<Value>) -> Self {
         Self::Field { object: Some(object.clone()), at, value: value.into() }
     }
 
-    pub(crate) fn replicas(count: u64) -> Self {
-        Self::field(Pointer::new("/spec/replicas"), count)
+    pub(crate) fn set_replicas(count: u64) -> Self {
+        Self::set_workload_field(Pointer::new("/spec/replicas"), count)
     }
 
     /// Returns the step's edits of Helm values. The slice is empty unless the step is `Values`.
-    pub(crate) fn value_edits(&self) -> &[ValueEdit] {
+    pub(crate) fn helm_value_edits(&self) -> &[ValueEdit] {
         if let Self::Values { edits, .. } = self { edits } else { &[] }
     }
 
     /// Returns the field of the custom resource that makes the operator create the claim or PodDisruptionBudget of this
     /// step.
-    pub(crate) fn find_switch<'c>(&self, component: &'c Component) -> Option<&'c Switch> {
+    pub(crate) fn find_operator_feature_field<'c>(&self, component: &'c Component) -> Option<&'c Switch> {
         let feature = match self {
             Self::Claim(_) => Feature::Claim,
             Self::DisruptionBudget => Feature::DisruptionBudget,
@@ -163,7 +163,7 @@ impl Step {
     }
 
     /// Returns a phrase such as `in spec.config`, for the location of a directive in the component's custom resource.
-    fn place_directive(&self, component: Option<&Component>) -> Option<String> {
+    fn describe_directive_location_in_resource(&self, component: Option<&Component>) -> Option<String> {
         let (Self::Directive { value, .. }, Some(component)) = (self, component) else { return None };
         component
             .find_other_place(value)
@@ -171,23 +171,26 @@ impl Step {
     }
 
     /// Formats the step as advice. If `component` is given, the advice uses the field names of its custom resource.
-    fn word(&self, component: Option<&Component>) -> Clause {
-        if let Some(Switch { field, value, .. }) = component.and_then(|component| self.find_switch(component)) {
-            return Clause { verb: "set", rest: format!("{} to {value}", field_name(field)) };
+    fn format_as_clause(&self, component: Option<&Component>) -> AdviceClause {
+        if let Some(Switch { field, value, .. }) =
+            component.and_then(|component| self.find_operator_feature_field(component))
+        {
+            return AdviceClause { verb: "set", rest: format!("{} to {value}", field_name(field)) };
         }
         let (verb, rest) = match self {
-            Self::Directive { name, value } => match self.place_directive(component) {
+            Self::Directive { name, value } => match self.describe_directive_location_in_resource(component) {
                 Some(place) => ("set", format!("`{name} {value}` {place}")),
                 None => ("set", format!("`{name} {value}`")),
             },
-            Self::LowerMaxmemory(bytes) => ("lower", format!("maxmemory to {}", size::directive(*bytes))),
+            Self::LowerMaxmemory(bytes) => ("lower", format!("maxmemory to {}", size::format_redis_size(*bytes))),
             Self::RaiseLimit(amount) => ("raise", format!("the limit to {amount} and the request with it")),
-            Self::Memory(amount) => {
-                ("set", format!("{0}.requests.memory and {0}.limits.memory to {amount}", name_resources(component)))
-            }
+            Self::Memory(amount) => (
+                "set",
+                format!("{0}.requests.memory and {0}.limits.memory to {amount}", resources_field_name(component)),
+            ),
             Self::CpuRequest(amount) => ("request", format!("{amount} of CPU")),
             Self::CpuLimit(cores) => ("raise", format!("the CPU limit to {cores}")),
-            Self::Field { object, at, value } => return word_field(object.as_ref(), at, value, component),
+            Self::Field { object, at, value } => return format_field_change(object.as_ref(), at, value, component),
             Self::Quorum { new, .. } => ("set", format!("the quorum to {new}")),
             Self::Purpose(purpose) => ("annotate", format!("it with `{PURPOSE}: {purpose}`")),
             Self::Claim(size) => ("mount", format!("a PersistentVolumeClaim of {size} at the data directory")),
@@ -222,32 +225,34 @@ impl Step {
             Self::Flag { list, name, value } => ("set", format!("`--{name}={value}` in {list}")),
             Self::Values { clause, .. } => return clause.clone(),
         };
-        Clause { verb, rest }
+        AdviceClause { verb, rest }
     }
 }
 
 /// Returns a preferred `podAntiAffinity` term that spreads the selected Pods over different nodes.
-pub(super) fn spread_term(selector: &Value) -> Value {
+pub(super) fn preferred_anti_affinity_term(selector: &Value) -> Value {
     json!({"weight": 100, "podAffinityTerm": {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}})
 }
 
 /// Formats the steps of one suggestion as a single sentence.
-pub(super) fn word_steps(steps: &[Step], component: Option<&Component>) -> String {
+pub(super) fn format_steps_as_sentence(steps: &[AdviceStep], component: Option<&Component>) -> String {
     let mut clauses = Vec::new();
     for (index, step) in steps.iter().enumerate() {
-        let next_place = steps.get(index + 1).and_then(|next| next.place_directive(component));
-        let shares_place = next_place.is_some() && next_place == step.place_directive(component);
-        clauses.push(step.word(if shares_place { None } else { component }));
+        let next_place = steps.get(index + 1).and_then(|next| next.describe_directive_location_in_resource(component));
+        let shares_place =
+            next_place.is_some() && next_place == step.describe_directive_location_in_resource(component);
+        clauses.push(step.format_as_clause(if shares_place { None } else { component }));
     }
     let mut sentences = Vec::new();
     for same_verb in clauses.chunk_by(|previous, next| previous.verb == next.verb) {
         let objects: Vec<&str> = same_verb.iter().map(|clause| clause.rest.as_str()).collect();
-        sentences.extend(same_verb.first().map(|first| format!("{} {}", first.verb, enumerate(&objects, " and "))));
+        sentences
+            .extend(same_verb.first().map(|first| format!("{} {}", first.verb, join_as_prose_list(&objects, " and "))));
     }
-    enumerate(&sentences.iter().map(String::as_str).collect::<Vec<_>>(), ", and ")
+    join_as_prose_list(&sentences.iter().map(String::as_str).collect::<Vec<_>>(), ", and ")
 }
 
-fn enumerate(items: &[&str], last_separator: &str) -> String {
+fn join_as_prose_list(items: &[&str], last_separator: &str) -> String {
     match items.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{}{last_separator}{last}", others.join(", ")),
         _ => items.concat(),
@@ -255,25 +260,30 @@ fn enumerate(items: &[&str], last_separator: &str) -> String {
 }
 
 /// Returns the name of the field with the server's requests and limits, in the container or in the custom resource.
-pub(super) fn name_resources(component: Option<&Component>) -> String {
+pub(super) fn resources_field_name(component: Option<&Component>) -> String {
     let field = component.and_then(|component| component.field_of(&Pointer::new(CONTAINER).key("resources")));
     field.map_or_else(|| "resources".to_owned(), |field| field_name(&field))
 }
 
-fn word_field(object: Option<&ObjectRef>, at: &Pointer, value: &Value, component: Option<&Component>) -> Clause {
+fn format_field_change(
+    object: Option<&ObjectRef>,
+    at: &Pointer,
+    value: &Value,
+    component: Option<&Component>,
+) -> AdviceClause {
     let name = match component.filter(|_| object.is_none()).and_then(|component| component.field_of(at)) {
         Some(field) => field_name(&field),
-        None => shorten(at),
+        None => format_short_field_path(at),
     };
     let place = object.map_or(String::new(), |object| format!(" in {} {}", object.kind, object.name));
     match value {
-        Value::Null => Clause { verb: "remove", rest: name },
-        _ => Clause { verb: "set", rest: format!("{name} to {}{place}", word_value(value)) },
+        Value::Null => AdviceClause { verb: "remove", rest: name },
+        _ => AdviceClause { verb: "set", rest: format!("{name} to {}{place}", format_value_as_yaml(value)) },
     }
 }
 
 /// Formats a JSON pointer as a dotted path, starting after the innermost `spec` or list index.
-fn shorten(at: &Pointer) -> String {
+fn format_short_field_path(at: &Pointer) -> String {
     let mut keys = Vec::new();
     for key in at.segments() {
         if key == "spec" || key.parse::<usize>().is_ok() {
@@ -287,7 +297,7 @@ fn shorten(at: &Pointer) -> String {
 }
 
 /// Formats a value for a message, with the quoting that it needs if the user copies it into YAML.
-pub(super) fn word_value(value: &Value) -> String {
+pub(super) fn format_value_as_yaml(value: &Value) -> String {
     let yaml = to_flow_yaml(value);
     if yaml.starts_with(['{', '[', '"']) { format!("`{yaml}`") } else { yaml }
 }
@@ -301,30 +311,32 @@ fn to_flow_yaml(value: &Value) -> String {
             format!("{{{}}}", fields.join(", "))
         }
         Value::Array(items) => format!("[{}]", items.iter().map(to_flow_yaml).collect::<Vec<_>>().join(", ")),
-        Value::String(text) if text.parse::<f64>().is_ok() || !text.chars().all(is_plain) => value.to_string(),
+        Value::String(text) if text.parse::<f64>().is_ok() || !text.chars().all(is_safe_in_unquoted_yaml) => {
+            value.to_string()
+        }
         _ => plain(value),
     }
 }
 
-fn is_plain(letter: char) -> bool {
+fn is_safe_in_unquoted_yaml(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_' | '.' | '/' | ' ')
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Step, word_steps};
+    use super::{AdviceStep, format_steps_as_sentence};
     use crate::kubernetes::Pointer;
 
     #[test]
     fn merges_consecutive_steps_with_the_same_verb() {
         let steps = [
-            Step::directive("appendonly", "yes"),
-            Step::field(Pointer::new("/spec/template/spec/securityContext/fsGroup"), 999),
-            Step::field(Pointer::new("/spec/template/spec/containers/0/resources/limits/cpu"), "1"),
-            Step::LowerMaxmemory(1 << 20),
+            AdviceStep::set_directive("appendonly", "yes"),
+            AdviceStep::set_workload_field(Pointer::new("/spec/template/spec/securityContext/fsGroup"), 999),
+            AdviceStep::set_workload_field(Pointer::new("/spec/template/spec/containers/0/resources/limits/cpu"), "1"),
+            AdviceStep::LowerMaxmemory(1 << 20),
         ];
         assert_eq!(
-            word_steps(&steps, None),
+            format_steps_as_sentence(&steps, None),
             "set `appendonly yes`, the Pod's securityContext.fsGroup to 999 and resources.limits.cpu to `\"1\"`, \
              and lower maxmemory to 1mb"
         );

@@ -6,28 +6,29 @@ use serde_json::{Value, json};
 
 use super::finding::Edit;
 use super::maxmemory::size::{self, MAXMEMORY};
-use super::step::{Step, spread_term};
+use super::step::{AdviceStep, preferred_anti_affinity_term};
 use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, list, text};
 use crate::purpose::PURPOSE;
 use crate::workload::{Container, Role, Workload};
 
 /// The `timeoutSeconds` of a suggested `readinessProbe`.
-pub(super) const READINESS_SECONDS: i64 = 5;
+pub(super) const READINESS_TIMEOUT_SECONDS: i64 = 5;
 
-impl Step {
+impl AdviceStep {
     /// Returns the edits of a step that contains its own JSON pointers; `None` if the edits depend on the workload.
-    pub(super) fn list_own_edits(&self) -> Option<Vec<Edit>> {
+    pub(super) fn to_edits_if_self_contained(&self) -> Option<Vec<Edit>> {
         let edit = match self.clone() {
             Self::Field { object, at, value } => Edit::Set { object, at, value },
             Self::ProbeTiming { at, seconds, command: Some((command, text)) } => {
-                return Some(vec![set(command, text), set(at, seconds)]);
+                return Some(vec![set_workload_field_edit(command, text), set_workload_field_edit(at, seconds)]);
             }
-            Self::ProbeTiming { at, seconds, .. } => set(at, seconds),
-            Self::ReadinessProbe { at, port, .. } => {
-                set(at, json!({"tcpSocket": {"port": port?}, "timeoutSeconds": READINESS_SECONDS}))
-            }
-            Self::StartupProbe { at, probe, .. } => set(at, probe),
-            Self::Spread { at, selector } => set(at, vec![spread_term(&selector)]),
+            Self::ProbeTiming { at, seconds, .. } => set_workload_field_edit(at, seconds),
+            Self::ReadinessProbe { at, port, .. } => set_workload_field_edit(
+                at,
+                json!({"tcpSocket": {"port": port?}, "timeoutSeconds": READINESS_TIMEOUT_SECONDS}),
+            ),
+            Self::StartupProbe { at, probe, .. } => set_workload_field_edit(at, probe),
+            Self::Spread { at, selector } => set_workload_field_edit(at, vec![preferred_anti_affinity_term(&selector)]),
             _ => return None,
         };
         Some(vec![edit])
@@ -35,14 +36,14 @@ impl Step {
 }
 
 /// The server container that a suggestion applies to, with its workload and the inventory.
-pub(crate) struct Recipient<'a> {
+pub(crate) struct SuggestionTarget<'a> {
     workload: &'a Workload,
     object: &'a Value,
     inventory: &'a dyn Inventory,
     server: &'a Container,
 }
 
-impl<'a> Recipient<'a> {
+impl<'a> SuggestionTarget<'a> {
     /// Creates the target for the container `container_name`, or else for the first container that runs Redis.
     pub(crate) fn new(
         workload: &'a Workload,
@@ -56,81 +57,101 @@ impl<'a> Recipient<'a> {
     }
 
     /// Converts `steps` into edits of objects; `None` if any step can't be expressed as an edit.
-    pub(crate) fn list_edits(&self, steps: &[Step]) -> Option<Vec<Edit>> {
+    pub(crate) fn list_edits_for_steps(&self, steps: &[AdviceStep]) -> Option<Vec<Edit>> {
         let mut edits = Vec::new();
         for step in steps {
-            edits.extend(self.edits_of(step)?);
+            edits.extend(self.list_edits_for_step(step)?);
         }
         Some(edits)
     }
 
-    fn edits_of(&self, step: &Step) -> Option<Vec<Edit>> {
+    fn list_edits_for_step(&self, step: &AdviceStep) -> Option<Vec<Edit>> {
         let resources = self.server.at.key("resources");
         Some(match step {
-            Step::Directive { name, value } => vec![self.directive(name, value.clone())],
-            Step::LowerMaxmemory(bytes) => vec![self.directive(MAXMEMORY, size::directive(*bytes))],
-            Step::RaiseLimit(amount) | Step::Memory(amount) => self.set_memory(amount)?,
-            Step::CpuRequest(amount) => vec![set(resources.join("requests/cpu"), amount.as_str())],
-            Step::CpuLimit(cores) => vec![set(resources.join("limits/cpu"), cores.to_string())],
-            Step::Quorum { line, old, new } => vec![self.set_quorum(line, *old, *new)?],
-            Step::Purpose(purpose) => vec![set(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.name())],
-            Step::Claim(size) => self.add_claim(size)?,
-            Step::ClaimSize { request, size } => vec![self.set_at(request, size.as_str().into())],
-            Step::Recreate => vec![set(Pointer::new("/spec/strategy"), json!({"type": "Recreate"}))],
-            Step::DisruptionBudget => {
-                let spec = json!({"maxUnavailable": 1, "selector": {"matchLabels": self.selected_labels()?}});
-                vec![self.create("policy/v1", "PodDisruptionBudget", &self.workload.object.name, &spec)?]
+            AdviceStep::Directive { name, value } => vec![self.edit_to_set_directive(name, value.clone())],
+            AdviceStep::LowerMaxmemory(bytes) => {
+                vec![self.edit_to_set_directive(MAXMEMORY, size::format_redis_size(*bytes))]
             }
-            Step::HeadlessService(name) => {
-                let spec =
-                    json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": self.selected_labels()?});
-                vec![self.create("v1", "Service", name, &spec)?]
+            AdviceStep::RaiseLimit(amount) | AdviceStep::Memory(amount) => self.edits_to_set_memory(amount)?,
+            AdviceStep::CpuRequest(amount) => {
+                vec![set_workload_field_edit(resources.join("requests/cpu"), amount.as_str())]
             }
-            Step::Flag { name, value, .. } => vec![self.set_flag(name, value)],
-            _ => step.list_own_edits()?,
+            AdviceStep::CpuLimit(cores) => {
+                vec![set_workload_field_edit(resources.join("limits/cpu"), cores.to_string())]
+            }
+            AdviceStep::Quorum { line, old, new } => vec![self.edit_to_set_quorum(line, *old, *new)?],
+            AdviceStep::Purpose(purpose) => {
+                vec![set_workload_field_edit(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.name())]
+            }
+            AdviceStep::Claim(size) => self.edits_to_add_data_claim(size)?,
+            AdviceStep::ClaimSize { request, size } => vec![self.edit_to_set_value_at(request, size.as_str().into())],
+            AdviceStep::Recreate => {
+                vec![set_workload_field_edit(Pointer::new("/spec/strategy"), json!({"type": "Recreate"}))]
+            }
+            AdviceStep::DisruptionBudget => {
+                let spec = json!({"maxUnavailable": 1, "selector": {"matchLabels": self.pod_selector_labels()?}});
+                vec![self.edit_to_create_object(
+                    "policy/v1",
+                    "PodDisruptionBudget",
+                    &self.workload.object.name,
+                    &spec,
+                )?]
+            }
+            AdviceStep::HeadlessService(name) => {
+                let spec = json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": self.pod_selector_labels()?});
+                vec![self.edit_to_create_object("v1", "Service", name, &spec)?]
+            }
+            AdviceStep::Flag { name, value, .. } => vec![self.edit_to_set_dragonfly_flag(name, value)],
+            _ => step.to_edits_if_self_contained()?,
         })
     }
 
-    fn directive(&self, name: &str, value: String) -> Edit {
+    fn edit_to_set_directive(&self, name: &str, value: String) -> Edit {
         Edit::Directive { container: self.server.name.clone(), name: name.to_owned(), value, derived: None }
     }
 
-    fn set_at(&self, place: &Place, value: Value) -> Edit {
+    fn edit_to_set_value_at(&self, place: &Place, value: Value) -> Edit {
         let object = Some(place.object.clone()).filter(|object| *object != self.workload.object);
         Edit::Set { object, at: place.at.clone(), value }
     }
 
     /// Returns the edits that set the memory request and limit. They go to the Pod's `resources` if the limit is set
     /// there.
-    fn set_memory(&self, amount: &str) -> Option<Vec<Edit>> {
+    fn edits_to_set_memory(&self, amount: &str) -> Option<Vec<Edit>> {
         let resources = match self.server.memory.limit_written() {
             Some(limit) => limit.at.parent()?.parent()?,
             None => self.server.at.key("resources"),
         };
-        Some(vec![set(resources.join("requests/memory"), amount), set(resources.join("limits/memory"), amount)])
+        Some(vec![
+            set_workload_field_edit(resources.join("requests/memory"), amount),
+            set_workload_field_edit(resources.join("limits/memory"), amount),
+        ])
     }
 
-    fn set_quorum(&self, line: &Place, old_quorum: u64, new_quorum: u64) -> Option<Edit> {
+    fn edit_to_set_quorum(&self, line: &Place, old_quorum: u64, new_quorum: u64) -> Option<Edit> {
         let object = if line.object == self.workload.object {
             self.object
         } else {
             self.inventory.object(&line.object).found()?
         };
-        Some(self.set_at(line, replace_quorum(line.at.find(object)?.as_str()?, old_quorum, new_quorum)?.into()))
+        Some(self.edit_to_set_value_at(
+            line,
+            replace_quorum(line.at.find(object)?.as_str()?, old_quorum, new_quorum)?.into(),
+        ))
     }
 
-    fn set_flag(&self, name: &str, value: &str) -> Edit {
+    fn edit_to_set_dragonfly_flag(&self, name: &str, value: &str) -> Edit {
         let args = self.server.at.key("args");
         let flag = format!("--{name}=");
         let written = list(self.object, args.as_str());
         match written.iter().rposition(|word| word.as_str().is_some_and(|word| word.starts_with(&flag))) {
-            Some(index) => set(args.key(index), flag + value),
-            None => self.append(args, (flag + value).into()),
+            Some(index) => set_workload_field_edit(args.key(index), flag + value),
+            None => self.edit_to_append_to_list(args, (flag + value).into()),
         }
     }
 
     /// Returns the edits that replace the data directory's volume with a claim, or mount a new claim at that directory.
-    fn add_claim(&self, size: &str) -> Option<Vec<Edit>> {
+    fn edits_to_add_data_claim(&self, size: &str) -> Option<Vec<Edit>> {
         let storage = self.server.storage.as_ref().filter(|_| self.server.role == Role::Server)?;
         let at = self.workload.template.join("spec/volumes");
         let volumes = list(self.object, at.as_str());
@@ -141,38 +162,47 @@ impl<'a> Recipient<'a> {
             let is_taken = volumes.iter().any(|volume| volume["name"] == "data") || self.workload.servers().count() > 1;
             let name = if is_taken { format!("{}-data", self.server.name) } else { "data".to_owned() };
             let directory = storage.directory.value().filter(|directory| *directory != "/")?;
-            edits.push(self.append(self.server.at.key("volumeMounts"), json!({"name": name, "mountPath": directory})));
+            edits.push(self.edit_to_append_to_list(
+                self.server.at.key("volumeMounts"),
+                json!({"name": name, "mountPath": directory}),
+            ));
             name
         };
         let index = volumes.iter().position(|volume| text(volume, "/name") == name);
         let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}});
         if self.workload.object.kind == "StatefulSet" {
-            edits.extend(index.map(|index| set(if volumes.len() == 1 { at } else { at.key(index) }, Value::Null)));
+            edits.extend(index.map(|index| {
+                set_workload_field_edit(if volumes.len() == 1 { at } else { at.key(index) }, Value::Null)
+            }));
             let template = json!({"metadata": {"name": name}, "spec": spec});
-            edits.push(self.append(Pointer::new("/spec/volumeClaimTemplates"), template));
+            edits.push(self.edit_to_append_to_list(Pointer::new("/spec/volumeClaimTemplates"), template));
             return Some(edits);
         }
         let claim = format!("{}-{name}", self.workload.object.name);
         let volume = json!({"name": name, "persistentVolumeClaim": {"claimName": claim}});
         edits.push(match index {
-            Some(index) => set(at.key(index), volume),
-            None => self.append(at, volume),
+            Some(index) => set_workload_field_edit(at.key(index), volume),
+            None => self.edit_to_append_to_list(at, volume),
         });
-        edits.push(self.create("v1", "PersistentVolumeClaim", &claim, &spec)?);
+        edits.push(self.edit_to_create_object("v1", "PersistentVolumeClaim", &claim, &spec)?);
         Some(edits)
     }
 
-    fn append(&self, at: Pointer, item: Value) -> Edit {
-        if list(self.object, at.as_str()).is_empty() { set(at, vec![item]) } else { set(at.key("-"), item) }
+    fn edit_to_append_to_list(&self, at: Pointer, item: Value) -> Edit {
+        if list(self.object, at.as_str()).is_empty() {
+            set_workload_field_edit(at, vec![item])
+        } else {
+            set_workload_field_edit(at.key("-"), item)
+        }
     }
 
-    fn selected_labels(&self) -> Option<&Value> {
+    fn pod_selector_labels(&self) -> Option<&Value> {
         let of_template = self.workload.template.join("metadata/labels").find(self.object);
         self.object.pointer("/spec/selector/matchLabels").or(of_template)
     }
 
     /// Returns the edit that creates an object in the workload's namespace; `None` if the object already exists.
-    fn create(&self, api_version: &str, kind: &str, name: &str, spec: &Value) -> Option<Edit> {
+    fn edit_to_create_object(&self, api_version: &str, kind: &str, name: &str, spec: &Value) -> Option<Edit> {
         let metadata = json!({"name": name, "namespace": self.workload.object.namespace});
         let value = json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec});
         let object = ObjectRef::of(&value);
@@ -181,7 +211,7 @@ impl<'a> Recipient<'a> {
     }
 }
 
-fn set(at: Pointer, value: impl Into<Value>) -> Edit {
+fn set_workload_field_edit(at: Pointer, value: impl Into<Value>) -> Edit {
     Edit::Set { object: None, at, value: value.into() }
 }
 

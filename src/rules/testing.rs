@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::before::Before;
+use super::before::WorkloadBeforeChange;
 use super::context::{Context, Lifecycle};
-use super::example::expand_fragment;
+use super::example::expand_example_to_statefulset;
 use super::finding::{Applicability, Finding};
 use super::info::Door;
 use super::maxmemory::derivation::Derivation;
-use super::rule::{ConfiguredRule, Described, SceneCheck, SceneRule};
+use super::rule::{ConfiguredRule, Described, SceneRule, SceneRuleAdapter};
 use super::scene::Scene;
 use super::violation::Violation;
 use crate::kubernetes::{
@@ -25,7 +25,7 @@ use crate::{operators, patch};
 pub(crate) struct Fixture {
     pub(crate) objects: Vec<Arc<Value>>,
     /// The simulated replies of the workloads' running Redis servers.
-    live: Vec<LiveServer>,
+    live_servers: Vec<LiveServer>,
     pub(crate) inventory: Snapshot,
 }
 
@@ -34,23 +34,23 @@ impl Fixture {
         let mut documents: Vec<Value> = serde_saphyr::from_multiple(text).unwrap();
         let live = documents
             .extract_if(.., |document| document.get("live").is_some())
-            .map(|document| read_live(&document))
+            .map(|document| parse_live_server(&document))
             .collect();
         if documents.is_empty() {
             documents.push(json!({}));
         }
         let objects: Vec<Arc<Value>> =
-            documents.into_iter().map(|document| Arc::new(expand_fragment(document))).collect();
+            documents.into_iter().map(|document| Arc::new(expand_example_to_statefulset(document))).collect();
         let mut inventory = Snapshot::complete(&objects);
         let running = objects.iter().filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::runs_pods));
         for (key, clients) in index_clients(running.map(|object| NamedClient::read(object)), &inventory) {
             inventory.insert(Lookup::All(&Kind::CLIENTS, key), Seen::Found(clients));
         }
-        Self { objects, live, inventory }
+        Self { objects, live_servers: live, inventory }
     }
 
     /// Builds a fixture from the YAML example under the heading "Fails" of a rule's documentation page.
-    pub(crate) fn failing(page: &str) -> Self {
+    pub(crate) fn from_failing_example(page: &str) -> Self {
         Self::new(&read_example(page, "Fails"))
     }
 
@@ -59,24 +59,24 @@ impl Fixture {
     /// The door is files by default, and the cluster audit if the fixture has a Namespace. Two fragments stand for one
     /// container before and after an update at admission.
     pub(crate) fn findings(&self, rule: &dyn ConfiguredRule) -> Vec<Finding> {
-        self.findings_among(rule, &self.inventory)
+        self.findings_with_inventory(rule, &self.inventory)
     }
 
     /// Runs a `SceneRule` value, with the parameters that the test has set in it, and returns the findings.
-    pub(crate) fn findings_of(&self, rule: impl SceneRule) -> Vec<Finding> {
-        self.findings(&SceneCheck(rule))
+    pub(crate) fn findings_of_scene_rule(&self, rule: impl SceneRule) -> Vec<Finding> {
+        self.findings(&SceneRuleAdapter(rule))
     }
 
     /// Runs a rule like [`Self::findings`], but makes the rule look up other objects in `inventory`.
-    pub(crate) fn findings_among(&self, rule: &dyn ConfiguredRule, inventory: &dyn Inventory) -> Vec<Finding> {
+    pub(crate) fn findings_with_inventory(&self, rule: &dyn ConfiguredRule, inventory: &dyn Inventory) -> Vec<Finding> {
         let mut workloads = Vec::new();
         for object in &self.objects {
             if let Some(mut workload) = Workload::read(object, &self.inventory) {
-                workload.live.clone_from(&self.live);
+                workload.live.clone_from(&self.live_servers);
                 workloads.push((workload, object));
             }
         }
-        self.tie_to_sentinels(&mut workloads);
+        self.link_servers_to_sentinels(&mut workloads);
         let is_update = workloads.len() == 2 && workloads[0].0.object == workloads[1].0.object;
         let (door, lifecycle) = match self.objects.iter().any(|object| object["kind"] == "Namespace") {
             _ if is_update => (Door::Admission, Lifecycle::MayHoldData),
@@ -87,8 +87,8 @@ impl Fixture {
         for (index, (workload, object)) in workloads.iter().enumerate() {
             let old = (is_update && index == 1).then(|| &workloads[0].0);
             let context = Context::new(door, lifecycle, Derivation::default()).old(old);
-            let before = old.map(|old| Before::new(old, workloads[0].1, inventory));
-            let scene = Scene::new(&context, workload, object, inventory).changed_from(before);
+            let before = old.map(|old| WorkloadBeforeChange::new(old, workloads[0].1, inventory));
+            let scene = Scene::new(&context, workload, object, inventory).with_state_before_change(before);
             let purpose = scene.find_declared_purpose(None, None);
             rule.check_scene(&scene.with_purpose(purpose), &mut findings);
         }
@@ -97,13 +97,13 @@ impl Fixture {
             let context = Context::new(door, lifecycle, Derivation::default());
             let inventory = component.inventory(inventory);
             let scene = Scene::new(&context, &workload, &component.object, &inventory);
-            rule.check_scene(&scene.in_resource(&component), &mut findings);
+            rule.check_scene(&scene.with_operator_component(&component), &mut findings);
         }
         findings.into_iter().map(Violation::into_finding).collect()
     }
 
     /// Links each server workload to the workload whose Sentinels monitor it, as `check` and `audit` do.
-    fn tie_to_sentinels(&self, workloads: &mut [(Workload, &Arc<Value>)]) {
+    fn link_servers_to_sentinels(&self, workloads: &mut [(Workload, &Arc<Value>)]) {
         let peers: Vec<_> = workloads.iter().map(|(workload, _)| workload.peer()).collect();
         let ties = crate::workload::find_ties(
             &peers,
@@ -163,7 +163,7 @@ pub(crate) fn in_cluster(objects: &str) -> String {
 
 /// Parses a running server's replies from the notation of the rule pages: `{live: cache-0, limit: 1Gi, info: {…},
 /// config: {…}}`.
-fn read_live(document: &Value) -> LiveServer {
+fn parse_live_server(document: &Value) -> LiveServer {
     let fields = |value: &Value| -> Fields {
         value.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), plain(value))).collect()
     };
@@ -187,7 +187,7 @@ fn read_live(document: &Value) -> LiveServer {
 }
 
 fn findings<R: Described>(fragment: &str) -> Vec<Finding> {
-    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().configure(None).unwrap())
+    Fixture::new(fragment).findings(&*super::entry(R::INFO.id).unwrap().build_configured_rule(None).unwrap())
 }
 
 #[track_caller]

@@ -117,8 +117,8 @@ fn is_allowed_by_fix_safety(safety: FixSafety, trust: Option<Applicability>) -> 
 fn failing_examples_fail_and_fixed_examples_pass() {
     // The examples of the group `releases` need Helm and Kustomize, so the tests in `tests/it` run them.
     for entry in entries().filter(|entry| entry.info.group != "releases") {
-        let rule = entry.configure(None).unwrap();
-        let fails = Fixture::failing(entry.info.page).findings(&*rule);
+        let rule = entry.build_configured_rule(None).unwrap();
+        let fails = Fixture::from_failing_example(entry.info.page).findings(&*rule);
         assert_eq!(fails.len(), 1, "{} fails: {fails:#?}", entry.info.id);
         let trust = fails[0].fix.as_ref().map(|fix| fix.applicability);
         assert!(is_allowed_by_fix_safety(entry.info.fix, trust), "{}: {trust:?}", entry.info.id);
@@ -130,9 +130,9 @@ fn failing_examples_fail_and_fixed_examples_pass() {
 #[test]
 fn a_rule_lists_only_the_kinds_that_it_declares() {
     for entry in entries() {
-        let fixture = Fixture::failing(entry.info.page);
+        let fixture = Fixture::from_failing_example(entry.info.page);
         let recorder = Recorder::new(&fixture.inventory);
-        fixture.findings_among(&*entry.configure(None).unwrap(), &recorder);
+        fixture.findings_with_inventory(&*entry.build_configured_rule(None).unwrap(), &recorder);
         for lookup in recorder.references() {
             let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
             assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use super::before::ChangeHarm;
-use super::chart_fix::{ChartTopic, InValues};
-use super::fault::Fault;
+use super::chart_fix::{ChartTopic, TranslateToHelmValues};
+use super::fault::OutageCause;
 use super::finding::Severity;
 use super::harm::Harm;
-use super::input::Input;
+use super::input::RequiredRuleInput;
 use super::rule::ConfiguredRule;
 use super::same_cause::SameCause;
 use crate::operators::Feature;
@@ -37,19 +37,19 @@ pub(crate) struct RuleTraits {
     /// The kind of incident that the rule's findings can lead to, such as an OOM kill.
     pub(crate) harm: Option<Harm>,
     /// The faults diagnosed on a running server for which a finding of this rule is the explanation.
-    pub(crate) explains: &'static [Fault],
+    pub(crate) explains: &'static [OutageCause],
     /// The kind of harm that the rule detects in an update; `None` unless the rule compares the old and the new
     /// manifests for `check --before`.
     pub(crate) change_harm: Option<ChangeHarm>,
     /// The input that must be known for the rule to report anything.
-    pub(crate) input: Option<Input>,
+    pub(crate) input: Option<RequiredRuleInput>,
     /// The other findings that have the same cause as this rule's. Reports show them together as one finding.
     pub(crate) same_cause: Option<SameCause>,
     /// The ids of the rules that report a worse state of the same setting. A change that trades one of their findings
     /// for a finding of this rule counts as a repair.
     pub(crate) replaces: &'static [&'static str],
     /// The function that expresses the rule's fix as Helm values, if the fix's steps are not enough to derive them.
-    pub(crate) in_values: Option<InValues>,
+    pub(crate) in_values: Option<TranslateToHelmValues>,
     /// The topic of the Helm values that the advice points to, if the chart has no value for the fix's steps.
     pub(crate) chart_topic: Option<ChartTopic>,
     /// The feature of an operator's custom resource that fixes the rule's findings when it is turned on.

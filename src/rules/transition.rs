@@ -11,7 +11,7 @@ use crate::kubernetes::{ObjectRef, field};
 
 /// The tool that applies a workload's manifests.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Tool {
+pub(crate) enum DeployTool {
     #[default]
     Unknown,
     /// Helm, run directly or by a Flux HelmRelease.
@@ -34,7 +34,7 @@ pub(crate) enum ApplyMode {
 
 /// The action that a deployment tool takes when the API server refuses its update.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum OnRefusal {
+pub(crate) enum RefusedUpdateAction {
     #[default]
     Stop,
     /// The tool deletes the object and creates it again.
@@ -45,10 +45,10 @@ pub(crate) enum OnRefusal {
 
 /// A deployment tool (Helm, Flux or Argo CD) with the options that decide how it applies and deletes objects.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Applier {
-    pub(crate) tool: Tool,
+pub(crate) struct DeployOptions {
+    pub(crate) tool: DeployTool,
     pub(crate) mode: ApplyMode,
-    pub(crate) on_refusal: OnRefusal,
+    pub(crate) on_refusal: RefusedUpdateAction,
     /// True if the tool deletes objects that are removed from the manifests; `None` if the files don't show this.
     pub(crate) prunes: Option<bool>,
 }
@@ -56,7 +56,7 @@ pub(crate) struct Applier {
 /// The deletion of all objects of a Helm release, a Flux Kustomization or an Argo CD Application.
 #[derive(Debug, Clone)]
 pub(crate) struct Teardown {
-    pub(crate) tool: Tool,
+    pub(crate) tool: DeployTool,
     pub(crate) cause: TeardownCause,
     pub(crate) is_certain: bool,
 }
@@ -65,7 +65,7 @@ pub(crate) struct Teardown {
 pub(crate) enum TeardownCause {
     /// A field that identifies the Helm release changes, so Flux uninstalls it. The string names the field for the
     /// message.
-    NewTarget(&'static str),
+    ReleaseIdentityChanged(&'static str),
     /// The object that used to deploy the workload, such as a Flux Kustomization, no longer deploys it.
     OwnerGone(ObjectRef),
     FailedUpgrade,
@@ -81,15 +81,15 @@ pub(crate) enum Relocation {
 /// The facts about a workload's update that show only when the old and the new revision of the repository are compared.
 #[derive(Debug, Default)]
 pub(crate) struct Transition {
-    pub(crate) applier: Applier,
+    pub(crate) applier: DeployOptions,
     pub(crate) teardown: Option<Teardown>,
     pub(crate) relocation: Option<Relocation>,
     /// True if the update makes the workload's controller replace its Pods.
     pub(crate) rolls_out: bool,
     /// The Secrets that the Pods use and that the update changes. Values that a Helm chart generates randomly don't
     /// count.
-    pub(crate) secrets: Vec<ObjectRef>,
-    pub(crate) dropped: Vec<DroppedObject>,
+    pub(crate) changed_secrets: Vec<ObjectRef>,
+    pub(crate) dropped_objects: Vec<DroppedObject>,
 }
 
 /// The workload's Namespace or one of its claims, if the change removes that object from the manifests that deployed
@@ -98,27 +98,34 @@ pub(crate) struct Transition {
 pub(crate) struct DroppedObject {
     pub(crate) name: ObjectRef,
     pub(crate) object: Arc<Value>,
-    pub(crate) applier: Applier,
+    pub(crate) applier: DeployOptions,
 }
 
-impl Applier {
+impl DeployOptions {
     /// Returns these options with the overrides from the Flux and Argo CD annotations of `object` applied.
-    pub(crate) fn for_object(mut self, object: &Value) -> Self {
-        if matches!(self.tool, Tool::Flux | Tool::Unknown) && has_flux_option(object, "force", "enabled") {
-            self = Self { tool: Tool::Flux, mode: ApplyMode::ServerSide, on_refusal: OnRefusal::Force, ..self };
+    pub(crate) fn with_overrides_from_annotations(mut self, object: &Value) -> Self {
+        if matches!(self.tool, DeployTool::Flux | DeployTool::Unknown)
+            && has_flux_annotation_or_label(object, "force", "enabled")
+        {
+            self = Self {
+                tool: DeployTool::Flux,
+                mode: ApplyMode::ServerSide,
+                on_refusal: RefusedUpdateAction::Force,
+                ..self
+            };
         }
-        if matches!(self.tool, Tool::Argo | Tool::Unknown) {
-            if has_argo_option(object, "Force=true") {
-                self = Self { tool: Tool::Argo, on_refusal: OnRefusal::Force, ..self };
+        if matches!(self.tool, DeployTool::Argo | DeployTool::Unknown) {
+            if has_argo_sync_option(object, "Force=true") {
+                self = Self { tool: DeployTool::Argo, on_refusal: RefusedUpdateAction::Force, ..self };
             }
-            if has_argo_option(object, "Replace=true") {
+            if has_argo_sync_option(object, "Replace=true") {
                 self.mode = ApplyMode::Replace;
-            } else if has_argo_option(object, "ServerSideApply=true") {
+            } else if has_argo_sync_option(object, "ServerSideApply=true") {
                 self.mode = ApplyMode::ServerSide;
-            } else if has_argo_option(object, "ServerSideApply=false") {
+            } else if has_argo_sync_option(object, "ServerSideApply=false") {
                 self.mode = ApplyMode::ClientSide;
             }
-            if self.prunes == Some(false) && has_argo_option(object, "Prune=true") {
+            if self.prunes == Some(false) && has_argo_sync_option(object, "Prune=true") {
                 self.prunes = None;
             }
         }
@@ -126,37 +133,39 @@ impl Applier {
     }
 
     /// Returns true if each sync deletes and recreates the object, as `kubectl replace --force` does.
-    pub(crate) fn always_recreates(self) -> bool {
-        self.on_refusal == OnRefusal::Force && self.mode == ApplyMode::Replace
+    pub(crate) fn recreates_object_at_every_sync(self) -> bool {
+        self.on_refusal == RefusedUpdateAction::Force && self.mode == ApplyMode::Replace
     }
 }
 
-impl Tool {
+impl DeployTool {
     /// Returns true if `object` has an annotation that stops this tool from deleting it when it is removed from the
     /// manifests.
-    pub(crate) fn spares_at_pruning(self, object: &Value) -> bool {
+    pub(crate) fn keeps_object_when_pruning(self, object: &Value) -> bool {
         match self {
-            Self::Helm => has_helm_keep(object),
+            Self::Helm => has_helm_keep_annotation(object),
             Self::Flux => {
-                has_flux_option(object, "prune", "disabled")
-                    || has_flux_option(object, "reconcile", "disabled")
-                    || has_flux_option(object, "ssa", "ignore")
+                has_flux_annotation_or_label(object, "prune", "disabled")
+                    || has_flux_annotation_or_label(object, "reconcile", "disabled")
+                    || has_flux_annotation_or_label(object, "ssa", "ignore")
             }
-            Self::Argo => has_argo_option(object, "Prune=false") || has_argo_option(object, "Prune=confirm"),
-            Self::Unknown => [Self::Helm, Self::Flux, Self::Argo].iter().any(|tool| tool.spares_at_pruning(object)),
+            Self::Argo => has_argo_sync_option(object, "Prune=false") || has_argo_sync_option(object, "Prune=confirm"),
+            Self::Unknown => {
+                [Self::Helm, Self::Flux, Self::Argo].iter().any(|tool| tool.keeps_object_when_pruning(object))
+            }
         }
     }
 
     /// Returns true if `object` has an annotation that stops this tool from deleting it in a [`Teardown`].
-    pub(crate) fn spares_at_teardown(self, object: &Value) -> bool {
+    pub(crate) fn keeps_object_when_uninstalling(self, object: &Value) -> bool {
         match self {
-            Self::Argo => has_argo_option(object, "Delete=false") || has_helm_keep(object),
-            _ => self.spares_at_pruning(object),
+            Self::Argo => has_argo_sync_option(object, "Delete=false") || has_helm_keep_annotation(object),
+            _ => self.keeps_object_when_pruning(object),
         }
     }
 
     /// Returns the annotation that stops this tool from deleting an object, both when pruning and in a [`Teardown`].
-    pub(crate) fn keeping_annotation(self) -> Option<&'static str> {
+    pub(crate) fn annotation_that_prevents_deletion(self) -> Option<&'static str> {
         match self {
             Self::Helm => Some("helm.sh/resource-policy: keep"),
             Self::Flux => Some("kustomize.toolkit.fluxcd.io/prune: disabled"),
@@ -166,7 +175,7 @@ impl Tool {
     }
 }
 
-impl fmt::Display for Tool {
+impl fmt::Display for DeployTool {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
             Self::Helm => "Helm",
@@ -189,7 +198,7 @@ impl fmt::Display for Relocation {
 impl fmt::Display for Teardown {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.cause {
-            TeardownCause::NewTarget(changed_field) => {
+            TeardownCause::ReleaseIdentityChanged(changed_field) => {
                 write!(formatter, "Flux uninstalls the release, because its {changed_field} changes")
             }
             TeardownCause::FailedUpgrade => {
@@ -203,18 +212,18 @@ impl fmt::Display for Teardown {
     }
 }
 
-fn has_helm_keep(object: &Value) -> bool {
+fn has_helm_keep_annotation(object: &Value) -> bool {
     field(object, "/metadata/annotations", "helm.sh/resource-policy") == Some("keep")
 }
 
-fn has_flux_option(object: &Value, name: &str, value: &str) -> bool {
+fn has_flux_annotation_or_label(object: &Value, name: &str, value: &str) -> bool {
     let key = format!("kustomize.toolkit.fluxcd.io/{name}");
     let mut written =
         ["/metadata/annotations", "/metadata/labels"].into_iter().filter_map(|map| field(object, map, &key));
     written.any(|written| written.eq_ignore_ascii_case(value))
 }
 
-fn has_argo_option(object: &Value, option: &str) -> bool {
+fn has_argo_sync_option(object: &Value, option: &str) -> bool {
     let options = field(object, "/metadata/annotations", "argocd.argoproj.io/sync-options").unwrap_or_default();
     options.split(',').any(|written| written.trim() == option)
 }
@@ -223,7 +232,7 @@ fn has_argo_option(object: &Value, option: &str) -> bool {
 mod tests {
     use serde_json::json;
 
-    use super::{Applier, OnRefusal, Tool};
+    use super::{DeployOptions, DeployTool, RefusedUpdateAction};
 
     #[test]
     fn a_tool_ignores_the_annotations_of_other_tools() {
@@ -231,15 +240,19 @@ mod tests {
         let for_argo =
             json!({"metadata": {"annotations": {"argocd.argoproj.io/sync-options": "Prune=false, Force=true"}}});
         for (tool, expected) in [
-            (Tool::Unknown, [true, true]),
-            (Tool::Flux, [true, false]),
-            (Tool::Argo, [false, true]),
-            (Tool::Helm, [false, false]),
+            (DeployTool::Unknown, [true, true]),
+            (DeployTool::Flux, [true, false]),
+            (DeployTool::Argo, [false, true]),
+            (DeployTool::Helm, [false, false]),
         ] {
-            let applier = Applier { tool, ..Applier::default() };
-            let forces = [&for_flux, &for_argo].map(|object| applier.for_object(object).on_refusal == OnRefusal::Force);
+            let applier = DeployOptions { tool, ..DeployOptions::default() };
+            let forces = [&for_flux, &for_argo]
+                .map(|object| applier.with_overrides_from_annotations(object).on_refusal == RefusedUpdateAction::Force);
             assert_eq!(forces, expected, "{tool}");
         }
-        assert!(Tool::Argo.spares_at_pruning(&for_argo) && !Tool::Argo.spares_at_teardown(&for_argo));
+        assert!(
+            DeployTool::Argo.keeps_object_when_pruning(&for_argo)
+                && !DeployTool::Argo.keeps_object_when_uninstalling(&for_argo)
+        );
     }
 }

@@ -5,17 +5,17 @@ use std::borrow::{Borrow, Cow};
 use std::ops::{Deref, DerefMut};
 
 use super::context::Context;
-use super::cost::Cost;
+use super::cost::FixSideEffect;
 use super::finding::{Finding, Fix, Identity, Severity};
 use super::info::{Door, RuleInfo};
-use super::lines::Lines;
+use super::lines::AdviceSnippet;
 use super::precaution::Precaution;
-use super::proposal::Proposal;
-use super::remark::{ReasonStyle, Remark, word_advice, word_message};
-use super::remedy::{Remedy, word_remedies};
+use super::proposal::ProposedFix;
+use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks, format_message_with_remarks};
+use super::remedy::{AdviceOption, format_advice_options};
 use super::rule_id::RuleId;
 use super::ruleset::Ruleset;
-use super::step::Step;
+use super::step::AdviceStep;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::purpose::{KnownPurpose, PurposeSource};
 
@@ -38,37 +38,37 @@ pub(crate) struct Violation {
     pub(crate) is_only_in_files: bool,
     /// The effect of the faulty redis.conf line on a server that loads it, if that is certain enough to deny the
     /// ConfigMap.
-    pub(crate) when_loaded: Option<WhenLoaded>,
+    pub(crate) when_loaded: Option<ConfigLoadEffect>,
     /// The name of the container that the violation is about.
     pub(crate) container: Option<String>,
     /// The display name of a component of an operator's resource. Messages show it in place of the container's name,
     /// which the user never wrote.
     component: Option<String>,
     /// True if the violation would be less severe if the server had no replicas.
-    pub(crate) rests_on_replicas: bool,
+    pub(crate) is_worse_because_of_replicas: bool,
     /// True if no policy may deny a request because of this violation.
     pub(crate) is_never_denied: bool,
     /// True if `plimsoll fix` writes none of the violation's suggestions, since only the user can decide on them.
-    pub(crate) is_left_to_user: bool,
+    pub(crate) needs_user_decision: bool,
     /// The steps of the change that the fix makes or describes; empty if the steps are in `remedies`.
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<AdviceStep>,
     /// The alternatives that the advice offers; empty if the only option is the fix's edits or one user decision.
-    pub(crate) remedies: Vec<Remedy>,
-    pub(crate) remarks: Vec<Remark>,
+    pub(crate) remedies: Vec<AdviceOption>,
+    pub(crate) remarks: Vec<ViolationRemark>,
     /// The manifest or script lines that implement the advice, shown for the user to copy.
-    pub(crate) lines: Vec<Lines>,
+    pub(crate) lines: Vec<AdviceSnippet>,
     /// The harm that following the advice can do to a running server.
     risk: Option<Cow<'static, str>>,
     /// The consequence of the violation for the server, if the message does not state one.
     effect: Option<&'static str>,
-    opening: Opening,
+    container_prefix: ContainerPrefix,
     reason_style: ReasonStyle,
 }
 
 /// The effect of a faulty redis.conf line on a server that loads it. A Pod loads a changed ConfigMap at its next
 /// restart, even without a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum WhenLoaded {
+pub(crate) enum ConfigLoadEffect {
     Exits,
     OutgrowsLimit,
 }
@@ -76,93 +76,107 @@ pub(crate) enum WhenLoaded {
 /// The message and advice that the brief text report prints for a finding. A field is `None` if the finding's normal
 /// text is used.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct BriefWording {
+pub(crate) struct BriefText {
     pub(crate) message: Option<String>,
     pub(crate) advice: Option<String>,
 }
 
 /// The message of a violation as the rule writes it, with the container's name kept apart from the text.
-pub(crate) struct Message {
+pub(crate) struct ViolationMessage {
     container: Option<String>,
-    opening: Opening,
+    container_prefix: ContainerPrefix,
     text: String,
 }
 
 /// The style in which a message begins with the container's name: not at all, as a label (`container redis: …`), or as
 /// the subject (`container redis has …`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Opening {
+enum ContainerPrefix {
     Absent,
     Label,
     Subject,
 }
 
-impl Message {
+impl ViolationMessage {
     /// Returns a message with the container as a label before a whole sentence: `container redis: the limit is too
     /// low`.
-    pub(crate) fn in_container(container_name: &str, sentence: impl Into<String>) -> Self {
-        Self { container: Some(container_name.to_owned()), opening: Opening::Label, text: sentence.into() }
+    pub(crate) fn with_container_label(container_name: &str, sentence: impl Into<String>) -> Self {
+        Self {
+            container: Some(container_name.to_owned()),
+            container_prefix: ContainerPrefix::Label,
+            text: sentence.into(),
+        }
     }
 
     /// Returns a message with the container as the subject of the sentence: `container redis has no limit`.
-    pub(crate) fn of_container(container_name: &str, predicate: impl Into<String>) -> Self {
-        Self { container: Some(container_name.to_owned()), opening: Opening::Subject, text: predicate.into() }
+    pub(crate) fn with_container_as_subject(container_name: &str, predicate: impl Into<String>) -> Self {
+        Self {
+            container: Some(container_name.to_owned()),
+            container_prefix: ContainerPrefix::Subject,
+            text: predicate.into(),
+        }
     }
 }
 
-impl From<String> for Message {
+impl From<String> for ViolationMessage {
     fn from(text: String) -> Self {
-        Self { container: None, opening: Opening::Absent, text }
+        Self { container: None, container_prefix: ContainerPrefix::Absent, text }
     }
 }
 
 impl Violation {
-    pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: Message) -> Self {
+    pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: ViolationMessage) -> Self {
         let finding = Finding::new(identity, severity, at, message.text);
-        Self { container: message.container, opening: message.opening, ..Self::from(finding) }
+        Self { container: message.container, container_prefix: message.container_prefix, ..Self::from(finding) }
     }
 
     /// Returns a violation of a rule, with the rule's severity.
-    pub(super) fn of_rule(rule: &RuleInfo, object: &ObjectRef, subject: &str, at: Place, message: Message) -> Self {
+    pub(super) fn for_rule(
+        rule: &RuleInfo,
+        object: &ObjectRef,
+        subject: &str,
+        at: Place,
+        message: ViolationMessage,
+    ) -> Self {
         let identity = Identity { rule: rule.id.into(), workload: object.clone(), subject: subject.to_owned() };
         Self::new(identity, rule.severity, at, message)
     }
 
     /// Marks the violation as a case that `ruleset` added to an older rule. Until the user selects that ruleset, the
     /// violation at most warns and fails no run.
-    pub(crate) fn since(mut self, ruleset: Ruleset) -> Self {
+    pub(crate) fn since_ruleset(mut self, ruleset: Ruleset) -> Self {
         self.since = Some(ruleset);
         self
     }
 
-    pub(crate) fn fix(mut self, fix: impl Into<Proposal>) -> Self {
+    pub(crate) fn with_fix(mut self, fix: impl Into<ProposedFix>) -> Self {
         self.set_fix(fix.into());
         self
     }
 
-    pub(crate) fn lines(mut self, lines: Vec<Lines>) -> Self {
+    pub(crate) fn with_example_lines(mut self, lines: Vec<AdviceSnippet>) -> Self {
         self.lines = lines;
         self
     }
 
     /// Sets a clause that states how following the advice can cost a running server keys or clients. The formatted
     /// advice then begins with that clause.
-    pub(crate) fn risk(mut self, risk: impl Into<Cow<'static, str>>) -> Self {
+    pub(crate) fn with_risk_of_advice(mut self, risk: impl Into<Cow<'static, str>>) -> Self {
         self.risk = Some(risk.into());
         self
     }
 
-    pub(crate) fn set_fix(&mut self, proposal: Proposal) {
+    pub(crate) fn set_fix(&mut self, proposal: ProposedFix) {
         self.finding.fix = Some(proposal.fix);
         self.steps = proposal.steps;
-        self.remedies = proposal.remedies;
+        self.remedies = proposal.options;
         self.remarks.retain(|remark| !remark.is_about_fix());
         self.remarks.extend(proposal.remarks);
     }
 
     /// Puts the steps that make each suggestion safe before that suggestion. `workload` is `None` if an operator or a
     /// controller updates the workload.
-    pub(crate) fn add_precautions(
+    pub(crate) fn add_precautions_to_suggestions(
         &mut self,
         context: &Context,
         workload: Option<&ObjectRef>,
@@ -172,33 +186,33 @@ impl Violation {
         if context.door != Door::Admission
             && let Some(risk) = self.risk.take()
         {
-            self.remarks.push(Remark::Risk(risk.into_owned()));
+            self.remarks.push(ViolationRemark::Risk(risk.into_owned()));
         }
         let mut is_changed = false;
         for remedy in &mut self.remedies {
-            if let Remedy::Suggestion(suggestion) = remedy {
+            if let AdviceOption::Suggestion(suggestion) = remedy {
                 is_changed |= !suggestion.precautions.is_empty();
-                suggestion.fit_precautions(context, workload);
+                suggestion.add_required_precautions(context, workload);
                 if is_workload_name_guessed {
-                    suggestion.precautions.iter_mut().for_each(Precaution::use_placeholders);
+                    suggestion.precautions.iter_mut().for_each(Precaution::replace_object_names_with_placeholders);
                 }
                 is_changed |= !suggestion.precautions.is_empty();
             }
         }
         if is_changed && let Some(fix) = &mut self.finding.fix {
-            fix.description = word_remedies(&self.remedies, None);
+            fix.description = format_advice_options(&self.remedies, None);
         }
     }
 
     /// Returns the harm that following the advice can do; `None` if there is none or it has been moved into a remark.
-    pub(crate) fn untold_risk(&self) -> Option<&str> {
+    pub(crate) fn risk_not_yet_in_remarks(&self) -> Option<&str> {
         self.risk.as_deref()
     }
 
     /// Lists the rules that may report new findings once the user follows the advice.
-    pub(crate) fn announced(&self) -> &[RuleId] {
+    pub(crate) fn list_follow_up_rules(&self) -> &[RuleId] {
         for remark in &self.remarks {
-            if let Remark::Next(rules) = remark {
+            if let ViolationRemark::FollowUpRules(rules) = remark {
                 return rules;
             }
         }
@@ -206,7 +220,7 @@ impl Violation {
     }
 
     /// Replaces the description of the fix with `advice`, which names the Helm values to set.
-    pub(crate) fn advise_values(&mut self, advice: String) {
+    pub(crate) fn set_helm_values_advice(&mut self, advice: String) {
         if let Some(fix) = &mut self.finding.fix {
             fix.description = advice;
         }
@@ -215,21 +229,25 @@ impl Violation {
 
     /// Drops the remarks that explain the rule's own description of the fix. Remarks on costs, risks and follow-up
     /// findings stay, since they apply to any description.
-    pub(crate) fn drop_explanations(&mut self) {
+    pub(crate) fn drop_remarks_explaining_fix(&mut self) {
         self.remarks.retain(|remark| {
-            !remark.is_about_fix() || matches!(remark, Remark::Cost(_) | Remark::Next(_) | Remark::Risk(_))
+            !remark.is_about_fix()
+                || matches!(
+                    remark,
+                    ViolationRemark::Cost(_) | ViolationRemark::FollowUpRules(_) | ViolationRemark::Risk(_)
+                )
         });
     }
 
     /// Removes the cost remarks from the violation and returns them, for a caller that shows the costs separately.
-    pub(crate) fn take_costs(&mut self) -> Vec<Cost> {
-        let costs = self.remarks.iter().filter_map(Remark::cost).cloned().collect();
-        self.remarks.retain(|remark| remark.cost().is_none());
+    pub(crate) fn take_cost_remarks(&mut self) -> Vec<FixSideEffect> {
+        let costs = self.remarks.iter().filter_map(ViolationRemark::as_cost).cloned().collect();
+        self.remarks.retain(|remark| remark.as_cost().is_none());
         costs
     }
 
     /// Turns the fix into advice for the user to apply by hand, using the fix's `by_hand` text if it has one.
-    pub(crate) fn leave_to_user(&mut self) {
+    pub(crate) fn make_fix_manual(&mut self) {
         let Some(fix) = &mut self.finding.fix else { return };
         if fix.by_hand.is_some() {
             self.remarks.retain(|remark| !remark.is_about_fix()); // The `by_hand` text already gives the reasons.
@@ -240,7 +258,7 @@ impl Violation {
 
     /// Replaces the fix with the text `advice`, for cases in which its edits would not help. The policy's action for
     /// the violation stays the same.
-    pub(crate) fn advise_instead(&mut self, advice: String) {
+    pub(crate) fn replace_fix_with_advice(&mut self, advice: String) {
         let Some(fix) = &mut self.finding.fix else { return };
         fix.description = advice;
         fix.edits.clear();
@@ -249,27 +267,27 @@ impl Violation {
     }
 
     /// Adds a second place that helps to explain the violation, with a label for reports.
-    pub(crate) fn related(mut self, place: Place, label: &str) -> Self {
+    pub(crate) fn with_related_place(mut self, place: Place, label: &str) -> Self {
         self.finding = self.finding.related(place, label);
         self
     }
 
     /// Sets the violation's severity, for a case that is less severe than the rule's default.
-    pub(crate) fn severity(mut self, severity: Severity) -> Self {
+    pub(crate) fn with_severity(mut self, severity: Severity) -> Self {
         self.finding.severity = severity;
         self
     }
 
     /// Records the name or absolute path that the message or advice quotes and that may come from another object. Only
     /// that text is hidden from a user who may not read the object.
-    pub(crate) fn quoting(mut self, quoted: Option<String>) -> Self {
+    pub(crate) fn with_quoted_text_to_redact(mut self, quoted: Option<String>) -> Self {
         self.finding.quoted = quoted;
         self
     }
 
     /// Marks the violation as applying only because of the server's `purpose`. It is never denied if the purpose is
     /// inferred.
-    pub(crate) fn resting_on(mut self, purpose: &KnownPurpose) -> Self {
+    pub(crate) fn depending_on_purpose(mut self, purpose: &KnownPurpose) -> Self {
         self.purpose_source = Some(purpose.source);
         self
     }
@@ -281,76 +299,80 @@ impl Violation {
         self
     }
 
-    pub(crate) fn only_in_files(mut self) -> Self {
+    pub(crate) fn mark_as_found_only_in_files(mut self) -> Self {
         self.is_only_in_files = true;
         self
     }
 
     /// Sets the gap, which measures how far the setting is from the nearest allowed value.
-    pub(crate) fn gap(mut self, gap: f64) -> Self {
+    pub(crate) fn with_gap_to_allowed_value(mut self, gap: f64) -> Self {
         self.finding.gap = gap;
         self
     }
 
     /// Formats the violation as a [`Finding`] whose fix is only advised, not applied.
     pub(crate) fn into_finding(mut self) -> Finding {
-        self.remarks.retain(Remark::is_shown_with_advice);
-        self.into_fixed_finding()
+        self.remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
+        self.into_finding_for_applied_fix()
     }
 
     /// Formats the violation as a [`Finding`] with all remarks, including those that are shown only if the fix is
     /// applied.
-    pub(crate) fn into_fixed_finding(mut self) -> Finding {
-        self.finding.message = word_message(self.open_message(), &self.remarks);
+    pub(crate) fn into_finding_for_applied_fix(mut self) -> Finding {
+        self.finding.message = format_message_with_remarks(self.format_message_with_container_prefix(), &self.remarks);
         if let Some(fix) = &mut self.finding.fix {
-            fix.description = word_advice(std::mem::take(&mut fix.description), &self.remarks, self.reason_style);
+            fix.description =
+                format_advice_with_remarks(std::mem::take(&mut fix.description), &self.remarks, self.reason_style);
         }
         self.finding
     }
 
     /// Sets the consequence for the server, for a message that states only what is wrong.
-    pub(crate) fn effect(mut self, effect: &'static str) -> Self {
+    pub(crate) fn with_consequence(mut self, effect: &'static str) -> Self {
         self.effect = Some(effect);
         self
     }
 
     /// Formats the violation for the brief text report: the message with its consequence, and the advice without the
     /// calculation of its value.
-    pub(crate) fn word_briefly(&self) -> BriefWording {
-        let mut brief = BriefWording::default();
+    pub(crate) fn format_brief_text(&self) -> BriefText {
+        let mut brief = BriefText::default();
         if let Some(effect) = self.effect {
-            brief.message = Some(word_message(format!("{}; {effect}", self.open_message()), &self.remarks));
+            brief.message = Some(format_message_with_remarks(
+                format!("{}; {effect}", self.format_message_with_container_prefix()),
+                &self.remarks,
+            ));
         }
         // If the namespace lacks the capacity for the fix (`no_room`), the advice is not shortened.
         if let Some(fix) = &self.finding.fix
             && fix.no_room.is_none()
-            && self.remarks.iter().any(Remark::is_derivation)
+            && self.remarks.iter().any(ViolationRemark::explains_fix_value)
         {
             let mut remarks = self.remarks.clone();
-            remarks.retain(|remark| remark.is_shown_with_advice() && !remark.is_derivation());
-            brief.advice = Some(word_advice(fix.description.clone(), &remarks, self.reason_style));
+            remarks.retain(|remark| remark.is_shown_for_unapplied_fix() && !remark.explains_fix_value());
+            brief.advice = Some(format_advice_with_remarks(fix.description.clone(), &remarks, self.reason_style));
         }
         brief
     }
 
-    fn open_message(&self) -> String {
+    fn format_message_with_container_prefix(&self) -> String {
         let text = &self.finding.message;
         let container = self.container.as_deref().unwrap_or_default();
-        match (&self.component, self.opening) {
-            (Some(component), Opening::Subject) => format!("{component}: its container {text}"),
-            (Some(component), Opening::Label | Opening::Absent) => format!("{component}: {text}"),
-            (None, Opening::Subject) => format!("container {container} {text}"),
-            (None, Opening::Label) => format!("container {container}: {text}"),
-            (None, Opening::Absent) => text.clone(),
+        match (&self.component, self.container_prefix) {
+            (Some(component), ContainerPrefix::Subject) => format!("{component}: its container {text}"),
+            (Some(component), ContainerPrefix::Label | ContainerPrefix::Absent) => format!("{component}: {text}"),
+            (None, ContainerPrefix::Subject) => format!("container {container} {text}"),
+            (None, ContainerPrefix::Label) => format!("container {container}: {text}"),
+            (None, ContainerPrefix::Absent) => text.clone(),
         }
     }
 
     /// Makes the message begin with the name of a component of an operator's resource. The message then omits the
     /// container's name if it is the operator's own container, but still names a container that the user added.
-    pub(crate) fn name_component(&mut self, component_name: String, operator_container_name: &str) {
+    pub(crate) fn prefix_message_with_component(&mut self, component_name: String, operator_container_name: &str) {
         if self.container.as_deref() != Some(operator_container_name) {
-            self.finding.message = self.open_message();
-            self.opening = Opening::Absent;
+            self.finding.message = self.format_message_with_container_prefix();
+            self.container_prefix = ContainerPrefix::Absent;
         }
         self.component = Some(component_name);
     }
@@ -367,9 +389,9 @@ impl From<Finding> for Violation {
             when_loaded: None,
             container: None,
             component: None,
-            rests_on_replicas: false,
+            is_worse_because_of_replicas: false,
             is_never_denied: false,
-            is_left_to_user: false,
+            needs_user_decision: false,
             steps: Vec::new(),
             remedies: Vec::new(),
             remarks: Vec::new(),
@@ -377,7 +399,7 @@ impl From<Finding> for Violation {
             risk: None,
             effect: None,
             reason_style: ReasonStyle::Parenthesis,
-            opening: Opening::Absent,
+            container_prefix: ContainerPrefix::Absent,
         }
     }
 }

@@ -8,7 +8,7 @@ use super::manifest::{Document, ask_for_secret};
 use super::sizes::{Sizes, quantity, sentinel_resources};
 use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
-use crate::rules::{ChartKeys, Step};
+use crate::rules::{AdviceStep, ChartKeys};
 use crate::workload::{Chart, Mode, Section, Topology, ValueEdit, ValueSetting};
 
 const PROBE_SECONDS: i64 = 5;
@@ -67,7 +67,7 @@ impl NewRelease<'_> {
         self.remark("They are for a new release. For a deployed one, run `plimsoll fix . --suggested`.");
         // The following chart keys are shared by all servers, so they are set once.
         if let Some(server) = servers.first() {
-            self.take(server, &Step::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null });
+            self.take(server, &AdviceStep::Exporter { is_image_gone: false, has_monitors: false, fields: Value::Null });
             self.spread(server);
             self.restrict_clients(&servers);
             self.use_legacy_images();
@@ -118,7 +118,9 @@ impl NewRelease<'_> {
         self.set(server.resources, self.sizes.resources());
         match self.sizes.claim.map(quantity) {
             // The `Recreate` strategy keeps two Pods of a Deployment from using one claim at the same time.
-            Some(size) if self.take(server, &Step::Claim(size.clone())) => _ = self.take(server, &Step::Recreate),
+            Some(size) if self.take(server, &AdviceStep::Claim(size.clone())) => {
+                _ = self.take(server, &AdviceStep::Recreate)
+            }
             Some(size) => self.remark(format!("The chart has no value for a claim of {size}.")),
             // In an application's chart, the persistence switch may also control other volumes, so it is not turned
             // off.
@@ -126,24 +128,24 @@ impl NewRelease<'_> {
             None => server.persistence.into_iter().flatten().for_each(|switch| self.set(*switch, false)),
         }
         if let Some(purpose) = self.sizes.load.purpose {
-            self.take(server, &Step::Purpose(purpose));
+            self.take(server, &AdviceStep::Purpose(purpose));
         }
     }
 
     fn add_sentinels(&mut self, sentinel: &'static Section) {
         let pods = self.sizes.load.pods();
         self.set(sentinel.resources, sentinel_resources());
-        self.take(sentinel, &Step::replicas(pods));
+        self.take(sentinel, &AdviceStep::set_replicas(pods));
         self.set(self.chart.quorum, pods / 2 + 1);
     }
 
     fn add_probes(&mut self, section: &'static Section) {
         if !self.chart.has_patient_probes {
             let at = Pointer::new("/livenessProbe/timeoutSeconds");
-            self.take(section, &Step::ProbeTiming { at, seconds: PROBE_SECONDS, command: None });
+            self.take(section, &AdviceStep::ProbeTiming { at, seconds: PROBE_SECONDS, command: None });
             self.take(
                 section,
-                &Step::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None, ping_port: None },
+                &AdviceStep::ReadinessProbe { at: Pointer::new("/readinessProbe"), port: None, ping_port: None },
             );
         }
     }
@@ -154,14 +156,14 @@ impl NewRelease<'_> {
             self.set(server.grace_period, self.sizes.grace_seconds);
         }
         if self.sizes.load.pods() > 1 {
-            self.take(server, &Step::DisruptionBudget);
+            self.take(server, &AdviceStep::DisruptionBudget);
         }
     }
 
     fn spread(&mut self, server: &'static Section) {
         if self.sizes.load.pods() > 1 && !self.chart.spreads_pods {
             let selector = json!({"matchLabels": {"app.kubernetes.io/name": self.chart.name}});
-            self.take(server, &Step::Spread { at: Pointer::root(), selector });
+            self.take(server, &AdviceStep::Spread { at: Pointer::root(), selector });
         }
     }
 
@@ -192,7 +194,7 @@ impl NewRelease<'_> {
 
     fn add_password(&mut self, server: &'static Section, secret_name: String) {
         let instructions = ask_for_secret(&secret_name);
-        if self.take(server, &Step::Password(Some(secret_name))) {
+        if self.take(server, &AdviceStep::Password(Some(secret_name))) {
             self.remarks.extend(instructions);
         } else if let Some(key) = self.chart.password_keys.secret {
             let keys =
@@ -202,7 +204,7 @@ impl NewRelease<'_> {
     }
 
     /// Sets the Helm values that implement `step`. Returns false if the chart has no values for the step.
-    fn take(&mut self, section: &'static Section, step: &Step) -> bool {
+    fn take(&mut self, section: &'static Section, step: &AdviceStep) -> bool {
         let keys = ChartKeys {
             chart: self.chart,
             section,
@@ -210,7 +212,7 @@ impl NewRelease<'_> {
             container: &Pointer::root(),
             prefix: "",
         };
-        let Some(edits) = keys.to_edits(step) else { return false };
+        let Some(edits) = keys.translate_step_to_value_edits(step) else { return false };
         for edit in &edits {
             match edit {
                 ValueEdit::Set { value, .. } => self.set(edit.key(), value.clone()),

@@ -7,9 +7,9 @@ use super::sizes::{SENTINEL_CPU, Sizes, copies_on_disk, quantity, round_up, sent
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ratio;
 use crate::rules::SENTINEL_MEMORY;
-use crate::rules::maxmemory::headroom::BorneRate;
-use crate::rules::maxmemory::resilient::{Buffer, Forks};
-use crate::rules::maxmemory::size::rounded_up;
+use crate::rules::maxmemory::headroom::SafeWriteRate;
+use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
+use crate::rules::maxmemory::size::format_mi_rounded_up;
 
 /// A master with a larger maxmemory forks and syncs slowly.
 const LARGE_SHARD: u64 = 25 << 30;
@@ -19,7 +19,7 @@ const MANY_COMMANDS: u32 = 50_000;
 pub(crate) fn to_text(sizes: &Sizes) -> String {
     let mut lines = vec![describe_load(&sizes.load), String::new(), "Memory of each server".to_owned()];
     for (name, bytes, reason) in list_terms(sizes) {
-        lines.push(format!("  {name:<18}{:>9}   {reason}", rounded_up(bytes)).trim_end().to_owned());
+        lines.push(format!("  {name:<18}{:>9}   {reason}", format_mi_rounded_up(bytes)).trim_end().to_owned());
     }
     lines.extend([String::new(), "Set for each Pod".to_owned()]);
     for (name, value, reason) in list_settings(sizes) {
@@ -61,7 +61,7 @@ pub(crate) fn to_json(sizes: &Sizes) -> Value {
         "sentinelResources": (load.topology == TopologyKind::Sentinel).then(sentinel_resources),
         "claim": sizes.claim.map(quantity),
         "claimBytes": sizes.claim,
-        "snapshotWritesPerSecond": sizes.borne_rate.map(BorneRate::stated),
+        "snapshotWritesPerSecond": sizes.borne_rate.map(SafeWriteRate::capped_for_reporting),
         "loadSeconds": sizes.load_seconds,
         "terminationGracePeriodSeconds": sizes.grace_seconds,
         "profile": load.profile(),
@@ -79,13 +79,13 @@ pub(super) fn describe_load(load: &Load) -> String {
         TopologyKind::Replication | TopologyKind::Sentinel => format!("{} Pods", load.pods()),
     };
     let (topology, persistence) = (name_of(&load.topology), name_of(&load.persistence));
-    format!("{} of data; {topology}, {servers}; persistence {persistence}", rounded_up(load.data_bytes))
+    format!("{} of data; {topology}, {servers}; persistence {persistence}", format_mi_rounded_up(load.data_bytes))
 }
 
 /// Formats the terms that add up to the peak memory, in one line.
 pub(super) fn describe_sum(sizes: &Sizes) -> String {
     let terms: Vec<String> =
-        list_terms(sizes).iter().map(|(name, bytes, _)| format!("{name} {}", rounded_up(*bytes))).collect();
+        list_terms(sizes).iter().map(|(name, bytes, _)| format!("{name} {}", format_mi_rounded_up(*bytes))).collect();
     terms.join(" ")
 }
 
@@ -157,11 +157,16 @@ fn list_settings(sizes: &Sizes) -> Vec<(&'static str, String, String)> {
 /// Returns a note with the memory limit and buffer limits that `derive: resilient` needs for the same maxmemory; `None`
 /// unless that limit is smaller than the recommended limit.
 fn offer_resilient(sizes: &Sizes) -> Option<String> {
-    let forks = if sizes.beside.fork > 0 { Forks::Maybe } else { Forks::Never };
-    let limit = round_up(u64::try_from(forks.limit_for(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?);
-    let buffers = [Buffer::Replica, Buffer::Subscriber].into_iter().filter(|buffer| buffer.is_sized_under(limit));
-    let lines: Vec<String> =
-        buffers.map(|buffer| format!("`{} {}`", buffer.directive(), buffer.value(limit))).collect();
+    let forks = if sizes.beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
+    let limit = round_up(
+        u64::try_from(forks.smallest_limit_for_maxmemory(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?,
+    );
+    let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber]
+        .into_iter()
+        .filter(|buffer| buffer.needs_directive_under_limit(limit));
+    let lines: Vec<String> = buffers
+        .map(|buffer| format!("`{} {}`", buffer.directive_name(), buffer.format_directive_value(limit)))
+        .collect();
     (limit < sizes.limit).then(|| {
         format!(
             "A limit of {} is enough with {}, which the profile resilient writes.",

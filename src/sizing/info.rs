@@ -1,9 +1,9 @@
 //! Estimates the load of a running Redis server from its `INFO` output.
 
 use super::load::{Given, PersistenceKind, TopologyKind};
-use crate::rules::maxmemory::disk::Speed;
-use crate::rules::maxmemory::headroom::{floor_of_use, measure_write_rate};
-use crate::rules::maxmemory::size::rounded_up;
+use crate::rules::maxmemory::disk::SaveLoadSpeed;
+use crate::rules::maxmemory::headroom::{measure_write_rate, memory_needed_without_fork};
+use crate::rules::maxmemory::size::format_mi_rounded_up;
 use crate::workload::{Answers, Fields};
 
 /// The reason why an `INFO` output can't be used to measure a data set.
@@ -69,7 +69,9 @@ pub(crate) fn read_server(answers: &Answers, fallback_shards: Option<u16>) -> Re
         snapshot_seconds: info
             .number("rdb_last_bgsave_time_sec")
             .and_then(|seconds| u32::try_from(seconds).ok())
-            .filter(|seconds| u64::from(*seconds) > Speed::FULL.seconds_for(data).saturating_mul(2)),
+            .filter(|seconds| {
+                u64::from(*seconds) > SaveLoadSpeed::FULL.seconds_to_save_or_load(data).saturating_mul(2)
+            }),
         persistence: Some(read_persistence(answers)),
         topology: Some(topology),
         shards: (topology == TopologyKind::Cluster).then_some(masters.max(3)),
@@ -112,10 +114,10 @@ fn list_doubts(info: &Fields, data_bytes: u64) -> Vec<String> {
             .push("The server has evicted keys, so its data would be larger without its present maxmemory.".to_owned());
     }
     let resident = info.number("used_memory_rss").unwrap_or(0);
-    if resident > floor_of_use(data_bytes).saturating_add(data_bytes / 4).saturating_add(32 << 20) {
+    if resident > memory_needed_without_fork(data_bytes).saturating_add(data_bytes / 4).saturating_add(32 << 20) {
         notes.push(format!(
             "The server holds {} now, far more than its data: this sum does not cover such fragmentation.",
-            rounded_up(resident)
+            format_mi_rounded_up(resident)
         ));
     }
     notes

@@ -6,7 +6,7 @@ use super::explain::{describe_load, describe_sum, list_notes};
 use super::load::TopologyKind;
 use super::sizes::{Sizes, quantity, sentinel_resources};
 use crate::purpose::PURPOSE;
-use crate::rules::lines::make_secret_command;
+use crate::rules::lines::format_create_password_secret_command;
 
 /// A YAML document with the comments that precede it.
 pub(crate) struct Document {
@@ -54,6 +54,6 @@ pub(crate) fn manifest_fragment(sizes: &Sizes, name: &str) -> Document {
 }
 
 pub(super) fn ask_for_secret(secret_name: &str) -> [String; 2] {
-    let command = format!("  {}", make_secret_command(secret_name));
+    let command = format!("  {}", format_create_password_secret_command(secret_name));
     ["First create its Secret in the same namespace:".to_owned(), command]
 }

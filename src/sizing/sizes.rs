@@ -3,9 +3,9 @@
 use super::load::{Load, PersistenceKind, TopologyKind};
 use crate::kubernetes::Quantity;
 use crate::rules::SENTINEL_MEMORY;
-use crate::rules::maxmemory::disk::{self, Speed};
-use crate::rules::maxmemory::headroom::BorneRate;
-use crate::rules::maxmemory::resilient::{Buffer, Forks};
+use crate::rules::maxmemory::disk::{self, SaveLoadSpeed};
+use crate::rules::maxmemory::headroom::SafeWriteRate;
+use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
 use crate::rules::maxmemory::size;
 use crate::rules::{Demand, Peak, Ratio};
 use crate::workload::Persistence;
@@ -31,7 +31,7 @@ pub(crate) struct Sizes {
     /// The duration of a snapshot that the memory calculation assumes.
     pub(super) snapshot_seconds: u64,
     /// The writes per second above which a snapshot exceeds the memory limit; `None` if the server never forks.
-    pub(super) borne_rate: Option<BorneRate>,
+    pub(super) borne_rate: Option<SafeWriteRate>,
     /// The memory request and limit.
     pub(super) limit: u64,
     pub(super) claim: Option<u64>,
@@ -47,29 +47,29 @@ impl Sizes {
         let maxmemory = grown.next_multiple_of(MIB).max(SMALLEST_MAXMEMORY);
         let persists = load.persistence != PersistenceKind::None;
         let demand = match load.topology {
-            TopologyKind::Standalone => Demand::standalone(persists.then_some(load.writes)),
-            _ => Demand::replicated(load.writes),
+            TopologyKind::Standalone => Demand::for_standalone_server(persists.then_some(load.writes)),
+            _ => Demand::for_replicated_server(load.writes),
         };
-        let demand = demand.with_reserve();
+        let demand = demand.with_safety_margin();
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
-        let mut limit = round_up(demand.limit_for(maxmemory, Ratio::GUIDE));
+        let mut limit = round_up(demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE));
         if load.profile().is_resilient() {
-            let forks = if beside.fork > 0 { Forks::Maybe } else { Forks::Never };
-            peak = u64::try_from(forks.limit_for(maxmemory)).unwrap_or(peak);
+            let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
+            peak = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(peak);
             limit = round_up(peak);
             let reserve = peak.saturating_sub(maxmemory + beside.overhead);
-            beside.fork = if forks == Forks::Maybe { reserve } else { 0 };
+            beside.fork = if forks == ForkBehavior::Maybe { reserve } else { 0 };
             beside.replica_buffer = reserve - beside.fork;
         }
-        let load_seconds = Speed::FULL.seconds_for(maxmemory);
+        let load_seconds = SaveLoadSpeed::FULL.seconds_to_save_or_load(maxmemory);
         let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         Self {
             maxmemory,
             beside,
             peak,
             snapshot_seconds: demand.snapshot_seconds(maxmemory),
-            borne_rate: demand.borne_rate(maxmemory, limit),
+            borne_rate: demand.max_safe_write_rate(maxmemory, limit),
             limit,
             claim: persists
                 .then(|| (copies_on_disk(load.persistence) * maxmemory).max(2 * limit).next_multiple_of(GIB)),
@@ -80,7 +80,7 @@ impl Sizes {
             },
             cpu_limit: if beside.fork > 0 { "2" } else { "1" },
             load_seconds,
-            grace_seconds: disk::grace_seconds_for(if saves_at_stop { load_seconds } else { 0 }),
+            grace_seconds: disk::recommended_grace_period_seconds(if saves_at_stop { load_seconds } else { 0 }),
             load,
         }
     }
@@ -93,7 +93,7 @@ impl Sizes {
 
     /// Formats maxmemory in the syntax of redis.conf.
     pub(super) fn maxmemory_directive(&self) -> String {
-        size::directive(self.maxmemory)
+        size::format_redis_size(self.maxmemory)
     }
 
     /// Lists the recommended directives of a server, with their values in the syntax of redis.conf.
@@ -122,9 +122,9 @@ impl Sizes {
     /// Returns the value of `client-output-buffer-limit` for the profile `resilient`; empty for the usual sizes.
     pub(super) fn buffer_limits(&self) -> String {
         let mut limits = Vec::new();
-        for (class, buffer) in [("replica", Buffer::Replica), ("pubsub", Buffer::Subscriber)] {
-            if self.load.profile().is_resilient() && buffer.is_sized_under(self.limit) {
-                limits.push(format!("{class} {}", buffer.value(self.limit)));
+        for (class, buffer) in [("replica", OutputBufferClass::Replica), ("pubsub", OutputBufferClass::Subscriber)] {
+            if self.load.profile().is_resilient() && buffer.needs_directive_under_limit(self.limit) {
+                limits.push(format!("{class} {}", buffer.format_directive_value(self.limit)));
             }
         }
         limits.join(" ")
@@ -150,7 +150,7 @@ pub(super) fn quantity(bytes: u64) -> String {
 
 /// Returns how many copies of the data set are on the disk in the worst case.
 pub(super) fn copies_on_disk(persistence: PersistenceKind) -> u64 {
-    disk::copies_on_disk(match persistence {
+    disk::max_data_copies_on_disk(match persistence {
         PersistenceKind::None => Persistence::None,
         PersistenceKind::Rdb => Persistence::Rdb,
         PersistenceKind::Aof => Persistence::Aof,

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::load::TopologyKind;
 use super::manifest::{Document, ask_for_secret, manifest_fragment};
 use super::sizes::Sizes;
-use crate::rules::lines::{list_ingress_rules, make_exporter, refer_to_password};
+use crate::rules::lines::{build_exporter_container, build_ingress_rules, build_password_secret_key_ref};
 
 const IMAGE: &str = "redis:8.2.9";
 
@@ -21,12 +21,12 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     let labels = json!({"app.kubernetes.io/name": "redis", "app.kubernetes.io/instance": name});
     let selector = json!({"matchLabels": labels});
     let secret = format!("{name}-password");
-    let password = refer_to_password(&secret);
+    let password = build_password_secret_key_ref(&secret);
 
     let mut stateful_set = manifest_fragment(sizes, name).body;
     let server = complete_server(stateful_set.pointer("/spec/template/spec/containers/0")?.clone(), &password)?;
     let user = json!({"runAsNonRoot": true, "runAsUser": USER, "runAsGroup": USER, "fsGroup": USER});
-    let pod = json!({"securityContext": user, "containers": [server, make_exporter(&password)]});
+    let pod = json!({"securityContext": user, "containers": [server, build_exporter_container(&password)]});
     let scraping = json!({"prometheus.io/scrape": "true", "prometheus.io/port": "9121"});
     let template = json!({"metadata": {"labels": labels, "annotations": scraping}, "spec": pod});
     json_patch::merge(
@@ -38,7 +38,7 @@ pub(crate) fn whole_manifest(sizes: &Sizes, name: &str) -> Option<Vec<Document>>
     remarks.extend(ask_for_secret(&secret));
     let mut documents = vec![Document::new(sizes, remarks, stateful_set)];
     let ports = json!([{"name": "redis", "port": 6379}]);
-    let ingress = list_ingress_rules(&[]);
+    let ingress = build_ingress_rules(&[]);
     for (version, kind, spec) in [
         ("v1", "Service", json!({"clusterIP": "None", "selector": labels, "ports": ports})),
         ("policy/v1", "PodDisruptionBudget", json!({"maxUnavailable": 1, "selector": selector})),

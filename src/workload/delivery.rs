@@ -136,7 +136,7 @@ fn deliver_by_args(container: &Value, process: &Process) -> Delivery {
 
 /// Returns the delivery through the entrypoint's flags variable, or advice if a value written to `env` would not work.
 fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
-    let FlagsVariable { name, file, is_one_line, .. } = variable;
+    let FlagsVariable { name, file, reads_first_line_only: is_one_line, .. } = variable;
     if let Some(file) =
         file.filter(|file| start.environment.get(file) != Some("") && start.environment.contains_key(file))
     {

@@ -26,7 +26,7 @@ pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
     for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
         let command = words(&probe.declared, "/exec/command");
         let tokens = read_bounded(&command);
-        let mut reader = ScriptReader { mounts, scripts_left: MAX_SCRIPTS };
+        let mut reader = ScriptReader { mounts, remaining_scripts: MAX_SCRIPTS };
         for (index, path) in find_scripts(&tokens) {
             for limit in reader.read_limits(path) {
                 let timeout = match limit {
@@ -84,7 +84,7 @@ fn find_argument<'t, 'a>(tokens: &'t [Token<'a>], program_index: usize, position
 
 struct ScriptReader<'m, 'a> {
     mounts: &'m Mounts<'a>,
-    scripts_left: usize,
+    remaining_scripts: usize,
 }
 
 impl ScriptReader<'_, '_> {
@@ -129,7 +129,7 @@ impl ScriptReader<'_, '_> {
 
     /// Returns the text of a mounted script, with continued lines joined.
     fn read_script(&mut self, path: &str) -> Option<String> {
-        self.scripts_left = self.scripts_left.checked_sub(1)?;
+        self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
         let Found::File(source) = self.mounts.find(path) else { return None };
         let fits = source.text.len() <= MAX_BYTES && self.mounts.pod.meter.work(WORK_OF_BYTE * source.text.len());
         fits.then(|| source.text.replace("\\\n", " "))

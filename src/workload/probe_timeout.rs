@@ -162,7 +162,7 @@ pub(super) fn read_tokens(command: &[String]) -> Vec<Token<'_>> {
         if expects_command && text.contains(char::is_whitespace) {
             add_script(&mut tokens, word, text);
         } else {
-            tokens.push(Token { text, word, start: 0, is_command: expects_command });
+            tokens.push(Token { text, argument_index: word, start: 0, is_command: expects_command });
         }
     }
     tokens
@@ -173,7 +173,7 @@ fn add_script<'a>(tokens: &mut Vec<Token<'a>>, argument_index: usize, script: &'
     let mut start = 0;
     for (at, letter) in script.char_indices().chain([(script.len(), '\n')]).filter(|(_, letter)| ends_word(*letter)) {
         if let Some(text) = script.get(start..at).filter(|text| !text.is_empty()) {
-            tokens.push(Token { text, word: argument_index, start, is_command });
+            tokens.push(Token { text, argument_index, start, is_command });
             is_command = leads_to_command(text);
         }
         is_command |= OPERATORS.contains(letter);

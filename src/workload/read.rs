@@ -259,7 +259,7 @@ impl<'a> StartedContainer<'a> {
         {
             read.config.last_word = find_last_word(&startup, read);
         }
-        Self { start: startup, role, read }
+        Self { startup, role, read }
     }
 
     fn is_dragonfly(&self) -> bool {
@@ -322,7 +322,7 @@ fn add_default_limits(workload: &mut Workload, inventory: &dyn Inventory) {
         }
         let reference = Lookup::All(&Kind::LIMIT_RANGE, workload.object.namespace.clone());
         match inventory.look(&reference) {
-            Seen::Found(ranges) => container.memory.add_defaults(ranges),
+            Seen::Found(ranges) => container.memory.apply_limit_range_defaults(ranges),
             Seen::Absent => {}
             Seen::Unknown(needs) => container.memory.default_unseen = Some(Needs::Reported(needs.into())),
         }

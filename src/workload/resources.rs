@@ -255,7 +255,7 @@ impl Memory {
     ///
     /// An entry without `default` supplies its `max` as the limit. An entry without `defaultRequest` supplies that
     /// limit as the request, else its `min` (verified in tests/it/cluster/lookups.rs).
-    pub(crate) fn add_defaults(&mut self, limit_ranges: &[Arc<Value>]) {
+    pub(crate) fn apply_limit_range_defaults(&mut self, limit_ranges: &[Arc<Value>]) {
         for range in limit_ranges {
             for (index, entry) in list(range, "/spec/limits").iter().enumerate() {
                 if text(entry, "/type") != "Container" {
@@ -278,7 +278,7 @@ impl Memory {
     /// Returns the memory that LimitRanges give a container that declares none.
     pub(crate) fn of_defaults(limit_ranges: &[Arc<Value>]) -> Self {
         let mut memory = Self::default();
-        memory.add_defaults(limit_ranges);
+        memory.apply_limit_range_defaults(limit_ranges);
         memory
     }
 
@@ -304,7 +304,7 @@ mod tests {
         let given = |limits: Value| {
             let range = json!({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "a"}, "spec": {"limits": limits}});
             let mut memory = Memory::default();
-            memory.add_defaults(&[Arc::new(range)]);
+            memory.apply_limit_range_defaults(&[Arc::new(range)]);
             (memory.default_limit, memory.default_request, memory.defaults_from.map(|place| place.at.to_string()))
         };
         let at = |index: u32| Some(format!("/spec/limits/{index}"));

@@ -53,7 +53,7 @@ pub(crate) fn read_documents(file: &str, text: &str) -> Documents {
         for item in parsed.items {
             let (file, text, above) = (Arc::clone(&file), Arc::clone(&text), item.path);
             let misread = misread.iter().filter_map(|diagnostic| diagnostic.below(&above)).collect();
-            let mut document = Document { value: item.value, misread, file, text, part, above };
+            let mut document = Document { value: item.value, misread, file, text, part, path_in_document: above };
             document.take_as_meant(&intended_texts);
             documents.objects.push(document);
         }

@@ -58,7 +58,8 @@ impl Updates {
             update.new.push(new.clone());
         }
         if !fields.is_empty() {
-            let commands = update.precautions.iter().filter(|step| step.word(false).contains("kubectl")).count();
+            let commands =
+                update.precautions.iter().filter(|step| step.format_instruction(false).contains("kubectl")).count();
             self.0.entry(format!("{fields:?} {commands}")).or_insert(update);
         }
     }
@@ -128,11 +129,13 @@ fn count_in(applied: &Ran, namespace: &str) -> usize {
 
 /// Takes a precaution in the cluster. `servers` takes those on a server.
 fn take(plane: &ControlPlane, precaution: &Precaution, namespace: &str, update: &Update) {
-    if let Some(command) = precaution.word(false).split('`').find_map(|part| part.strip_prefix("kubectl -n ")) {
+    if let Some(command) =
+        precaution.format_instruction(false).split('`').find_map(|part| part.strip_prefix("kubectl -n "))
+    {
         let mut words = vec!["-n", namespace];
         words.extend(command.split(' ').skip(1).map(|word| word.trim_matches('\'')));
         plane.kubectl(&words, "").done();
-    } else if *precaution == Precaution::AllowExpansion {
+    } else if *precaution == Precaution::AllowVolumeExpansion {
         let claim = update.old.iter().find(|object| object["kind"] == "PersistentVolumeClaim").unwrap();
         let name = claim["metadata"]["name"].as_str().unwrap();
         let metadata = json!({"name": namespace});

@@ -9,7 +9,7 @@ use crate::kubernetes::{Kind, ObjectRef};
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
 use crate::purpose::{PURPOSE, Purpose};
-use crate::rules::{self, Ruleset, expand_fragment};
+use crate::rules::{self, Ruleset, expand_example_to_statefulset};
 
 pub(super) const PROFILES: [&str; 4] = ["resilient", "production", "baseline", "cache"];
 
@@ -59,7 +59,7 @@ pub(super) fn root() -> PathBuf {
 /// Reads the objects of a text. Of two states of one object it keeps the later.
 pub(super) fn parse(text: &str) -> Vec<Value> {
     let mut objects: Vec<Value> = Vec::new();
-    for (name, object) in ManifestSet::of_text("input.yaml", text, Some("shop")).list_objects() {
+    for (name, object) in ManifestSet::from_text("input.yaml", text, Some("shop")).list_objects() {
         objects.retain(|earlier| ObjectRef::of(earlier) != *name);
         objects.push(Value::clone(object));
     }
@@ -79,7 +79,7 @@ pub(super) fn list_examples(heading: &str) -> Vec<Input> {
         let lines = rest.split_once("\n ```").unwrap().0.lines().map(|line| line.strip_prefix(' ').unwrap_or(line));
         let documents: Vec<Value> = serde_saphyr::from_multiple(&lines.collect::<Vec<_>>().join("\n")).unwrap();
         let objects: Vec<Value> =
-            documents.into_iter().filter(|it| it.get("live").is_none()).map(expand_fragment).collect();
+            documents.into_iter().filter(|it| it.get("live").is_none()).map(expand_example_to_statefulset).collect();
         inputs.push(Input { name: info.id.to_owned(), objects: parse(&write_stream(&objects)) });
     }
     inputs

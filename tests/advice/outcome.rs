@@ -7,7 +7,7 @@ use crate::engine::{Alternative, FixableFinding, Judged, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::{Action, Policies};
 use crate::purpose::KnownPurpose;
-use crate::rules::{self, Before, Finding, Precaution, Severity};
+use crate::rules::{self, Finding, Precaution, Severity, WorkloadBeforeChange};
 use crate::workload::{Container, Persistence, Topology};
 
 /// Objects with their findings, and the action that the webhook takes for each.
@@ -19,7 +19,7 @@ pub(super) struct State {
 
 impl State {
     pub(super) fn of(objects: Vec<Value>, policies: &Policies) -> Self {
-        let set = ManifestSet::of_text("input.yaml", &write_stream(&objects), None);
+        let set = ManifestSet::from_text("input.yaml", &write_stream(&objects), None);
         let findings = set.workloads().iter().flat_map(|workload| workload.judge(policies)).collect();
         Self { objects, set, findings }
     }
@@ -72,7 +72,7 @@ impl Outcome<'_> {
 
     /// Returns a harm that `check --before` finds, unless the advice begins with the step that averts it.
     fn find_harm(&self, old: &ManifestWorkload, new: &ManifestWorkload) -> Option<String> {
-        let before = Before::new(&old.workload, old.object(), old.inventory());
+        let before = WorkloadBeforeChange::new(&old.workload, old.object(), old.inventory());
         let harms = new.decide_with(self.policies, |policies, part| {
             judge_manifest_change(policies, part, before, new.manifests())
         });
@@ -131,12 +131,15 @@ impl Outcome<'_> {
 /// Returns true if an alternative begins with the step that averts the harm of a rule.
 pub(super) fn averts(alternative: &Alternative, rule: &str) -> bool {
     alternative.precautions.iter().any(|precaution| match precaution {
-        Precaution::Delete(..) | Precaution::DropRollingUpdate(_) | Precaution::AllowExpansion => {
+        Precaution::Delete(..) | Precaution::DropRollingUpdate(_) | Precaution::AllowVolumeExpansion => {
             rule == "immutable-field-changed"
         }
-        Precaution::MeasureData => false,
+        Precaution::CheckUsedMemory => false,
         Precaution::TurnOnAof => rule == "aof-enabled-over-rdb",
-        Precaution::Drain | Precaution::CopyData | Precaution::GiveUpKeys | Precaution::GiveUpCluster => {
+        Precaution::DrainQueue
+        | Precaution::CopyKeysToSpareServer
+        | Precaution::AcceptKeyLoss
+        | Precaution::AcceptClusterLoss => {
             matches!(rule, "data-left-behind" | "aof-enabled-over-rdb")
         }
     })

@@ -54,7 +54,7 @@ fn find_server(test: &str) -> Option<PathBuf> {
 #[test]
 fn keys_survive_a_new_append_only_file_only_after_the_precaution() {
     let Some(program) = find_server("law::keys_survive") else { return };
-    let advice = Precaution::TurnOnAof.word(false);
+    let advice = Precaution::TurnOnAof.format_instruction(false);
     let command: Vec<&str> = advice.split('`').nth(1).unwrap().split(' ').collect();
     for (is_taken, keys) in [(true, "1"), (false, "0")] {
         let old = Redis::start(&program, "save 60 1");

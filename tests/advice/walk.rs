@@ -50,7 +50,7 @@ impl Walk {
         self.inputs.insert(input.name.clone());
         let policies = &setting.policies;
         let objects = setting.declare(input.objects.clone());
-        let set = ManifestSet::of_text("input.yaml", &write_stream(&objects), None);
+        let set = ManifestSet::from_text("input.yaml", &write_stream(&objects), None);
         let workloads = set.workloads();
         let judged = OnceCell::new();
         let place = format!("{} under {}", input.name, setting.name);

@@ -69,7 +69,7 @@ impl Audited {
         workloads: &[ManifestWorkload],
         queried: Queried,
     ) {
-        let Queried { alone, mut verdicts } = queried;
+        let Queried { servers_without_workload: alone, mut verdicts } = queried;
         let session = inputs.session.as_ref();
         let mut evidence = gather_evidence(session, set, workloads);
         if let Some(Session { runtime, reader }) = session {
@@ -105,7 +105,7 @@ impl Audited {
 
     /// Judges the workloads, and adds their findings and their predicted rollouts to the report.
     pub(super) fn add_findings(&mut self, inputs: &AuditRun, set: &ManifestSet, workloads: Vec<ManifestWorkload>) {
-        let AuditRun { policies, enforced, reach, nodes, .. } = *inputs;
+        let AuditRun { policies, forecast_policies: enforced, reach, nodes, .. } = *inputs;
         Forecast::new(predict_rollouts(enforced, reach, &workloads), set, nodes).add_to(&mut self.report);
         predict_creations(&mut self.report, enforced, reach, &workloads);
         let is_fleet = workloads.iter().filter(|workload| workload.is_first()).count() > MAX_IN_FULL

@@ -15,7 +15,7 @@ use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
 use crate::report::{History, Incident, IncidentKind, Obstacle};
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 use crate::workload::{Container, Role};
 
 /// The maximum number of incidents in one audit for which logs and revisions are fetched.
@@ -167,7 +167,7 @@ impl<'a> Case<'a> {
             .into_iter()
             .find_map(|(source, fatal)| Some((source, fatal.filter(|fatal| !(is_crash && fatal.survives))?)));
         let older_image = crash.describe_older_image().filter(|_| exit.is_some_and(|exit| exit.code == 1));
-        let is_loading = self.surroundings.verdict.is_some_and(|verdict| verdict.fault == Some(Fault::Loading));
+        let is_loading = self.surroundings.verdict.is_some_and(|verdict| verdict.fault == Some(OutageCause::Loading));
         // A server that is running again needs no repair and no restart.
         let is_failing = self.incident.is_down || self.pod.unready_since.is_some() || is_loading;
         let (log, incident) = (self.show_log(), self.incident);
@@ -176,27 +176,34 @@ impl<'a> Case<'a> {
         let is_stuck_loading = probes.iter().any(|message| message.contains("LOADING"))
             || (is_loading && (incident.is_down || !probes.is_empty()));
         let is_unreadable = |fault| {
-            matches!(fault, Fault::NewerFormat | Fault::SnapshotDamaged | Fault::AofDamaged | Fault::AofIncomplete)
+            matches!(
+                fault,
+                OutageCause::NewerFormat
+                    | OutageCause::SnapshotDamaged
+                    | OutageCause::AofDamaged
+                    | OutageCause::AofIncomplete
+            )
         };
 
         if is_failing && older_image.is_some() && known_error.is_none_or(|(_, fatal)| is_unreadable(fatal.fault)) {
-            (incident.fault, incident.explanation) = (Some(Fault::NewerFormat), older_image);
-            incident.cure = crash.find_cure(Fault::NewerFormat);
+            (incident.fault, incident.explanation) = (Some(OutageCause::NewerFormat), older_image);
+            incident.cure = crash.find_cure(OutageCause::NewerFormat);
         } else if let Some((source, fatal)) = known_error {
             incident.fault = Some(fatal.fault);
             incident.explanation = Some(format!("{source} says that {}", fatal.meaning));
             // A running server may log the same error about a file that it only receives, so a repair needs an exit.
-            let has_ended = is_crash || (is_killed && fatal.fault == Fault::Loading);
-            let cure =
-                crash.find_cure(fatal.fault).filter(|_| (has_ended && is_failing) || fatal.fault == Fault::VolumeFull);
+            let has_ended = is_crash || (is_killed && fatal.fault == OutageCause::Loading);
+            let cure = crash
+                .find_cure(fatal.fault)
+                .filter(|_| (has_ended && is_failing) || fatal.fault == OutageCause::VolumeFull);
             let advice = fatal.advice_with_fs_group.as_ref().filter(|_| crash.has_fs_group()).unwrap_or(&fatal.advice);
             incident.cure = cure.or(incident.cure.take()).or_else(|| Some(Cure::new(advice, vec![log])));
         } else if is_killed && is_failing && is_stuck_loading {
-            incident.fault = Some(Fault::Loading);
+            incident.fault = Some(OutageCause::Loading);
             incident.explanation = Some("its liveness or startup probe kills it while it loads its data".to_owned());
-            incident.cure = crash.find_cure(Fault::Loading);
+            incident.cure = crash.find_cure(OutageCause::Loading);
         } else if is_killed && !probes.is_empty() {
-            incident.fault = Some(Fault::ProbeFailed);
+            incident.fault = Some(OutageCause::ProbeFailed);
             incident.explanation = Some("an Event says that its liveness or startup probe failed".to_owned());
         }
     }

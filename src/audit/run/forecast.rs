@@ -34,7 +34,7 @@ pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[
             continue; // This workload's Pods are counted with another entry of `workloads`.
         }
         let (object, old) = (workload.name().clone(), Arc::clone(workload.resource()));
-        let Some(Rollout { outcome, adoptable, side_effects }) = rollout else {
+        let Some(Rollout { outcome, rules_fixable_by_adoption: adoptable, side_effects }) = rollout else {
             all_stored.push(StoredWorkload { object, stored: Change { new: Arc::clone(&old), old } });
             continue;
         };

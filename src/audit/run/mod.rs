@@ -40,7 +40,8 @@ impl AuditRun<'_> {
         set: ManifestSet,
         command: &C,
     ) -> Result<(RunReport, Vec<History>), C::Error> {
-        let Audited { mut report, mut histories, alone, events_error, inquiry } = self.judge(set, command)?;
+        let Audited { mut report, mut histories, alone, events_error, cause_search: inquiry } =
+            self.judge(set, command)?;
         if let Some(error) = events_error {
             let message =
                 format!("events can't be read, so a workload without ready Pods may lack its reason: {error}");

@@ -188,7 +188,7 @@ fn report_on(
     let Found { peers, workloads, mut judged, queries } = results;
     judged.retain(|judged| judged.suppressed_by.is_none());
     // The most urgent findings come first, because a report that is too long is cut off at the end.
-    judged.sort_by_key(|judged| Urgency::of(&judged.finding.rule, judged.finding.severity));
+    judged.sort_by_key(|judged| Urgency::from_rule_and_severity(&judged.finding.rule, judged.finding.severity));
     let mut counts = Counts::new();
     for Judged { finding, .. } in &judged {
         *counts.entry((finding.severity, finding.rule.clone())).or_default() += 1;

@@ -62,7 +62,7 @@ impl LiveQueries {
         rounds: Sender<Arc<Round>>,
     ) {
         let asker = Asker { access: self.access.clone(), cluster: Some(reader.clone()) };
-        let mut survey = Survey { asker, credentials: self.credentials.clone(), forwards: self.forwards };
+        let mut survey = Survey { querier: asker, credentials: self.credentials.clone(), forwards: self.forwards };
         let (mut number, mut history) = (0, VerdictHistory::default());
         if workloads.changed().await.is_err() {
             return;

@@ -160,7 +160,7 @@ impl ContinuousAudit {
             of_kind(cluster, "Namespace").iter().filter_map(|object| namespace_labels(object)).collect();
         let unread = cluster.unread.iter();
         let troubles = unread.map(|(kind, error)| format!("{} can't be read: {error}", kind.plural)).collect();
-        ClusterState { own, namespaces, troubles }
+        ClusterState { policies_and_exceptions: own, namespaces, troubles }
     }
 }
 

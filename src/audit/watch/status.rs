@@ -17,7 +17,7 @@ use crate::audit::outages::Outage;
 use crate::cluster::{MAX_SERIES, others_of};
 use crate::diagnosis::Diagnosis;
 use crate::kubernetes::ObjectRef;
-use crate::rules::Fault;
+use crate::rules::OutageCause;
 
 /// The state of one replica of the continuous audit, for its readiness probe and its metrics.
 #[derive(Default)]
@@ -93,7 +93,7 @@ impl VerdictLabels {
             kind: workload.kind.clone(),
             workload: workload.name.clone(),
             state: diagnosis.state.name(),
-            reason: diagnosis.fault.map(Fault::name).unwrap_or_default(),
+            reason: diagnosis.fault.map(OutageCause::name).unwrap_or_default(),
         }
     }
 }

@@ -106,12 +106,13 @@ impl Tracked {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::Fault;
+    use crate::rules::OutageCause;
 
     #[test]
     fn keeps_an_outage_while_the_server_does_not_reply() {
         for (may_be_down, state) in [(true, ServingState::NotServing), (false, ServingState::Unknown)] {
-            let mut tracked = Tracked { confirmed: Some(Diagnosis::outage(Fault::Full, "")), ..Tracked::default() };
+            let mut tracked =
+                Tracked { confirmed: Some(Diagnosis::outage(OutageCause::Full, "")), ..Tracked::default() };
             for _ in 0..ROUNDS_TO_CLEAR {
                 tracked.count(Diagnosis { may_be_down, ..Diagnosis::unknown("") });
             }
@@ -124,7 +125,7 @@ mod tests {
         let (mut tracked, mut reported) = (Tracked::default(), String::new());
         for round in "..x.xx.x...".chars() {
             let state = if round == 'x' { ServingState::NotServing } else { ServingState::Serving };
-            tracked.count(Diagnosis { state, ..Diagnosis::outage(Fault::Full, "") });
+            tracked.count(Diagnosis { state, ..Diagnosis::outage(OutageCause::Full, "") });
             reported.push(if tracked.find_due_event().is_some() { 'x' } else { '.' });
         }
         assert_eq!(reported, ".....xxxxx.");

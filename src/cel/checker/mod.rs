@@ -45,10 +45,10 @@ impl CheckError {
     pub(crate) fn message(&self, used_for: Use) -> String {
         match (&self.unset, used_for) {
             (None, _) => self.what.clone(),
-            (Some(Unset { null, ask, .. }), Use::Condition) => {
+            (Some(Unset { null, suggested_has_path: ask, .. }), Use::Condition) => {
                 format!("`{null}` can be null here; write `has({ask}) && …` before it")
             }
-            (Some(Unset { null, ask, .. }), Use::Message) => {
+            (Some(Unset { null, suggested_has_path: ask, .. }), Use::Message) => {
                 format!("`{null}` can be null here; write `has({ask}) ? … : ''` around it")
             }
         }
@@ -107,7 +107,7 @@ impl<'a> Checker<'a> {
     ) -> Result<Checked, CheckError> {
         let schema = self.language.schema;
         let variables = vec![(schema.variable.to_owned(), Type::Object(schema.fields))];
-        self.expression(expression, &Scope { variables, set: non_null_paths, loops: 0, depth: 0 })
+        self.expression(expression, &Scope { variables, non_null_paths, loops: 0, depth: 0 })
     }
 }
 

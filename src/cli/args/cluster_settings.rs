@@ -13,7 +13,7 @@ use crate::cli::installed::note_other_settings;
 use crate::manifests::ManifestSet;
 use crate::policy::{Defaults, Installed, Policies};
 use crate::report::RunSettings;
-use crate::rules::ruleset::{lends_settings, shares_settings};
+use crate::rules::ruleset::{should_cli_default_to_webhook_settings, should_use_settings_file_in_try_audit_and_adopt};
 
 const WEBHOOK: &str = "the cluster's webhook";
 
@@ -79,7 +79,7 @@ impl ClusterSettingsArgs {
             return None;
         }
         match Settings::load_rules(&self.given) {
-            Ok(settings) if shares_settings(settings.file.ruleset) => Some(settings),
+            Ok(settings) if should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset) => Some(settings),
             Ok(_) => None,
             // An invalid file is only a note: it may name an older ruleset, under which audits don't read the file.
             Err(failure) => {
@@ -96,8 +96,9 @@ impl LocalPolicies {
     pub(crate) fn beside(self, installed: Option<&Installed>, set: &ManifestSet) -> (Policies, RunSettings) {
         let Self { mut policies, settings } = self;
         let (local, has_policy_files) = (settings.trace(&policies), settings.is_given(&["policy"]));
-        let inherits_from_webhook =
-            installed.is_some_and(|installed| lends_settings(installed.defaults.ruleset)) && !has_policy_files;
+        let inherits_from_webhook = installed
+            .is_some_and(|installed| should_cli_default_to_webhook_settings(installed.defaults.ruleset))
+            && !has_policy_files;
         if let Some(Installed { defaults: webhook, .. }) = installed {
             let mut used = policies.defaults();
             if inherits_from_webhook {

@@ -14,7 +14,7 @@ pub(crate) struct DefaultsArgs {
     #[arg(long, value_name = "NAME", value_parser = ALL_PROFILE_NAMES)]
     profile: Option<String>,
     /// The ruleset of that installation. From 0.4 on, a policy inherits the settings that it leaves out.
-    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_or_latest)]
+    #[arg(long, value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]
     ruleset: Option<Ruleset>,
     /// Where that installation writes its fixes.
     #[arg(long, value_name = "PLACE", value_enum)]

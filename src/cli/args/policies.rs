@@ -14,7 +14,7 @@ use crate::cli::failure::Failure;
 use crate::kubernetes::{is_label, shell_word};
 use crate::policy::{self, Defaults, EnforceLabel, ImageAlias, MemorySize, Policies};
 use crate::rules::Ruleset;
-use crate::rules::ruleset::policies_inherit;
+use crate::rules::ruleset::should_policies_inherit_install_defaults;
 
 /// Which policies hold. The flag wins over its environment variable.
 #[derive(Debug, Clone, Args, Serialize)]
@@ -34,7 +34,7 @@ pub(crate) struct PolicyArgs {
     ///
     /// Use the one in plimsoll.toml. Rules of a later version only audit, and without a version those after 0.1 warn at most.
     /// From 0.4 on, a RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own.
-    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", value_parser = Ruleset::parse_or_latest)]
+    #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION", value_parser = Ruleset::parse_number_or_latest)]
     #[serde(skip_serializing_if = "Option::is_none")]
     ruleset: Option<Ruleset>,
     /// Where the profile writes its fixes; without it, into the workload.
@@ -153,7 +153,7 @@ impl PolicyArgs {
     /// ruleset.
     pub(crate) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
         let mut merged = self.clone();
-        let inherits = policies_inherit(settings.file.ruleset);
+        let inherits = should_policies_inherit_install_defaults(settings.file.ruleset);
         if !settings.is_given(&["policy"]) && (inherits || !settings.is_given(&["profile", "ruleset"])) {
             merged.policy.clone_from(&settings.file.policy);
         }

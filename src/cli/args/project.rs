@@ -229,7 +229,7 @@ impl ProjectArgs {
             renders_all: false,
         };
         let own_files = canonicalize_all(settings.file.policy.iter().chain(&self.values));
-        Ok(Input { paths, options, own_files, shows_all: false })
+        Ok(Input { paths, options, config_files: own_files, shows_all: false })
     }
 }
 

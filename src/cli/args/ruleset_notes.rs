@@ -8,7 +8,7 @@ use crate::rules::Ruleset;
 
 /// Prints one warning for each ruleset that this version of Plimsoll does not know.
 pub(crate) fn warn_of_unknown(rulesets: impl IntoIterator<Item = Ruleset>) {
-    for warning in BTreeSet::from_iter(rulesets).into_iter().filter_map(Ruleset::warn_if_unknown) {
+    for warning in BTreeSet::from_iter(rulesets).into_iter().filter_map(Ruleset::format_warning_if_unknown) {
         print_note(warning);
     }
 }

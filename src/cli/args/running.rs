@@ -121,14 +121,14 @@ impl RunningArgs {
                 Some(cluster) => Some(cluster.connect().await?.reader),
                 None => None,
             };
-            let survey = Survey { asker: Asker { access, cluster }, credentials, forwards: self.live };
+            let survey = Survey { asker: Asker { settings: access, cluster }, credentials, forwards: self.live };
             survey.run(&queries, &saved).await.map_err(|error| Failure::Run(format!("can't list Pods: {error}")))
         })?;
         let models = workloads.iter_mut().map(|workload| &mut *workload.workload);
         for (workload, observation) in models.chain(&mut alone).zip(observations) {
             observation.add_to(workload);
         }
-        Ok(Queried { alone, verdicts })
+        Ok(Queried { servers_without_workload: alone, verdicts })
     }
 
     /// Returns the options with which suggested commands log in to the servers as this audit did.
@@ -149,7 +149,7 @@ impl RunningArgs {
         };
         let secrets = if self.live_secrets { " --live-secrets" } else { "" };
         let (login, addresses) = (format!("{secrets}{}", access.repeat()), self.live_address.clone());
-        Commands { login, addresses, tls: tls.concat(), password, ..Commands::default() }
+        Commands { login_options: login, addresses, tls: tls.concat(), password, ..Commands::default() }
     }
 
     /// Returns the query settings for `--watch`; `None` if no server is queried.
@@ -165,7 +165,14 @@ impl RunningArgs {
         let (files, (access, credentials)) = (self.access.clone(), self.access.read()?);
         let reload = move || files.can_be_read_again().then(|| files.read().map_err(|error| error.to_string()));
         let (forwards, interval) = (self.live, self.live_interval);
-        Ok(Some(LiveQueries { forwards, addresses, interval, access, credentials, reload: Box::new(reload) }))
+        Ok(Some(LiveQueries {
+            uses_port_forward: forwards,
+            addresses,
+            interval,
+            access,
+            credentials,
+            reload: Box::new(reload),
+        }))
     }
 
     pub(crate) fn is_wanted(&self) -> bool {
@@ -213,7 +220,7 @@ impl AccessArgs {
         let route = Route::Address(address.to_owned());
         let target =
             ServerToAsk { route, login: credentials.login_at(address), secrets: None, directives: &directives };
-        let asker = Asker { access, cluster: None };
+        let asker = Asker { settings: access, cluster: None };
         let (answers, refusals) = block_on(async { Ok(asker.ask(&target).await) })?;
         match refusals.first() {
             Some(Refusal::ConnectionRefused(reason) | Refusal::Unreachable(reason)) => {

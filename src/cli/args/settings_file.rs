@@ -18,7 +18,7 @@ use crate::policy::{Declaration, Defaults, Ignored, ImageAlias, MemorySize, Poli
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
-use crate::rules::ruleset::policies_inherit;
+use crate::rules::ruleset::should_policies_inherit_install_defaults;
 use crate::yaml::Position;
 
 /// The validated contents of plimsoll.toml. Paths are relative to the working directory.
@@ -191,7 +191,7 @@ impl SettingsFile {
         let ruleset = written.ruleset.as_ref().map(|ruleset| parse_ruleset(ruleset, file_text)).transpose()?;
         if let Some(span) = profile_span
             && !written.policy.is_empty()
-            && !policies_inherit(ruleset)
+            && !should_policies_inherit_install_defaults(ruleset)
         {
             return Err((
                 span,
@@ -302,7 +302,7 @@ fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<Memor
 }
 
 fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<Ignored, Mistake> {
-    let (span, rule) = (written.rule.span(), rules::resolve_alias(written.rule.get_ref()));
+    let (span, rule) = (written.rule.span(), rules::resolve_rule_alias(written.rule.get_ref()));
     if !engine::is_ignorable_rule_id(rule) {
         return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
     }
@@ -383,7 +383,7 @@ fn check_capabilities(version: Option<&Spanned<String>>, api_versions: Vec<Strin
 fn parse_ruleset(ruleset: &Spanned<toml::Value>, file_text: &str) -> Result<Ruleset, Mistake> {
     // An unquoted version is taken from the file's text, because 0.10 and 0.1 are equal as floats.
     let written = ruleset.get_ref().as_str().or(file_text.get(ruleset.span())).unwrap_or_default();
-    Ruleset::parse_or_latest(written).map_err(|error| (ruleset.span(), error.to_string()))
+    Ruleset::parse_number_or_latest(written).map_err(|error| (ruleset.span(), error.to_string()))
 }
 
 impl Reach<'_> {

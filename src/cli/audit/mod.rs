@@ -125,7 +125,7 @@ impl Audit {
         names: Vec<Name>,
         fleet_advice: ShownAdvice,
     ) -> Result<RunReport, Failure> {
-        let LiveObjects { set, unread, is_whole, nodes, namespace, pods, installed, session } = objects;
+        let LiveObjects { set, unread, is_complete: is_whole, nodes, namespace, pods, installed, session } = objects;
         let installed = installed.as_ref();
         let (policies, mut settings) = policies.beside(installed, &set);
         let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
@@ -365,7 +365,7 @@ impl Audit {
 
 fn parse_rule_id(text: &str) -> Result<String, String> {
     if text.starts_with("custom/") || rules::entry(text).is_some() {
-        return Ok(rules::resolve_alias(text).to_owned());
+        return Ok(rules::resolve_rule_alias(text).to_owned());
     }
     Err("there is no such rule; `plimsoll rules` lists them, and those of a policy begin with `custom/`".to_owned())
 }

@@ -23,7 +23,7 @@ pub(super) fn write(file: &NewFile, settings: &Settings, repository_root: &Path)
     warn_of_unknown(settings.file.ruleset);
     // The chart accepts only known rulesets. The chart's default differs from the CLI's, so an unset ruleset is written
     // as "".
-    let ruleset = settings.file.ruleset.map(|ruleset| ruleset.nearest_known().to_string());
+    let ruleset = settings.file.ruleset.map(|ruleset| ruleset.round_down_to_known_ruleset().to_string());
     let application = find_argo_application(settings, repository_root);
     let write_to = if application.is_some() { "pods" } else { "workload" };
     let mut images = Vec::new();

@@ -30,7 +30,7 @@ impl Exclusions {
         questions: &mut Questions,
     ) -> Result<Self, Failure> {
         let mut exclusions: Vec<Exclusion> = Vec::new();
-        for Gap { diagnostic, settlement } in survey.project.list_gaps() {
+        for Gap { diagnostic, suggested_setting: settlement } in survey.project.list_gaps() {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
             let is_asked_for = survey.unpaired.iter().any(|values| values.file == file);
             let reason = printable(&Diagnostic { help: None, ..diagnostic }.to_string());

@@ -34,7 +34,10 @@ use super::purposes::note_older_ruleset;
 use crate::kubernetes::shell_word;
 use crate::manifests::{find_repository, folder_of};
 use crate::policy::{ALL_PROFILE_NAMES, Defaults, ImageAlias, MemorySize};
-use crate::rules::ruleset::{BadRuleset, Ruleset, follows_purposes, shares_settings};
+use crate::rules::ruleset::{
+    Ruleset, RulesetParseError, should_infer_and_respect_server_purpose,
+    should_use_settings_file_in_try_audit_and_adopt,
+};
 
 const DEFAULT_PROFILE: &str = "bounded";
 
@@ -79,9 +82,9 @@ pub(crate) struct Init {
     allow_download: bool,
 }
 
-fn parse_known_ruleset(text: &str) -> Result<Ruleset, BadRuleset> {
-    let ruleset = Ruleset::parse_or_latest(text)?;
-    if ruleset.warn_if_unknown().is_some() { Err(BadRuleset::Unknown) } else { Ok(ruleset) }
+fn parse_known_ruleset(text: &str) -> Result<Ruleset, RulesetParseError> {
+    let ruleset = Ruleset::parse_number_or_latest(text)?;
+    if ruleset.format_warning_if_unknown().is_some() { Err(RulesetParseError::Unknown) } else { Ok(ruleset) }
 }
 
 impl Init {
@@ -195,7 +198,7 @@ impl Init {
         survey.declare(&self.purpose)?;
         print(|page| survey.write_list(page))?;
         let images = Images::ask(&self.image_like, &survey.copies, &mut questions)?;
-        if follows_purposes(Some(ruleset)) {
+        if should_infer_and_respect_server_purpose(Some(ruleset)) {
             questions.ask_purposes(&mut survey.servers)?;
         } else if !self.purpose.is_empty() {
             note_older_ruleset();
@@ -241,7 +244,7 @@ impl Init {
         }
         let mut steps =
             vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())];
-        if shares_settings(file.ruleset) || file.defaults() == Defaults::default() {
+        if should_use_settings_file_in_try_audit_and_adopt(file.ruleset) || file.defaults() == Defaults::default() {
             steps.push("plimsoll audit -A".to_owned());
         } else {
             steps.push(format!("plimsoll audit -A {}", file.defaults().to_options()));

@@ -20,7 +20,7 @@ pub(super) struct NewFile<'a> {
 impl<'a> NewFile<'a> {
     /// Describes the file `name` in `folder`, which must be a canonical path. The file is not created yet.
     pub(super) fn new(folder: &Path, name: &str, start_folder: &'a Path) -> Self {
-        Self { path: folder.join(name), start: start_folder }
+        Self { path: folder.join(name), start_folder }
     }
 
     /// Fails if the path contains a symbolic link, if a parent is not a folder, or if the target is not a regular file.

@@ -247,8 +247,8 @@ pub(super) fn describe_cost(profile: &str, servers: &[Server]) -> String {
     format!(
         "{gain}: with a limit of {}, {name} may hold {} of data instead of {}.",
         capacity.limit_text,
-        size::directive(capacity.resilient),
-        size::directive(capacity.usual)
+        size::format_redis_size(capacity.resilient),
+        size::format_redis_size(capacity.usual)
     )
 }
 
@@ -265,7 +265,7 @@ impl Capacity {
             limit,
             limit_text,
             usual: derive_maxmemory(usual)?,
-            resilient: derive_maxmemory(usual.resilient(true))?,
+            resilient: derive_maxmemory(usual.with_resilient_mode(true))?,
         })
     }
 }

@@ -165,7 +165,7 @@ fn read_expected(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Rul
     let (name, text) = text_file::read(path, "what is expected of the workloads")?;
     let read = Typed::<Expect>::read(&name, &text).map_err(|errors| usage_of_all(&errors.0))?;
     let mut errors = Vec::new();
-    let ruleset = read.value.ruleset.as_deref().map_or(Ok(Ruleset::FIRST), Ruleset::parse_or_latest);
+    let ruleset = read.value.ruleset.as_deref().map_or(Ok(Ruleset::FIRST), Ruleset::parse_number_or_latest);
     let ruleset = ruleset.unwrap_or_else(|error| {
         errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string()));
         Ruleset::FIRST

@@ -157,7 +157,7 @@ impl Source {
         } else {
             let message =
                 format!("there is no file `{argument}`, and no such profile: {}", ALL_PROFILE_NAMES.join(", "));
-            Err(Failure::Usage(what))
+            Err(Failure::Usage(message))
         }
     }
 

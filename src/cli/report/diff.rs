@@ -14,7 +14,7 @@ use crate::cli::args::settings::Given;
 use crate::cli::args::threshold::exit_code;
 use crate::cli::failure::Failure;
 use crate::report::{Difference, RunSettings, SavedGate};
-use crate::rules::ruleset::keeps_gate;
+use crate::rules::ruleset::should_diff_reuse_saved_fail_threshold;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -46,7 +46,7 @@ impl Diff {
         let [old, new] = &reports;
         let difference = Difference::new(old, new);
         let ruleset = new.sections.settings.as_ref().and_then(RunSettings::newest_ruleset);
-        let saved = if keeps_gate(ruleset) { new.sections.gate } else { None };
+        let saved = if should_diff_reuse_saved_fail_threshold(ruleset) { new.sections.gate } else { None };
         let is_given = self.given.contains("threshold") || self.given.contains("fail_on");
         let gate = if is_given { self.gate.gate() } else { saved.map_or(self.gate.gate(), SavedGate::gate) };
         // The text output already begins with these warnings, so they are printed separately only for other formats.

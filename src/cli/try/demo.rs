@@ -14,7 +14,10 @@ use crate::policy::Policies;
 use crate::report::{
     ApplyResult, ObjectChange, Remark, Trial, TrialEvent, TrialInput, TrialStage, TriedObject, counted,
 };
-use crate::rules::ruleset::{Ruleset, answers_briefly, covers_whole_demo, shows_bounded};
+use crate::rules::ruleset::{
+    Ruleset, should_run_whole_try_demo_under_ruleset, should_shorten_webhook_messages,
+    should_try_demo_use_bounded_profile,
+};
 use crate::sandbox::{AppliedObject, Cluster, SandboxError, helm_order};
 
 const RELEASE: &str = include_str!("release.yaml");
@@ -26,7 +29,7 @@ const FILE: &str = "release.yaml";
 /// Returns the ruleset for the second and third steps of the demo, which use the stricter profile.
 pub(super) fn choose_ruleset(policies: &Policies) -> Ruleset {
     match policies.newest_ruleset() {
-        Some(named) if covers_whole_demo(Some(named)) => named,
+        Some(named) if should_run_whole_try_demo_under_ruleset(Some(named)) => named,
         _ => Ruleset::FIRST,
     }
 }
@@ -38,9 +41,9 @@ pub(crate) async fn try_release(
     policies_name: &str,
 ) -> Result<(), SandboxError> {
     let (release, mut tally) = (read_objects(RELEASE), Tally::default());
-    let is_brief = answers_briefly(policies.newest_ruleset());
+    let is_brief = should_shorten_webhook_messages(policies.newest_ruleset());
     let ruleset = Some(choose_ruleset(&policies));
-    let profile = if shows_bounded(ruleset) { "bounded" } else { "production" };
+    let profile = if should_try_demo_use_bounded_profile(ruleset) { "bounded" } else { "production" };
     let stricter =
         Policies::pinned_profile(profile, ruleset).map_err(|_| SandboxError::NotLoaded("the second profile"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
@@ -84,8 +87,8 @@ async fn try_fixed_release(
     first_results: &[AppliedObject],
 ) -> Result<(), SandboxError> {
     trial.add(TrialEvent::Stage(TrialStage::Edited));
-    let is_brief = answers_briefly(stricter_policies.newest_ruleset());
-    let fixed = fix_release(release, shows_bounded(stricter_policies.newest_ruleset()));
+    let is_brief = should_shorten_webhook_messages(stricter_policies.newest_ruleset());
+    let fixed = fix_release(release, should_try_demo_use_bounded_profile(stricter_policies.newest_ruleset()));
     for (before, after) in release.iter().zip(&fixed) {
         if let Some(change) = ObjectChange::between(before, after) {
             trial.object(describe_edit(&ObjectRef::of(after), change));

@@ -148,7 +148,7 @@ fn add_verdicts(trial: &mut Trial, results: &[Tried]) {
 
 fn count_results(results: &[Tried]) -> TrialCounts {
     let mut counts = TrialCounts::default();
-    for (_, applied) in tried {
+    for (_, applied) in results {
         let is_refused = applied.refusal.is_some();
         counts.reviewed += usize::from(applied.kept_away.is_none());
         counts.changed += usize::from(!is_refused && applied.received != applied.patched);

@@ -18,7 +18,7 @@ use super::args::settings::Settings;
 use super::failure::Failure;
 use super::output::print_text;
 use crate::report::{Trial, TrialStory};
-use crate::rules::ruleset::shares_settings;
+use crate::rules::ruleset::should_use_settings_file_in_try_audit_and_adopt;
 
 /// The exit code if the input contains no Kubernetes object.
 const NOTHING: u8 = 3;
@@ -40,7 +40,7 @@ impl Try {
     /// if there are no objects.
     pub(crate) fn run(self) -> Result<ExitCode, Failure> {
         let settings = if self.input.names_paths() { self.input.load_settings()? } else { Settings::default() };
-        let is_shared = shares_settings(settings.file.ruleset);
+        let is_shared = should_use_settings_file_in_try_audit_and_adopt(settings.file.ruleset);
         let policy_args = if is_shared { self.policies.with_settings(&settings)? } else { self.policies.clone() };
         let policies = policy_args.load()?;
         // Each of the demo's three steps prints its own settings, so the demo needs only the name of the policies.

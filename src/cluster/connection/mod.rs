@@ -54,7 +54,8 @@ impl Connection {
                 if config.cluster_url.scheme_str() == Some("http") {
                     config.auth_info = without_credentials(config.auth_info);
                 }
-                let proxy = proxy::choose(&config.cluster_url, cluster.proxy_url.as_deref(), &proxy::variable)?;
+                let proxy =
+                    proxy::choose(&config.cluster_url, cluster.proxy_url.as_deref(), &proxy::read_env_variable)?;
                 let source = Source::take_from(&mut config.auth_info, &cluster)?;
                 (config, proxy, source)
             }

@@ -265,7 +265,7 @@ impl Singleflight {
     async fn join<F: Future<Output = Objects>>(&self, request: &Sought, fetch: impl FnOnce() -> F) -> Objects {
         let requested = self.clock.fetch_add(1, Ordering::SeqCst);
         let slot = Arc::clone(self.lock_slots().entry(request.clone()).or_default());
-        let waiter = Waiter { singleflight: self, sought: request, slot };
+        let waiter = Waiter { singleflight: self, request, slot };
         let mut last = waiter.slot.lock().await;
         if let Some((began, objects)) = &*last
             && *began > requested

@@ -7,7 +7,7 @@ use super::withhold_reason::{FieldBlocker, WithholdReason};
 use crate::operators::Field;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, Proposal, Violation, Withheld};
+use crate::rules::{self, Applicability, Derived, Edit, Finding, OwnedValues, ProposedFix, Violation, Withheld};
 use crate::workload::FactName;
 
 /// A finding on one component.
@@ -41,7 +41,7 @@ pub(crate) struct FieldWrite {
 impl FieldWrite {
     /// Returns the value in bytes if the field is maxmemory.
     pub(crate) fn maxmemory_bytes(&self) -> Option<u64> {
-        if self.field.name() == MAXMEMORY { size::of_directive(self.value.as_str()?) } else { None }
+        if self.field.name() == MAXMEMORY { size::parse_redis_size(self.value.as_str()?) } else { None }
     }
 }
 
@@ -51,7 +51,7 @@ impl<'p> Assessment<'p> {
         Self {
             component_index: 0,
             policy,
-            assumed_fact: if violation.is_assumed() { violation.fact.take() } else { None },
+            assumed_fact: if violation.depends_on_assumed_fact() { violation.fact.take() } else { None },
             withhold_reasons: take_withhold_reasons(&mut violation),
             violation,
             has_replicas_in_other_workload: false,
@@ -116,7 +116,7 @@ impl<'p> Assessment<'p> {
     }
 
     /// Replaces the fix, and replaces the old fix's risks with those of `proposal`.
-    pub(crate) fn replace_fix(&mut self, proposal: Proposal) {
+    pub(crate) fn replace_fix(&mut self, proposal: ProposedFix) {
         self.remove_risk_reasons();
         self.violation.set_fix(proposal);
         self.withhold_reasons.extend(take_withhold_reasons(&mut self.violation));
@@ -250,7 +250,7 @@ mod tests {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let at = Place::new(workload.clone(), Pointer::root());
         let identity = Identity { rule: "memory-request-below-limit".into(), workload, subject: "redis".to_owned() };
-        let violation = Violation::new(identity, Severity::High, at, String::new().into()).fix(fix);
+        let violation = Violation::new(identity, Severity::High, at, String::new().into()).with_fix(fix);
         Assessment::new(policies.of(&Target::namespace("shop")), violation)
     }
 
@@ -305,7 +305,7 @@ mod tests {
         let mut assessment = assess(&policies, raise_request());
         assessment.withhold_fix_as_risky("data", false);
         assessment.add_withhold_reason(WithholdReason::NoCapacity("quota".to_owned()));
-        assessment.violation.leave_to_user();
+        assessment.violation.make_fix_manual();
         assert_eq!(assessment.capacity_shortage_reason(), None);
         assert_eq!(assessment.into_finding().fix, Some(Fix::display("raise the request")));
     }

@@ -15,7 +15,7 @@ use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, 
 use crate::patch::resource::{FieldEntries, FieldMark};
 use crate::patch::{Key, Mark};
 use crate::policy::{Policies, Policy};
-use crate::rules::{Before, Context, Door, Lifecycle, OwnedValues, ruleset};
+use crate::rules::{Context, Door, Lifecycle, OwnedValues, WorkloadBeforeChange, ruleset};
 use crate::workload::{Container, RenderingFacts, Surroundings, Workload};
 
 /// The inputs of an assessment other than the resource. Callers start from [`Assessor::new`] and override the fields
@@ -65,7 +65,7 @@ pub(crate) enum ComparisonBase<'a> {
     /// The stored object, which a request updates.
     Stored,
     /// The workload in an earlier version of the manifest files.
-    Files(Before<'a>),
+    Files(WorkloadBeforeChange<'a>),
 }
 
 /// The model of a Pod or revision that remains after its workload was deleted.
@@ -140,7 +140,7 @@ impl<'p, 'a> Assessor<'p, 'a> {
         let Some(stored) = self.stored else { return false };
         let was_changed = json::at(stored.object, "/metadata/generation").and_then(Value::as_u64) > Some(1);
         let has_first_limits = || {
-            ruleset::records_first_limits(policy.ruleset)
+            ruleset::should_record_initial_memory_limits(policy.ruleset)
                 && InitialLimits::from_mark(&stored.mark.content)
                     .is_some_and(|limits| limits.are_unchanged_since_creation(stored.object))
         };
@@ -154,13 +154,17 @@ impl<'p, 'a> Assessor<'p, 'a> {
     }
 
     /// Finds a component as it was before the change.
-    pub(super) fn find_component_before_change(&self, component: &ComponentModel) -> Option<Before<'a>> {
+    pub(super) fn find_component_before_change(&self, component: &ComponentModel) -> Option<WorkloadBeforeChange<'a>> {
         match self.comparison_base {
             ComparisonBase::Nothing => None,
             ComparisonBase::Files(before) => Some(before),
             ComparisonBase::Stored => {
                 let old = find_component(self.old_components, component.name())?;
-                Some(Before::new(&old.model, old.object(self.prior_object()?), self.surroundings.inventory))
+                Some(WorkloadBeforeChange::new(
+                    &old.model,
+                    old.object(self.prior_object()?),
+                    self.surroundings.inventory,
+                ))
             }
         }
     }

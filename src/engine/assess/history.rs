@@ -13,7 +13,7 @@ use crate::patch::Key;
 use crate::patch::ownership::MEMORY_LIMIT_PATH;
 use crate::policy::{Action, Mode, Replaces};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Door, Edit, SettingGroup, settings_of};
+use crate::rules::{Door, Edit, SettingGroup, setting_group_of_rule};
 
 impl Assessor<'_, '_> {
     /// Marks a fix as safe if it restores a value that the server ran with, on the same data, before its workload was
@@ -37,7 +37,9 @@ impl Assessor<'_, '_> {
                 let prior = previous.config.as_ref().map(|config| config.directive(name));
                 prior.is_some_and(|prior| prior.value().is_some_and(|prior| prior.value == *value))
             }
-            [Edit::Set { value, .. }, ..] if settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit) => {
+            [Edit::Set { value, .. }, ..]
+                if setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit) =>
+            {
                 previous.memory.limit_bytes().is_some_and(|prior| Some(prior) <= bytes(value))
             }
             _ => false,
@@ -51,7 +53,7 @@ impl Assessor<'_, '_> {
     /// can then undo a maxmemory or limit that turns out to be too small for the data.
     pub(super) fn withhold_setting_absent_in_rollback_target(&self, assessment: &mut Assessment) {
         let Some(revision) = self.rollback_revision else { return };
-        let is_limit = settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit)
+        let is_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit)
             && assessment.is_policy_action_mutate();
         let Some(path) = assessment.missing_directive().or(is_limit.then_some(MEMORY_LIMIT_PATH)) else { return };
         if revision.ran_without_setting(&Key { container: assessment.violation.subject.clone(), path: path.to_owned() })

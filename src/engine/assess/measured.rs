@@ -10,7 +10,7 @@ use crate::kubernetes::{field, shell_word};
 use crate::patch::ownership;
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, is_unbounded};
+use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, has_no_maxmemory};
 
 impl Assessor<'_, '_> {
     /// Withholds a first maxmemory that is below the measured data size.
@@ -27,7 +27,7 @@ impl Assessor<'_, '_> {
         let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
         let why = format!(
             "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
-            size::about(*data),
+            size::format_mb_rounded_up(*data),
             measurement.time.strftime("%Y-%m-%d"),
             shell_word(&component.model.object.namespace)
         );
@@ -46,7 +46,7 @@ impl Assessor<'_, '_> {
         let mut warnings = Vec::new();
         for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_maxmemory_in_fix(finding, old)) {
             let caveat = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
-                Some(measurement) => match self.policies.now.and_then(|now| measurement.days_if_old(now)) {
+                Some(measurement) => match self.policies.now.and_then(|now| measurement.age_in_days_if_stale(now)) {
                     Some(days) => format!("its data was measured {days} days ago"),
                     None => continue,
                 },
@@ -55,7 +55,7 @@ impl Assessor<'_, '_> {
             warnings.push(format!(
                 "container {container} gets its first maxmemory, {}, but {caveat}: if it holds more, it evicts keys or \
                  refuses writes. `plimsoll adopt -n {namespace}` measures it; `kubectl -n {namespace} rollout undo` goes back",
-                size::directive(bytes)
+                size::format_redis_size(bytes)
             ));
         }
         warnings
@@ -67,8 +67,8 @@ impl Assessor<'_, '_> {
         let (stored, old) = (self.prior_object()?, self.old_components.first().filter(|old| old.expanded.is_none())?);
         let is_adopted_without_measurement = has_adopt_annotation(resource)
             && !has_adopt_annotation(stored)
-            && Measurement::of(resource).is_none()
-            && old.model.servers().any(is_unbounded)
+            && Measurement::read_from_annotation(resource).is_none()
+            && old.model.servers().any(has_no_maxmemory)
             && ownership::have_same_pod_template(stored, resource)
             && self.policies.mode(self.policy_for_component(resource, old)) != Mode::Observe;
         is_adopted_without_measurement.then(|| {
@@ -88,7 +88,7 @@ impl Assessor<'_, '_> {
     ) -> Option<(&'f str, u64)> {
         let (container, bytes) = finding.fix.as_ref()?.edits.iter().find_map(|edit| match edit {
             Edit::Directive { container, name, value, .. } if name == MAXMEMORY => {
-                Some((container.as_str(), size::of_directive(value)?))
+                Some((container.as_str(), size::parse_redis_size(value)?))
             }
             _ => None,
         })?;
@@ -101,7 +101,7 @@ impl Assessor<'_, '_> {
     /// Reads the measurement from `resource`, or else from the stored object, because `kubectl replace` drops the
     /// annotation.
     fn find_data_size_measurement(&self, resource: &Value) -> Option<Measurement> {
-        Measurement::of(resource).or_else(|| Measurement::of(self.prior_object()?))
+        Measurement::read_from_annotation(resource).or_else(|| Measurement::read_from_annotation(self.prior_object()?))
     }
 }
 

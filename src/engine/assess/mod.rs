@@ -91,18 +91,18 @@ impl<'p> Assessor<'p, '_> {
         let with_generated;
         let scene = match component_model.component() {
             None => Scene::new(context, &component_model.model, object, self.surroundings.inventory)
-                .rendered_with(self.rendering),
+                .with_rendering_facts(self.rendering),
             Some(component) => {
                 with_generated = component.inventory(self.surroundings.inventory);
-                Scene::new(context, &component_model.model, object, &with_generated).in_resource(component)
+                Scene::new(context, &component_model.model, object, &with_generated).with_operator_component(component)
             }
         };
         let scene = scene
             .with_purpose(purpose.clone())
-            .in_repository(self.policies.evidence.as_deref())
-            .changed_from(self.find_component_before_change(component_model))
-            .created_after(self.find_model_before_deletion(component_model))
-            .going_back(self.may_be_rollback_or_recreate(policy));
+            .with_repository_evidence(self.policies.evidence.as_deref())
+            .with_state_before_change(self.find_component_before_change(component_model))
+            .with_deleted_workload(self.find_model_before_deletion(component_model))
+            .with_may_restore_earlier_state(self.may_be_rollback_or_recreate(policy));
         let mut assessments = evaluate_rules(policy, &scene, self.scope);
         add_eviction_risk_to_costs(&mut assessments, &scene);
         drop_inapplicable_cache_only_findings(&mut assessments, policy, purpose.as_ref());
@@ -148,7 +148,7 @@ impl<'p> Assessor<'p, '_> {
         for assessment in assessments {
             // Other scopes keep the edits, because `plimsoll fix` may still write the directive into a ConfigMap.
             if !assessment.is_directive_delivery_allowed() && self.scope.gives_findings_an_action() {
-                assessment.violation.leave_to_user();
+                assessment.violation.make_fix_manual();
             }
         }
     }
@@ -168,7 +168,7 @@ impl<'p> Assessor<'p, '_> {
         let is_name_guessed = component_model.model.object.namespace == "default"
             && self.rendering.is_some_and(|facts| facts.values.is_some());
         for assessment in assessments.iter_mut() {
-            assessment.violation.add_precautions(context, updated, is_name_guessed);
+            assessment.violation.add_precautions_to_suggestions(context, updated, is_name_guessed);
         }
         // Admission skips the prediction, because reading the workload again for each alternative would slow the
         // webhook down.

@@ -9,7 +9,10 @@ use super::assessment::Assessment;
 use crate::engine::resource::ComponentModel;
 use crate::patch::suggested::apply_edit;
 use crate::policy::{Action, ShownAdvice};
-use crate::rules::{self, Edit, Recipient, Remark, Remedy, RuleId, Severity, Violation, rule_on_larger_master};
+use crate::rules::{
+    self, AdviceOption, Edit, RuleId, Severity, SuggestionTarget, Violation, ViolationRemark,
+    rule_id_if_master_outgrows_replicas,
+};
 use crate::workload::Surroundings;
 
 /// Fragments of the field paths and directive names whose changes can't cause a finding of another rule.
@@ -38,7 +41,7 @@ pub(super) fn remark_on_findings_advice_would_cause<'p>(
             component_model,
             surroundings,
         ) {
-            rules.extend(rule_on_larger_master(
+            rules.extend(rule_id_if_master_outgrows_replicas(
                 &component_model.model,
                 assessment.has_replicas_in_other_workload,
                 &edits,
@@ -62,7 +65,7 @@ pub(super) fn remark_on_findings_advice_would_cause<'p>(
         rules.sort();
         rules.dedup();
         if !rules.is_empty() {
-            assessments[index].violation.remarks.push(Remark::Next(rules));
+            assessments[index].violation.remarks.push(ViolationRemark::FollowUpRules(rules));
         }
     }
 }
@@ -90,10 +93,10 @@ fn list_edits_affecting_other_rules(
         alternatives.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));
     }
     if let Some(recipient) =
-        Recipient::new(&component_model.model, object, surroundings.inventory, violation.container.as_deref())
+        SuggestionTarget::new(&component_model.model, object, surroundings.inventory, violation.container.as_deref())
     {
-        let suggestions = violation.remedies.iter().filter_map(Remedy::suggestion);
-        alternatives.extend(suggestions.filter_map(|suggestion| recipient.list_edits(&suggestion.steps)));
+        let suggestions = violation.remedies.iter().filter_map(AdviceOption::as_suggestion);
+        alternatives.extend(suggestions.filter_map(|suggestion| recipient.list_edits_for_steps(&suggestion.steps)));
     }
     for edits in &mut alternatives {
         edits.retain(|edit| !matches!(edit, Edit::Set { object: Some(_), .. }));

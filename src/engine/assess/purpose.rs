@@ -11,7 +11,8 @@ use crate::policy::Policy;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
-    self, Context, Cost, Edit, MAXMEMORY_POLICY, Remark, Scene, evicting_policy, is_unbounded, ruleset,
+    self, Context, Edit, FixSideEffect, MAXMEMORY_POLICY, Scene, ViolationRemark, find_evicting_maxmemory_policy,
+    has_no_maxmemory, ruleset,
 };
 use crate::workload::Container;
 
@@ -67,8 +68,8 @@ impl Assessor<'_, '_> {
         if assessment.is_fix_allowed_by_policy(self.policies) {
             assessment.violation.purpose_source = Some(purpose.source);
         }
-        if !evicting_policy(server).is_some_and(|policy| purpose.ships(&policy.value)) {
-            assessment.violation.remarks.push(Remark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
+        if !find_evicting_maxmemory_policy(server).is_some_and(|policy| purpose.ships(&policy.value)) {
+            assessment.violation.remarks.push(ViolationRemark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
         }
         assessment.withhold_fix_as_risky(&format!("this {} would evict keys", purpose.value), false);
     }
@@ -83,10 +84,10 @@ impl Assessor<'_, '_> {
 
 /// Returns true if a maxmemory would make a queue or store begin to evict keys.
 pub(crate) fn would_maxmemory_start_eviction(policy: &Policy, purpose: &KnownPurpose, server: &Container) -> bool {
-    ruleset::follows_purposes(policy.ruleset)
+    ruleset::should_infer_and_respect_server_purpose(policy.ruleset)
         && purpose.keeps_keys()
-        && is_unbounded(server)
-        && evicting_policy(server).is_some()
+        && has_no_maxmemory(server)
+        && find_evicting_maxmemory_policy(server).is_some()
 }
 
 /// Adds to a fix's cost what a known application loses when a first maxmemory makes its server evict keys. The fix
@@ -94,10 +95,10 @@ pub(crate) fn would_maxmemory_start_eviction(policy: &Policy, purpose: &KnownPur
 pub(super) fn add_eviction_risk_to_costs(assessments: &mut [Assessment], scene: &Scene) {
     for assessment in assessments {
         for remark in &mut assessment.violation.remarks {
-            if let Remark::Cost(cost @ Cost::WakesEviction(_)) = remark
-                && let Some(risk) = scene.eviction_risk()
+            if let ViolationRemark::Cost(cost @ FixSideEffect::ActivatesEviction(_)) = remark
+                && let Some(risk) = scene.describe_eviction_risk()
             {
-                *cost = Cost::WakesRiskyEviction(risk);
+                *cost = FixSideEffect::ActivatesRiskyEviction(risk);
             }
         }
     }
@@ -107,11 +108,20 @@ pub(super) fn add_eviction_risk_to_costs(assessments: &mut [Assessment], scene: 
 /// queue.
 pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
     let [Edit::Directive { container, name, .. }] = assessment.fix_edits() else { return };
-    let mut costs = assessment.violation.remarks.iter().filter_map(Remark::cost);
+    let mut costs = assessment.violation.remarks.iter().filter_map(ViolationRemark::as_cost);
     let drops_data = costs.any(|cost| {
-        matches!(cost, Cost::Evicts(_) | Cost::WakesEviction(_) | Cost::WakesRiskyEviction(_) | Cost::NoSnapshots)
+        matches!(
+            cost,
+            FixSideEffect::Evicts(_)
+                | FixSideEffect::ActivatesEviction(_)
+                | FixSideEffect::ActivatesRiskyEviction(_)
+                | FixSideEffect::NoSnapshots
+        )
     });
-    if !drops_data || context.owned.contains(container, name) || !ruleset::follows_purposes(assessment.policy.ruleset) {
+    if !drops_data
+        || context.owned.contains(container, name)
+        || !ruleset::should_infer_and_respect_server_purpose(assessment.policy.ruleset)
+    {
         return;
     }
     for annotations in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
@@ -158,8 +168,8 @@ pub(super) fn drop_findings_waived_by_purpose(
     policy: &Policy,
     purpose: &KnownPurpose,
 ) {
-    let is_cache = purpose.may_lose_keys() && ruleset::follows_purposes(policy.ruleset);
-    let lifts_denials = ruleset::spares_caches_denials(policy.ruleset);
+    let is_cache = purpose.may_lose_keys() && ruleset::should_infer_and_respect_server_purpose(policy.ruleset);
+    let lifts_denials = ruleset::should_exempt_caches_from_data_loss_denials(policy.ruleset);
     let has_denial_from_purpose = assessments
         .iter()
         .any(|Assessment { violation, .. }| violation.purpose_source.is_some() && policy.may_deny(violation));

@@ -8,7 +8,7 @@ use crate::kubernetes::capacity::{allows_memory, bytes, limit_ranges_of};
 use crate::kubernetes::{Inventory, Pointer, Quantity};
 use crate::patch::Entry;
 use crate::policy::{Action, Policy};
-use crate::rules::{SettingGroup, settings_of};
+use crate::rules::{SettingGroup, setting_group_of_rule};
 use crate::workload::Memory;
 
 /// The owned memory limit and request of a container whose new manifest has no limit.
@@ -61,6 +61,6 @@ impl OwnedMemory<'_> {
 /// nor its limit.
 pub(crate) fn denies_low_memory_request(policy: &Policy) -> bool {
     let mut request_rules =
-        policy.fixing().filter(|setting| settings_of(setting.info.id) == Some(SettingGroup::Request));
+        policy.fixing().filter(|setting| setting_group_of_rule(setting.info.id) == Some(SettingGroup::Request));
     request_rules.any(|setting| setting.may_respond(|response| response.otherwise == Action::Deny))
 }

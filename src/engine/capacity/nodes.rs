@@ -77,7 +77,7 @@ impl<'a> Nodes<'a> {
                 .then(|| format!("no node is there to tell whether a Pod of {pod} fits"));
         };
         if pod_request_bytes > node.allocatable {
-            let allocatable = size::quantity(node.allocatable >> 20 << 20);
+            let allocatable = size::format_quantity(node.allocatable >> 20 << 20);
             return Some(format!(
                 "a Pod of {pod} does not fit the {which} node that it may use, which has {allocatable}"
             ));

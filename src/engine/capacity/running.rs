@@ -13,7 +13,7 @@ use crate::kubernetes::capacity::bytes;
 use crate::kubernetes::{Pointer, json, plain};
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark};
 use crate::patch::{self, Key, Mark};
-use crate::rules::{Edit, Existing, Finding, Remark, Violation};
+use crate::rules::{Edit, Existing, Finding, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
     /// Withholds the fixes that would raise a memory request that must stay as it is. In a rollback, a request is
@@ -121,7 +121,7 @@ fn cap_request_fix_at_rollback_value(finding: &mut Violation, max_request: &Valu
     {
         value.clone_from(max_request);
         fix.description = format!("raise the request to {}, with which this revision ran", plain(max_request));
-        finding.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
+        finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
     }
 }
 

@@ -18,7 +18,7 @@ use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, plain, text};
 use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, Existing, MemoryScaler, Remark, SettingGroup, settings_of};
+use crate::rules::{Edit, Existing, MemoryAutoscaler, SettingGroup, ViolationRemark, setting_group_of_rule};
 
 pub(crate) fn vertical_pod_autoscalers_lookup(namespace: &str) -> Lookup {
     Lookup::All(&Kind::VERTICAL_POD_AUTOSCALER, namespace.to_owned())
@@ -29,9 +29,9 @@ pub(crate) fn find_vertical_pod_autoscaler<'a>(
     workloads: &[ObjectRef],
     container_name: &str,
     inventory: &'a dyn Inventory,
-) -> Option<MemoryScaler<'a>> {
+) -> Option<MemoryAutoscaler<'a>> {
     let autoscalers = inventory.look(&vertical_pod_autoscalers_lookup(&workloads.first()?.namespace)).found()?;
-    MemoryScaler::find(autoscalers, workloads, container_name)
+    MemoryAutoscaler::find_for_container(autoscalers, workloads, container_name)
 }
 
 impl<'a> Assessor<'_, 'a> {
@@ -121,16 +121,16 @@ impl<'a> Assessor<'_, 'a> {
 
     fn describe_autoscaler_conflict(&self, assessment: &Assessment, component: &ComponentModel) -> Option<String> {
         let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
-        let sets_limit = settings_of(&assessment.violation.rule) == Some(SettingGroup::Limit);
+        let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
         let name = text(scaler.autoscaler, "/metadata/name");
-        (scaler.moves_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
+        (scaler.scales_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
     }
 
     fn find_vertical_autoscaler_of_component(
         &self,
         component_model: &ComponentModel,
         container_name: &str,
-    ) -> Option<MemoryScaler<'a>> {
+    ) -> Option<MemoryAutoscaler<'a>> {
         let mut workloads = component_model.list_child_workloads();
         workloads.extend(component_model.component().map(|component| component.resource.clone()));
         find_vertical_pod_autoscaler(&workloads, container_name, self.surroundings.inventory)
@@ -158,15 +158,15 @@ impl<'a> Assessor<'_, 'a> {
         let is_applied = assessment.is_fix_allowed_by_policy(self.policies);
         let reason = apply_fix_or_find_unschedulable_reason(assessment, patched, nodes, is_applied)?;
         let mut reduced = assessment.clone();
-        let can_be_reduced =
-            assessment.fix_edits().len() == 1 || settings_of(&assessment.violation.rule) == Some(SettingGroup::Request);
+        let can_be_reduced = assessment.fix_edits().len() == 1
+            || setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
         if let (Some(fix), Some(stored), true) = (&mut reduced.violation.fix, stored, is_lowered && can_be_reduced)
             && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
             && bytes(stored) < bytes(value)
         {
             value.clone_from(stored);
             fix.description = format!("raise the request to {}, with which it ran", plain(stored));
-            reduced.violation.remarks.retain(|remark| !matches!(remark, Remark::MoreToSchedule { .. }));
+            reduced.violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
             if apply_fix_or_find_unschedulable_reason(&reduced, patched, nodes, is_applied).is_none() {
                 *assessment = reduced;
                 return None;

@@ -2,8 +2,8 @@
 
 use crate::engine::assess::assessment::Assessment;
 use crate::policy::Policy;
-use crate::rules::ruleset::{follows_links, reads_beside_secrets};
-use crate::rules::{OwnedValues, Remark, Ruleset, Violation};
+use crate::rules::ruleset::{should_enforce_findings_behind_symlinks, should_read_projected_volumes_with_secrets};
+use crate::rules::{OwnedValues, Ruleset, Violation, ViolationRemark};
 use crate::workload::{Workload, describe_assumptions};
 
 /// Runs `check` on a workload. Older rulesets did not read a file that shares a projected volume with a Secret. Under
@@ -16,7 +16,8 @@ pub(super) fn run_check_with_ruleset_compatibility<'p>(
     check: impl Fn(&Workload) -> Vec<Violation>,
 ) -> Vec<Assessment<'p>> {
     let mut findings = run_check_and_flag_unproven_findings(policy, workload, &check);
-    let hidden = if reads_beside_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
+    let hidden =
+        if should_read_projected_volumes_with_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
     let Some(hidden) = hidden else { return findings };
     let under_old_ruleset = run_check_and_flag_unproven_findings(policy, &hidden, &check);
     for assessment in findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none()) {
@@ -28,7 +29,10 @@ pub(super) fn run_check_with_ruleset_compatibility<'p>(
         {
             Some(other) => assessment.clone_from(other),
             None if is_owned => {}
-            None => assessment.violation.since = Some(Ruleset::first_with(reads_beside_secrets)),
+            None => {
+                assessment.violation.since =
+                    Some(Ruleset::oldest_that_enables(should_read_projected_volumes_with_secrets))
+            }
         }
     }
     findings
@@ -44,12 +48,15 @@ fn run_check_and_flag_unproven_findings<'p>(
     let mut findings: Vec<_> = check(workload).into_iter().map(|finding| Assessment::new(policy, finding)).collect();
     let Some(proven) = workload.without_assumptions() else { return findings };
     let proven = check(&proven);
-    if workload.rests_on_link() && !follows_links(policy.ruleset) {
+    if workload.rests_on_link() && !should_enforce_findings_behind_symlinks(policy.ruleset) {
         // Older rulesets do not read a configuration behind a symbolic link, so they keep the fixes found without it.
         for assessment in &mut findings {
             match proven.iter().find(|other| other.needs.is_none() && other.is_same(&assessment.violation)) {
                 Some(other) => *assessment = Assessment::new(policy, other.clone()),
-                None => assessment.violation.since = Some(Ruleset::first_with(follows_links)),
+                None => {
+                    assessment.violation.since =
+                        Some(Ruleset::oldest_that_enables(should_enforce_findings_behind_symlinks))
+                }
             }
         }
     }
@@ -62,7 +69,7 @@ fn run_check_and_flag_unproven_findings<'p>(
             .iter()
             .any(|other| other.needs.is_none() && other.is_same(violation) && other.severity >= violation.severity)
         {
-            violation.remarks.push(Remark::Assumption(assuming.clone()));
+            violation.remarks.push(ViolationRemark::Assumption(assuming.clone()));
             *assumed = workload.assumed_facts().next().map(|assumed| assumed.unknown.fact);
         }
     }

@@ -6,7 +6,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Advice, Applicability, ChartFix, Context, Harm, Remark, Severity, Violation};
+use crate::rules::{self, Applicability, ChartFix, Context, Harm, HelmAdvice, Severity, Violation, ViolationRemark};
 use crate::workload::{ChartRelease, FactName, ParentChart, Workload};
 
 /// Formats the advice for a workload's findings in terms of the Helm chart that rendered the workload.
@@ -55,20 +55,21 @@ impl<'a> ChartMessages<'a> {
         if finding.fact == Some(FactName::MaxmemoryBytes)
             && let Some(hint) = self.maxmemory_hint_for_unreadable_config()
         {
-            finding.remarks.push(Remark::Detail(hint));
+            finding.remarks.push(ViolationRemark::Detail(hint));
         }
         self.add_resource_preset_remark(finding);
         match self.advice_as_helm_values(finding) {
-            Some(Advice::Set { words, remedies }) => {
-                finding.drop_explanations();
-                finding.advise_values(words);
+            Some(HelmAdvice::SetValues { message: words, remedies }) => {
+                finding.drop_remarks_explaining_fix();
+                finding.set_helm_values_advice(words);
                 finding.remedies = remedies;
             }
-            Some(Advice::Note(note)) => finding.remarks.push(Remark::Caveat(note)),
+            Some(HelmAdvice::Note(note)) => finding.remarks.push(ViolationRemark::Caveat(note)),
             None => {}
         }
         if !finding.lines.is_empty() {
-            finding.lines = self.build_chart_fix(finding).map(|fix| fix.list_lines()).unwrap_or_default();
+            finding.lines =
+                self.build_chart_fix(finding).map(|fix| fix.build_helm_values_snippets()).unwrap_or_default();
         }
     }
 
@@ -76,11 +77,11 @@ impl<'a> ChartMessages<'a> {
     /// keeps its explanations.
     pub(crate) fn rewrite_applied_fix_as_helm_values(&self, finding: &mut Violation) {
         self.add_resource_preset_remark(finding);
-        let Some(Advice::Set { words: values, .. }) = self.advice_as_helm_values(finding) else { return };
+        let Some(HelmAdvice::SetValues { message: values, .. }) = self.advice_as_helm_values(finding) else { return };
         if finding.fix.as_ref().is_some_and(|fix| fix.applicability != Applicability::Safe) {
-            finding.drop_explanations();
+            finding.drop_remarks_explaining_fix();
         }
-        finding.advise_values(values);
+        finding.set_helm_values_advice(values);
     }
 
     /// Adds a remark to a high-severity memory finding if the container's resources come from a preset of the chart,
@@ -90,15 +91,15 @@ impl<'a> ChartMessages<'a> {
             .is_some_and(|entry| entry.info.group == "memory" && entry.traits.harm != Some(Harm::FailedStart));
         if is_about_memory
             && finding.severity == Severity::High
-            && let Some(preset) = self.build_chart_fix(finding).and_then(|fix| fix.preset())
+            && let Some(preset) = self.build_chart_fix(finding).and_then(|fix| fix.find_resources_preset())
         {
-            finding.remarks.push(Remark::Preset(preset));
+            finding.remarks.push(ViolationRemark::Preset(preset));
         }
     }
 
     /// Returns the advice on a finding in terms of the chart's values.
-    pub(crate) fn advice_as_helm_values(&self, finding: &Violation) -> Option<Advice> {
-        rules::entry(&finding.rule)?.in_values(&self.build_chart_fix(finding)?)
+    pub(crate) fn advice_as_helm_values(&self, finding: &Violation) -> Option<HelmAdvice> {
+        rules::entry(&finding.rule)?.advise_chart_values(&self.build_chart_fix(finding)?)
     }
 
     fn build_chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
@@ -114,7 +115,7 @@ impl<'a> ChartMessages<'a> {
         let assignment = release.section(false)?.directives?.assignment(
             self.subchart_values_prefix(),
             size::MAXMEMORY,
-            &size::directive(bytes),
+            &size::format_redis_size(bytes),
         );
         Some(format!("if it has no maxmemory, set {assignment} (Helm values of {})", self.installed_chart_name()))
     }
@@ -136,21 +137,24 @@ impl<'a> ChartMessages<'a> {
         if let Some(directive) = entry.info.adds_directive
             && let Some(ignored) = self.release.find_ignored_directive(chart_values, directive)
         {
-            finding.remarks.push(Remark::IgnoredValue(format!("{prefix}{ignored}")));
+            finding.remarks.push(ViolationRemark::IgnoredValue(format!("{prefix}{ignored}")));
         }
         if !entry.traits.follows_resources {
             return;
         }
         let Some(ignored) = self.release.find_ignored_size(values, prefix, ineffective_keys) else { return };
         if finding.severity == Severity::High {
-            finding.remarks.push(Remark::IgnoredValue(ignored.key.clone()));
+            finding.remarks.push(ViolationRemark::IgnoredValue(ignored.key.clone()));
         }
         // The usual advice fits the chart's default size and would shrink the server, so advise moving the ignored
         // value first.
         let chart = self.installed_chart_name();
         finding.remedies.clear();
         finding.remarks.retain(|remark| !remark.is_about_fix());
-        finding.advise_values(format!("first move `{}` to {} (Helm values of {chart})", ignored.key, ignored.home));
+        finding.set_helm_values_advice(format!(
+            "first move `{}` to {} (Helm values of {chart})",
+            ignored.key, ignored.home
+        ));
     }
 
     fn subchart_values_prefix(&self) -> &str {

@@ -11,8 +11,8 @@ use crate::kubernetes::{Place, text};
 use crate::policy::{Action, Facts, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Harm, Identity, Message, Remark, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation,
-    ruleset, settings_of,
+    Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation, ViolationMessage,
+    ViolationRemark, ruleset, setting_group_of_rule,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
 
@@ -60,7 +60,7 @@ impl Scope<'_> {
             }
             Self::Outcome(ids) => {
                 rule.adds_directive.is_some()
-                    || settings_of(rule.id) == Some(SettingGroup::Request)
+                    || setting_group_of_rule(rule.id) == Some(SettingGroup::Request)
                     || setting.may_respond(|response| matches!(response.action, Action::Mutate | Action::Deny))
                     || ids.contains(&rule.id)
             }
@@ -77,12 +77,13 @@ impl Scope<'_> {
 
 /// Runs the rules in `scope` on the scene's workload, and returns the findings, most urgent first.
 pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope) -> Vec<Assessment<'p>> {
-    let model_with_followers = scene.model_with_followers();
+    let model_with_followers = scene.model_with_external_replicas();
     let (workload, door) = (model_with_followers.as_ref().unwrap_or(scene.workload()), scene.context().door);
     let owned = &scene.context().owned;
     let mut assessments = run_check_with_ruleset_compatibility(policy, workload, owned, |workload| {
-        let scene = scene.with_model(workload).with_writes(policy.writes).under_ruleset(policy.ruleset);
-        let scene = scene.with_default_memory(policy.default_memory.map(MemorySize::bytes));
+        let scene =
+            scene.with_workload_model(workload).with_expected_writes(policy.writes).with_ruleset(policy.ruleset);
+        let scene = scene.with_default_memory_limit(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
         if scope == Scope::Changes {
             for setting in policy.active_on_changes() {
@@ -101,7 +102,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
         // admission must not use it.
         if door == Door::Cluster {
-            crate::rules::distrust_maxmemory_below_data(&mut assessment.violation, workload);
+            crate::rules::mark_fix_unsafe_if_data_exceeds_maxmemory(&mut assessment.violation, workload);
         }
     }
     if scope.gives_findings_an_action() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
@@ -114,7 +115,8 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         assessments.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
     assessments.sort_by(|Assessment { violation: first, .. }, Assessment { violation: second, .. }| {
-        let by_urgency = Urgency::of(&first.rule, first.severity).cmp(&Urgency::of(&second.rule, second.severity));
+        let by_urgency = Urgency::from_rule_and_severity(&first.rule, first.severity)
+            .cmp(&Urgency::from_rule_and_severity(&second.rule, second.severity));
         by_urgency.then_with(|| (&first.rule, &first.subject).cmp(&(&second.rule, &second.subject)))
     });
     assessments
@@ -129,7 +131,7 @@ fn run_custom_rules_guarding_inferred_purpose(policy: &Policy, workload: &Worklo
     violations.retain(|violation| violation.needs.is_none() && policy.may_deny(violation));
     for violation in with_purpose {
         if !violations.iter().any(|denied| denied.is_same(&violation)) {
-            violations.push(violation.resting_on(inferred));
+            violations.push(violation.depending_on_purpose(inferred));
         }
     }
     violations
@@ -142,7 +144,7 @@ fn run_custom_rules(
     purpose: Option<&KnownPurpose>,
 ) -> Vec<Violation> {
     let facts = Facts::of(workload).with_maps(workload, scene.object(), &policy.custom).with_purpose(purpose);
-    let facts = facts.with_servers(&scene.with_model(workload), &policy.custom);
+    let facts = facts.with_servers(&scene.with_workload_model(workload), &policy.custom);
     let context = facts.context();
     let mut findings = Vec::new();
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {
@@ -162,7 +164,7 @@ fn withhold_fix_if_downward_api_reads_request(assessment: &mut Assessment, workl
     if assessment.has_safe_fix() && workload.redis_containers().any(changes_read_request) {
         assessment.add_withhold_reason(WithholdReason::ContainerReadsRequest);
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
-        assessment.violation.remarks.push(Remark::Caveat(caveat.to_owned()));
+        assessment.violation.remarks.push(ViolationRemark::Caveat(caveat.to_owned()));
     }
 }
 
@@ -176,7 +178,7 @@ pub(crate) fn findings_for_unreferenced_object<'p>(
     let kind = text(object, "/kind");
     let mut findings = Vec::new();
     for setting in policy.active_at(Door::Admission).filter(|setting| setting.info.fixes_kind == Some(kind)) {
-        setting.check.check_unnamed(&mut findings, object);
+        setting.check.check_object_without_workload(&mut findings, object);
     }
     findings.into_iter().map(|finding| Assessment::new(policy, finding)).collect()
 }
@@ -219,14 +221,17 @@ fn findings_for_unknown_facts(
             // Under an older ruleset the rule's finding for this line does not count, so the unknown fact is still
             // reported.
             let is_reported = assessments.iter().any(|assessment| assessment.violation.subject == subject);
-            if is_reported && ruleset::refuses_bad_config_maps(policy.ruleset) {
+            if is_reported && ruleset::should_deny_config_maps_that_crash_servers(policy.ruleset) {
                 continue;
             }
-            let message = Message::in_container(&redis.name, format!("redis-server may refuse {}", problem.message));
+            let message = ViolationMessage::with_container_label(
+                &redis.name,
+                format!("redis-server may refuse {}", problem.message),
+            );
             let needs = Needs::thing("the redis-server version and the final text of this line");
             let mut finding = new_unknown_fact_violation(workload, &subject, problem.place.clone(), message);
             finding.needs = Some(needs);
-            findings.push(finding.quoting(problem.quoted()));
+            findings.push(finding.with_quoted_text_to_redact(problem.quoted()));
         }
     }
     findings
@@ -246,7 +251,7 @@ fn list_rules_with_unknown_input(
     for setting in policy.active_at(scene.context().door) {
         let id = setting.info.id;
         let input = crate::rules::entry(id).and_then(|entry| entry.traits.input);
-        let is_hidden = input.is_some_and(|input| input.is_hidden_with(unknown_facts, scene));
+        let is_hidden = input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));
         if is_hidden && assessments.iter().all(|assessment| assessment.violation.rule != id) {
             unchecked_rules.push(id);
         }
@@ -254,7 +259,7 @@ fn list_rules_with_unknown_input(
     unchecked_rules
 }
 
-fn new_unknown_fact_violation(workload: &Workload, subject: &str, at: Place, message: Message) -> Violation {
+fn new_unknown_fact_violation(workload: &Workload, subject: &str, at: Place, message: ViolationMessage) -> Violation {
     let identity =
         Identity { rule: UNKNOWN_FACT.into(), workload: workload.object.clone(), subject: subject.to_owned() };
     Violation::new(identity, Severity::Info, at, message)

@@ -15,7 +15,8 @@ use crate::patch::resource::with_fields_written;
 use crate::policy::DeliveryMode;
 use crate::purpose::{KnownPurpose, PURPOSE};
 use crate::rules::{
-    Advice, Applicability, Cost, Edit, MAXMEMORY_POLICY, Precaution, Recipient, Remedy, Scene, Step, Suggestion,
+    AdviceOption, AdviceStep, Applicability, Edit, FixSideEffect, HelmAdvice, MAXMEMORY_POLICY, Precaution, Scene,
+    Suggestion, SuggestionTarget,
 };
 use crate::workload::ValueEdit;
 
@@ -41,7 +42,7 @@ pub(crate) struct Alternative {
     pub(crate) fields: Vec<(Field, Value)>,
     /// The Helm values to set for a known chart. If there are any, `edits` and `fields` are empty.
     pub(crate) values: Vec<ValueEdit>,
-    pub(crate) costs: Vec<Cost>,
+    pub(crate) costs: Vec<FixSideEffect>,
     pub(crate) precautions: Vec<Precaution>,
     /// The reason why the namespace or the nodes lack the capacity for this change.
     pub(crate) capacity_shortage: Option<String>,
@@ -53,7 +54,7 @@ impl Alternative {
     fn from_suggestion(suggestion: &Suggestion, component_model: &ComponentModel) -> Self {
         let is_conditional = suggestion.condition.is_some() || suggestion.is_left_to_user;
         Self {
-            description: suggestion.word_steps(component_model.component()),
+            description: suggestion.format_edits(component_model.component()),
             precautions: suggestion.precautions.clone(),
             trust: if is_conditional { FixTrust::Conditional } else { FixTrust::Suggested },
             ..Self::default()
@@ -73,7 +74,7 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
     chart: Option<&ChartMessages>,
 ) -> Option<Vec<Alternative>> {
     let mut violation = assessment.violation.clone();
-    violation.take_costs();
+    violation.take_cost_remarks();
     let fix = violation.into_finding().fix.filter(|fix| fix.applicability != Applicability::Display)?;
     if fix.edits.is_empty()
         || !(assessment.is_directive_delivery_allowed() || assessment.policy.delivery == DeliveryMode::ConfigMap)
@@ -90,11 +91,11 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
         needs_config_map: !assessment.is_directive_delivery_allowed(),
         ..Alternative::default()
     }];
-    if let Some(Advice::Set { words, remedies }) =
+    if let Some(HelmAdvice::SetValues { message: words, remedies }) =
         chart.and_then(|chart| chart.advice_as_helm_values(&assessment.violation))
-        && let Some(first) = remedies.iter().find_map(Remedy::suggestion)
+        && let Some(first) = remedies.iter().find_map(AdviceOption::as_suggestion)
     {
-        let values = first.steps.iter().flat_map(Step::value_edits).cloned().collect();
+        let values = first.steps.iter().flat_map(AdviceStep::helm_value_edits).cloned().collect();
         alternatives.push(Alternative { trust, description: words, values, ..Alternative::default() });
     }
     Some(alternatives)
@@ -131,10 +132,10 @@ pub(super) fn list_suggested_alternatives(
     if let (Some(precaution), Some(first), Some(fix)) =
         (precaution, alternatives.first_mut(), &mut assessment.violation.fix)
     {
-        fix.description = format!("first {}; then {}", precaution.word(false), fix.description);
+        fix.description = format!("first {}; then {}", precaution.format_instruction(false), fix.description);
         first.precautions.push(precaution);
     }
-    if assessment.violation.is_left_to_user {
+    if assessment.violation.needs_user_decision {
         for alternative in &mut alternatives {
             alternative.trust = FixTrust::Conditional;
         }
@@ -157,7 +158,7 @@ pub(super) fn format_advice_to_declare_purpose(
             .take(1)
             .filter(|first| first.condition.is_none())
             .flat_map(|first| &first.steps)
-            .any(|step| matches!(step, Step::Directive { name, .. } if name == MAXMEMORY_POLICY));
+            .any(|step| matches!(step, AdviceStep::Directive { name, .. } if name == MAXMEMORY_POLICY));
     let server = component_model
         .model
         .servers()
@@ -186,7 +187,7 @@ fn list_operator_fields_to_set(assessment: &Assessment) -> Vec<(Field, Value)> {
 }
 
 fn list_suggestions<'a>(assessment: &'a Assessment) -> impl Iterator<Item = &'a Suggestion> {
-    assessment.violation.remedies.iter().filter_map(Remedy::suggestion)
+    assessment.violation.remedies.iter().filter_map(AdviceOption::as_suggestion)
 }
 
 fn list_alternatives_as_helm_values(assessment: &Assessment, component_model: &ComponentModel) -> Vec<Alternative> {
@@ -194,7 +195,7 @@ fn list_alternatives_as_helm_values(assessment: &Assessment, component_model: &C
     for suggestion in list_suggestions(assessment) {
         let mut alternative = Alternative::from_suggestion(suggestion, component_model);
         for step in &suggestion.steps {
-            if let Step::Values { edits, .. } = step {
+            if let AdviceStep::Values { edits, .. } = step {
                 alternative.values.extend(edits.iter().cloned());
             }
         }
@@ -228,9 +229,10 @@ fn list_alternatives_as_object_edits(
         });
     }
     let recipient =
-        Recipient::new(&component_model.model, object, inventory, assessment.violation.container.as_deref());
+        SuggestionTarget::new(&component_model.model, object, inventory, assessment.violation.container.as_deref());
     for suggestion in list_suggestions(assessment).skip(alternatives.len()) {
-        if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits(&suggestion.steps)) {
+        if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits_for_steps(&suggestion.steps))
+        {
             alternatives.push(Alternative { edits, ..Alternative::from_suggestion(suggestion, component_model) });
         }
     }
@@ -241,11 +243,12 @@ fn list_alternatives_as_object_edits(
 /// also reports a fix that was already applied.
 fn find_precaution_to_take_before_fix(assessment: &Assessment, component_model: &ComponentModel) -> Option<Precaution> {
     let Some(first) = list_suggestions(assessment).next() else {
-        return Precaution::for_replacement(&assessment.violation.workload);
+        return Precaution::delete_if_bare_pod(&assessment.violation.workload);
     };
-    let keeps_keys = !component_model.model.servers().all(|server| Scene::is_cache(&component_model.model, server));
-    let lowers = first.steps.iter().any(|step| matches!(step, Step::LowerMaxmemory(_)));
-    (keeps_keys && lowers).then_some(Precaution::MeasureData)
+    let keeps_keys =
+        !component_model.model.servers().all(|server| Scene::has_disposable_data(&component_model.model, server));
+    let lowers = first.steps.iter().any(|step| matches!(step, AdviceStep::LowerMaxmemory(_)));
+    (keeps_keys && lowers).then_some(Precaution::CheckUsedMemory)
 }
 
 fn list_alternatives_as_operator_edits(
@@ -270,11 +273,16 @@ fn list_alternatives_as_operator_edits(
             ..fix_as_alternative_without_edits(assessment, component_model)
         }];
     }
-    let recipient =
-        Recipient::new(&component_model.model, &component.object, inventory, assessment.violation.container.as_deref());
+    let recipient = SuggestionTarget::new(
+        &component_model.model,
+        &component.object,
+        inventory,
+        assessment.violation.container.as_deref(),
+    );
     let skipped = usize::from(!alternatives.is_empty() || assessment.operator_field_blocker().is_some());
     for suggestion in list_suggestions(assessment).skip(skipped) {
-        if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits(&suggestion.steps)) {
+        if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits_for_steps(&suggestion.steps))
+        {
             alternatives.extend(translate_edits_to_operator_resource(
                 Alternative::from_suggestion(suggestion, component_model),
                 edits,

@@ -12,14 +12,14 @@ use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::Inventory;
 use crate::policy::{Action, Policies, Policy};
-use crate::rules::{self, Before, Door, Lifecycle, Remark, Ruleset, Severity};
+use crate::rules::{self, Door, Lifecycle, Ruleset, Severity, ViolationRemark, WorkloadBeforeChange};
 use crate::workload::Surroundings;
 
 /// Lists the findings that a change to a component causes. `inventory` contains the other objects after the change.
 pub(crate) fn judge_manifest_change(
     policies: &Policies,
     changed: ResourceComponent,
-    before: Before,
+    before: WorkloadBeforeChange,
     inventory: &dyn Inventory,
 ) -> Vec<DetailedFinding> {
     let component_model = match changed.component {
@@ -27,7 +27,7 @@ pub(crate) fn judge_manifest_change(
         None => ComponentModel::from_plain_workload(Arc::new(changed.workload.clone())),
     };
     let webhook_policy = component_model.policy(policies, changed.resource);
-    let policy = webhook_policy.with_ruleset(Ruleset::OF_CHANGES);
+    let policy = webhook_policy.with_ruleset(Ruleset::FOR_CHECK_BEFORE);
     let assessor = Assessor {
         policy: Some(&policy),
         door: Door::Files,
@@ -47,7 +47,7 @@ pub(crate) fn judge_manifest_change(
             action = Action::Audit; // The webhook can't detect this finding.
         }
         if let Some(assuming) = changed.provenance.assuming {
-            assessment.violation.remarks.push(Remark::Assumption(assuming.to_owned()));
+            assessment.violation.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
         }
         let mut weight = FailAdjustments::default();
         if assessment.violation.severity >= Severity::Medium {

@@ -4,7 +4,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::related::is_in_non_governing_service;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, Policies};
-use crate::rules::{BriefWording, Remark, Ruleset, Violation, ruleset};
+use crate::rules::{BriefText, Ruleset, Violation, ViolationRemark, ruleset};
 use crate::workload::Workload;
 
 /// A judged finding, with the details for which the public [`Judged`] has no field.
@@ -14,12 +14,12 @@ pub(crate) struct DetailedFinding {
     pub(crate) fail_adjustments: FailAdjustments,
     pub(crate) assumed: Option<MessageWithAssumptions>,
     /// The short form of the finding's text; empty if the policy's ruleset does not print short forms.
-    pub(crate) brief: BriefWording,
+    pub(crate) brief: BriefText,
 }
 
 impl From<Judged> for DetailedFinding {
     fn from(judged: Judged) -> Self {
-        Self { judged, fail_adjustments: FailAdjustments::default(), assumed: None, brief: BriefWording::default() }
+        Self { judged, fail_adjustments: FailAdjustments::default(), assumed: None, brief: BriefText::default() }
     }
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct MessageWithAssumptions {
     /// The short message without the assumption under which the manifest was rendered; `None` if there is no such
     /// assumption.
     pub(crate) without_caveat: Option<String>,
-    pub(crate) assumptions: Vec<Remark>,
+    pub(crate) assumptions: Vec<ViolationRemark>,
 }
 
 impl MessageWithAssumptions {
@@ -50,13 +50,13 @@ impl MessageWithAssumptions {
         rendering_assumption: Option<&str>,
     ) -> Option<Self> {
         let Some(assuming) = rendering_assumption else { return Self::from_violation(violation) };
-        let brief = violation.word_briefly().message.unwrap_or_else(|| violation.clone().into_finding().message);
-        violation.remarks.push(Remark::Assumption(assuming.to_owned()));
+        let brief = violation.format_brief_text().message.unwrap_or_else(|| violation.clone().into_finding().message);
+        violation.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
         Some(Self { without_caveat: Some(brief), ..Self::from_violation(violation)? })
     }
 
     pub(super) fn from_violation(violation: &Violation) -> Option<Self> {
-        let is_assumption = |remark: &Remark| matches!(remark, Remark::Assumption(_));
+        let is_assumption = |remark: &ViolationRemark| matches!(remark, ViolationRemark::Assumption(_));
         if !violation.remarks.iter().any(is_assumption) {
             return None;
         }
@@ -93,15 +93,20 @@ impl FailAdjustments {
         };
         let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
         let is_denied = policy.action_on(violation).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
-        if ruleset::counts_denials_in_files(policy.ruleset) && is_denied && is_proven && action != Action::Mutate {
+        if ruleset::should_fail_on_denials_found_only_in_files(policy.ruleset)
+            && is_denied
+            && is_proven
+            && action != Action::Mutate
+        {
             weight.counted_action = Some(Action::Deny);
-        } else if !ruleset::counts_unnamed_services(policy.ruleset) && is_in_non_governing_service(violation, workload)
+        } else if !ruleset::should_fail_on_non_governing_service_findings(policy.ruleset)
+            && is_in_non_governing_service(violation, workload)
         {
             weight.counted_action = Some(Action::Audit);
         }
-        let gate = ruleset::counts_unknown_facts_of_other_servers;
+        let gate = ruleset::should_fail_on_unknown_dragonfly_facts;
         if violation.needs.is_some() && workload.is_dragonfly() && !gate(policy.ruleset) {
-            weight.ruleset_to_count = Some(Ruleset::first_with(gate));
+            weight.ruleset_to_count = Some(Ruleset::oldest_that_enables(gate));
         }
         weight
     }

@@ -22,7 +22,7 @@ use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::{Inventory, text};
 use crate::policy::{Action, Policies};
 use crate::purpose::PurposeSource;
-use crate::rules::lines::Lines;
+use crate::rules::lines::AdviceSnippet;
 use crate::rules::{Finding, RuleId};
 use crate::workload::{Surroundings, Workload};
 
@@ -41,14 +41,14 @@ pub(crate) struct FixableFinding {
     /// The fix first, and then the suggestions in the order of the advice. Empty if the user has to decide.
     pub(crate) alternatives: Vec<Alternative>,
     /// The lines that the user can write to implement a choice that Plimsoll leaves to the user.
-    pub(crate) lines: Vec<Lines>,
+    pub(crate) lines: Vec<AdviceSnippet>,
 }
 
 impl FixableFinding {
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
         let can_fail =
             assessment.policy.ruleset_to_count(&assessment.violation).is_none() && assessment.violation.needs.is_none();
-        let costs = assessment.violation.take_costs();
+        let costs = assessment.violation.take_cost_remarks();
         for alternative in &mut alternatives {
             alternative.costs.clone_from(&costs);
         }
@@ -56,7 +56,7 @@ impl FixableFinding {
             container: assessment.violation.container.clone(),
             action: can_fail.then(|| assessment.policy.action_on(&assessment.violation).0),
             purpose_source: assessment.violation.purpose_source,
-            possible_follow_up_rules: assessment.violation.announced().to_vec(),
+            possible_follow_up_rules: assessment.violation.list_follow_up_rules().to_vec(),
             lines: std::mem::take(&mut assessment.violation.lines),
             finding: assessment.into_finding(),
             alternatives,

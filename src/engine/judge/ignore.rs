@@ -105,5 +105,5 @@ pub(crate) fn read_ignored_rule_ids(object: &Value) -> impl Iterator<Item = &str
         .split([',', '\n'])
         .map(str::trim)
         .filter(|word| !word.is_empty())
-        .map(rules::resolve_alias)
+        .map(rules::resolve_rule_alias)
 }

@@ -20,7 +20,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
-use crate::rules::{Applicability, BriefWording, Edit, Fix, ruleset};
+use crate::rules::{Applicability, BriefText, Edit, Fix, ruleset};
 use crate::workload::Workload;
 
 /// Judges a workload outside admission. A manifest is judged as if it were being created. An object that a cluster has
@@ -100,9 +100,9 @@ pub(super) fn judge_first_component(
         if provenance.minimum_ruleset > assessment.policy.ruleset {
             weight.ruleset_to_count = weight.ruleset_to_count.max(provenance.minimum_ruleset);
         }
-        let is_brief = ruleset::prints_briefly(assessment.policy.ruleset);
+        let is_brief = ruleset::should_print_brief_findings(assessment.policy.ruleset);
         let violation = assessment.into_violation();
-        let brief = if is_brief { violation.word_briefly() } else { BriefWording::default() };
+        let brief = if is_brief { violation.format_brief_text() } else { BriefText::default() };
         let judged = Judged { patches, unapplied, ..Judged::new(violation.into_finding(), action, suppressed_by) };
         findings.push(DetailedFinding {
             judged: judged.mark_fix_unsafe_if_over_capacity(),

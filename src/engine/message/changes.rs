@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::kubernetes::{ObjectRef, Pointer, plain};
 use crate::rules::maxmemory::size;
-use crate::rules::{Buffer, Edit, Remark, Violation};
+use crate::rules::{Edit, OutputBufferClass, Violation, ViolationRemark};
 
 /// A value that a fix has written.
 #[derive(PartialEq)]
@@ -57,7 +57,11 @@ fn list_changes_of_rule<'a>(fixed: &'a [Violation], rule_id: &str) -> Vec<Change
 
 fn change_from_directive(name: &str, value: &str) -> Change<'static> {
     // The first word of an output buffer's limits is the hard limit, and only that is shown.
-    let shown = if Buffer::of_directive(name).is_some() { value.split(' ').next().unwrap_or(value) } else { value };
+    let shown = if OutputBufferClass::from_directive_name(name).is_some() {
+        value.split(' ').next().unwrap_or(value)
+    } else {
+        value
+    };
     Change { setting: name.to_owned(), value: shown.to_owned(), container: None }
 }
 
@@ -108,25 +112,27 @@ fn list_costs_of_fixes(fixed: &[Violation]) -> Vec<String> {
     let mut to_schedule = 0_u64;
     for remark in fixed.iter().flat_map(|violation| &violation.remarks) {
         match remark {
-            Remark::Cost(cost) => push_if_absent(&mut costs, cost.word_for_list()),
-            Remark::WriteRate(rate) if rate.is_risk() => push_if_absent(&mut costs, rate.to_string()),
-            Remark::MoreToSchedule { pods: Some(0), .. } | Remark::Caveat(_) => {
+            ViolationRemark::Cost(cost) => push_if_absent(&mut costs, cost.format_as_list_item()),
+            ViolationRemark::WriteRate(rate) if rate.is_low_enough_to_risk_oom() => {
+                push_if_absent(&mut costs, rate.to_string())
+            }
+            ViolationRemark::AddedMemoryRequest { pods: Some(0), .. } | ViolationRemark::Caveat(_) => {
                 push_if_absent(&mut costs, remark.to_string());
             }
-            Remark::MoreToSchedule { bytes, pods } => {
+            ViolationRemark::AddedMemoryRequest { bytes, pods } => {
                 to_schedule = to_schedule.saturating_add(bytes.saturating_mul(pods.unwrap_or(1)));
             }
-            Remark::Assumption(_) | Remark::FixAssumption(_) => {
+            ViolationRemark::Assumption(_) | ViolationRemark::FixAssumption(_) => {
                 push_if_absent(&mut assumptions, "these values rest on assumptions about how it starts".to_owned());
             }
-            Remark::Condition { field, condition } => {
+            ViolationRemark::Condition { field, condition } => {
                 push_if_absent(&mut assumptions, format!("{field} was changed, but {condition}"));
             }
             _ => {}
         }
     }
     if to_schedule > 0 {
-        costs.push(format!("its Pods request {} more memory", size::rounded_up(to_schedule)));
+        costs.push(format!("its Pods request {} more memory", size::format_mi_rounded_up(to_schedule)));
     }
     costs.extend(assumptions);
     costs

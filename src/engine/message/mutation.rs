@@ -13,8 +13,8 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::ruleset::denies_alone;
-use crate::rules::{self, Cost, Edit, MAXMEMORY_POLICY, Remark, Violation};
+use crate::rules::ruleset::should_omit_warnings_from_denials;
+use crate::rules::{self, Edit, FixSideEffect, MAXMEMORY_POLICY, Violation, ViolationRemark};
 
 /// The warnings of a mutation about its findings.
 struct FindingWarnings {
@@ -67,8 +67,11 @@ fn format_brief_warnings(
     unfixed_to_report: &[Violation],
 ) -> FindingWarnings {
     let target = &review.request.target;
-    let opening =
-        if denies_alone(review.policy_for_message_style(policies).ruleset) { "Plimsoll changed" } else { "changed:" };
+    let opening = if should_omit_warnings_from_denials(review.policy_for_message_style(policies).ruleset) {
+        "Plimsoll changed"
+    } else {
+        "changed:"
+    };
     let mut unfixed = Vec::new();
     for violation in unfixed_to_report {
         unfixed.extend(format_brief_violation_warnings(violation, target, None, &|_| {}));
@@ -127,7 +130,7 @@ fn drop_duplicate_refuses_writes_cost(
     }
     for violation in fixed.iter().filter(|violation| is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)) {
         // The brief list of changes doesn't explain what `noeviction` does, so the cost must stay there.
-        if !is_brief || !violation.remarks.contains(&Remark::Cost(Cost::RefusesWrites)) {
+        if !is_brief || !violation.remarks.contains(&ViolationRemark::Cost(FixSideEffect::RefusesWrites)) {
             covered_containers.push(violation.subject.clone());
         }
     }
@@ -135,7 +138,7 @@ fn drop_duplicate_refuses_writes_cost(
         if is_from_rule_that_adds_directive(violation, MAXMEMORY)
             || is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)
         {
-            violation.remarks.retain(|remark| *remark != Remark::Cost(Cost::RefusesWrites));
+            violation.remarks.retain(|remark| *remark != ViolationRemark::Cost(FixSideEffect::RefusesWrites));
         }
     }
 }
@@ -148,13 +151,13 @@ fn update_maxmemory_in_default_limit_cost(fixed: &mut [Violation]) {
         if let Edit::Directive { container, name, value, .. } = edit
             && name == MAXMEMORY
         {
-            written.extend(size::of_directive(value).map(|bytes| (container.clone(), bytes)));
+            written.extend(size::parse_redis_size(value).map(|bytes| (container.clone(), bytes)));
         }
     }
     for (container, bytes) in written {
         for violation in fixed.iter_mut().filter(|violation| violation.subject == container) {
             for remark in &mut violation.remarks {
-                if let Remark::Cost(Cost::DefaultLimit { holds, .. }) = remark {
+                if let ViolationRemark::Cost(FixSideEffect::DefaultLimit { data_capacity: holds, .. }) = remark {
                     *holds = bytes;
                 }
             }

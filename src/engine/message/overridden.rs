@@ -7,7 +7,7 @@ use crate::engine::request::review::Review;
 use crate::kubernetes::{plain, shell_word};
 use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, OverwrittenRequest, ParsedMark};
 use crate::patch::{Mark, resource};
-use crate::rules::{Edit, Fix, SettingGroup, Violation, settings_of};
+use crate::rules::{Edit, Fix, SettingGroup, Violation, setting_group_of_rule};
 
 /// Warns of the owned values that stay although the update changes or removes them. `patched` is the object to store,
 /// and `fixed` lists its reported fixes.
@@ -48,8 +48,8 @@ pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, 
         }
     }
     let replaces = fixed.iter().any(|finding| finding.fix.as_ref().is_some_and(replaces_users_directive));
-    let raises =
-        intent.lowers_request && fixed.iter().any(|finding| settings_of(&finding.rule) == Some(SettingGroup::Request));
+    let raises = intent.lowers_request
+        && fixed.iter().any(|finding| setting_group_of_rule(&finding.rule) == Some(SettingGroup::Request));
     if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received.object) {
         let [kind, name, namespace] =
             [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]

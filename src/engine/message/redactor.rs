@@ -220,9 +220,9 @@ mod tests {
     #[test]
     fn keeps_each_rules_own_text_on_its_example() {
         for entry in rules::entries().filter(|entry| entry.info.group != "releases") {
-            let fixture = Fixture::failing(entry.info.page);
+            let fixture = Fixture::from_failing_example(entry.info.page);
             let own: Value = fixture.objects.iter().map(|object| Value::clone(object)).collect();
-            for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
+            for mut finding in fixture.findings(&*entry.build_configured_rule(None).unwrap()) {
                 let written = message_and_fix(&finding);
                 redactor_for(&own).redact_finding(&mut finding);
                 assert_eq!(message_and_fix(&finding), written, "{}", entry.info.id);
@@ -244,7 +244,7 @@ mod tests {
         ] {
             let fixture = Fixture::new(&with_file(container, key, text));
             for entry in rules::entries() {
-                for mut finding in fixture.findings(&*entry.configure(None).unwrap()) {
+                for mut finding in fixture.findings(&*entry.build_configured_rule(None).unwrap()) {
                     hidden += usize::from(message_and_fix(&finding).contains("canary"));
                     redactor_for(&fixture.objects[0]).redact_finding(&mut finding);
                     assert!(!message_and_fix(&finding).contains("canary"), "{}", message_and_fix(&finding));

@@ -6,7 +6,7 @@
 use super::clauses::list_problem_and_fix_clauses;
 use crate::kubernetes::ObjectRef;
 use crate::operators::operator_of;
-use crate::rules::{Finding, Remark, Violation};
+use crate::rules::{Finding, Violation, ViolationRemark};
 
 /// The API server never truncates a warning of up to 256 characters, regardless of the total length of all warnings.
 pub(super) const MAX_WARNING_LENGTH: usize = 256;
@@ -27,7 +27,7 @@ pub(crate) fn warn_of_unfixed_violation(
     redact: &dyn Fn(&mut Finding),
 ) -> Vec<String> {
     let mut violation = violation.clone();
-    violation.remarks.retain(Remark::is_shown_with_advice);
+    violation.remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
     format_shortened_warnings(&mut violation, &|mut finding| {
         redact(&mut finding);
         list_problem_and_fix_clauses(&finding, target)
@@ -54,7 +54,7 @@ pub(crate) fn warn_of_fixed_violation(violation: &Violation, applied: AppliedFix
         vec![finding.message, format!("{verb}: {change}{tracked}")]
     });
     for remark in &violation.remarks {
-        if matches!(remark, Remark::WriteRate(_)) && !shown.remarks.contains(remark) {
+        if matches!(remark, ViolationRemark::WriteRate(_)) && !shown.remarks.contains(remark) {
             warnings.push(format!("{}: with that maxmemory {remark}", violation.rule));
         }
     }
@@ -65,18 +65,20 @@ pub(crate) fn warn_of_fixed_violation(violation: &Violation, applied: AppliedFix
 /// the full text is too long, each cost gets its own warning.
 fn format_shortened_warnings(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<String>) -> Vec<String> {
     let format_warnings = |violation: &Violation| {
-        pack_clauses_into_warnings(&violation.rule, list_clauses(violation.clone().into_fixed_finding()))
+        pack_clauses_into_warnings(&violation.rule, list_clauses(violation.clone().into_finding_for_applied_fix()))
     };
     let unshortened = format_warnings(violation);
     if unshortened.len() == 1 || violation.remarks.is_empty() {
         return unshortened;
     }
-    let costs = violation.take_costs();
+    let costs = violation.take_cost_remarks();
     if format_warnings(violation).len() > 1 {
-        violation.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Preset(_)));
+        violation
+            .remarks
+            .retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Preset(_)));
     }
     if format_warnings(violation).len() > 1 {
-        violation.remarks.retain(|remark| !matches!(remark, Remark::Reason(_)));
+        violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::Reason(_)));
     }
     let mut warnings = format_warnings(violation);
     for cost in costs {
@@ -124,9 +126,9 @@ pub(crate) fn format_brief_violation_warnings(
     redact: &dyn Fn(&mut Finding),
 ) -> Vec<String> {
     let mut violation = violation.clone();
-    violation.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
+    violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Reason(_)));
     for remark in &mut violation.remarks {
-        if let Remark::Assumption(text) = remark {
+        if let ViolationRemark::Assumption(text) = remark {
             "assumed from how it starts, not proved".clone_into(text);
         }
     }

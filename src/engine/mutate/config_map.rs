@@ -21,7 +21,7 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{Context, Cost, Derived, Door, Edit, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
+use crate::rules::{Context, Derived, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
 use crate::workload::{Container, ExternalSetting, Workload};
 
 /// The name of the Redis directive that this module writes into the ConfigMap.
@@ -86,7 +86,7 @@ fn warn_of_side_effects_of_new_lines(review: &Review, lines: &[Line]) -> Vec<Str
         if name == MAXMEMORY && writes_policy {
             continue;
         }
-        if let Some(cost) = Cost::of_directive(server, name, value) {
+        if let Some(cost) = FixSideEffect::from_setting_directive(server, name, value) {
             warnings.push(format!("`{name} {value}` is added; cost: {cost}"));
         }
     }
@@ -210,7 +210,7 @@ fn choose_maxmemory_line(
     }
     let mut owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
     if let Some(derived) = previous_line.and_then(|line| line.derived.as_ref()) {
-        owned.derived_by(&server.name, &derived.by);
+        owned.record_maxmemory_derivation(&server.name, &derived.by);
     }
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
     let line = match (previous_line, derive_maxmemory_line(&context, &workload, server, key)) {
@@ -233,11 +233,16 @@ fn derive_maxmemory_line(
     let (limit, text) = server.memory.limit_bytes().zip(server.memory.limit_text())?;
     let maxmemory = context.maxmemory_for(workload, server, limit)?;
     let derived = Some(Derived { limit: text, by: context.derivation.name() });
-    Some(Line { key: config_map_key, name: size::MAXMEMORY.to_owned(), value: size::directive(maxmemory), derived })
+    Some(Line {
+        key: config_map_key,
+        name: size::MAXMEMORY.to_owned(),
+        value: size::format_redis_size(maxmemory),
+        derived,
+    })
 }
 
 fn has_lower_maxmemory(line: &Line, compared_to: &Line) -> bool {
-    size::of_directive(&line.value) < size::of_directive(&compared_to.value)
+    size::parse_redis_size(&line.value) < size::parse_redis_size(&compared_to.value)
 }
 
 /// Returns true if a stored workload has a ready Pod, which may contain data.

@@ -15,7 +15,7 @@ use crate::patch::ownership::{Record, Rollout};
 use crate::patch::{self, Key};
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{OwnedValues, SettingGroup, settings_of};
+use crate::rules::{OwnedValues, SettingGroup, setting_group_of_rule};
 use crate::workload::{Container, Workload};
 
 /// Lists the findings about a maxmemory that is too high and is set in another object, such as a ConfigMap. The object
@@ -32,7 +32,7 @@ pub(crate) fn find_excessive_external_maxmemory<'p>(
     let mut assessments = Assessor { owned: OwnedValueSource::InTemplate(&no_owned_values), ..*assessor }
         .assess_workload(without_owned, model);
     assessments.retain(|assessment| {
-        let is_on_value = settings_of(&assessment.violation.rule) == Some(SettingGroup::MaxmemoryValue);
+        let is_on_value = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::MaxmemoryValue);
         is_on_value && assessment.violation.at.object != model.object
     });
     assessments
@@ -79,7 +79,7 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(
             continue;
         };
         let (mut object, mut mark) = (rollout.object.clone(), rollout.mark.clone());
-        let kept = size::directive(bytes);
+        let kept = size::format_redis_size(bytes);
         // The error is ignored, because a directive that can't be written also fails the check below.
         let _ = patch::add_and_record_directive((&mut object, &mut mark), &model, &key, &kept, derived.as_ref());
         let effective = find_maxmemory_and_limit(surroundings.read_draft(&object).as_deref(), &server.name);
@@ -116,7 +116,7 @@ fn format_overridden_maxmemory_warning(
     server: &Container,
     kept_maxmemory: &str,
 ) -> Option<String> {
-    let written = size::as_written(server, server.config.as_ref()?.maxmemory.value()?.value);
+    let written = size::format_maxmemory_as_configured(server, server.config.as_ref()?.maxmemory.value()?.value);
     let source = &assessment.violation.at.object;
     Some(format!(
         "{}: Plimsoll keeps its maxmemory {kept_maxmemory} in container {}, which overrides {} {}: maxmemory {written} is too high \

@@ -9,7 +9,7 @@ use super::prior_maxmemory::{MaxmemoryValue, PriorMaxmemory, find_maxmemory_and_
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
 use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Buffer, Derived, SAVE, is_unbounded};
+use crate::rules::{Derived, OutputBufferClass, SAVE, has_no_maxmemory};
 use crate::workload::{Surroundings, Workload};
 
 /// Writes the owned values back into the rollout's object, and returns the model of the result.
@@ -46,13 +46,13 @@ pub(super) fn restore_owned_values_and_read_model(
         workload = surroundings.read_draft(&rollout.object)?;
     }
     let mut directives = Vec::new();
-    for server in workload.servers().filter(|server| is_unbounded(server)) {
+    for server in workload.servers().filter(|server| has_no_maxmemory(server)) {
         if let Some(MaxmemoryValue { bytes, derived }) =
             prior_maxmemory.find_maxmemory_to_keep(rollout, &workload, server)
         {
             directives.push(DirectiveToRestore {
                 key: Key::directive(&server.name, MAXMEMORY),
-                value: size::directive(bytes),
+                value: size::format_redis_size(bytes),
                 derived,
             });
         }
@@ -86,7 +86,8 @@ fn list_directives_to_restore_except_maxmemory(
         if !is_unset || is_owned_directive_no_longer_needed(&key, server) {
             continue;
         }
-        match Buffer::of_directive(&key.path).and_then(|buffer| buffer.derive(server)) {
+        match OutputBufferClass::from_directive_name(&key.path).and_then(|buffer| buffer.derive_directive_value(server))
+        {
             Some((value, derived)) => directives.push(DirectiveToRestore { key, value, derived: Some(derived) }),
             None => {
                 directives.extend(entry.set.as_str().map(|value| DirectiveToRestore {

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::patch::Mark;
 use crate::patch::ownership::order;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Buffer, Edit, Violation};
+use crate::rules::{Edit, OutputBufferClass, Violation};
 
 /// Sorts the fix that limits the output buffer of pub/sub clients first, if the last round of fixes wrote a maxmemory.
 ///
@@ -17,7 +17,8 @@ pub(super) fn sort_pubsub_buffer_fix_first_after_maxmemory(
     fixed_in_last_round: &[Violation],
 ) {
     if fixed_in_last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
-        applicable.sort_by_key(|violation| !writes_directive(violation, Buffer::Subscriber.directive()));
+        applicable
+            .sort_by_key(|violation| !writes_directive(violation, OutputBufferClass::Subscriber.directive_name()));
     }
 }
 

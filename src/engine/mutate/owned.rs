@@ -8,7 +8,7 @@ use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key, Mark};
 use crate::policy::Policy;
 use crate::rules::maxmemory::size;
-use crate::rules::{Buffer, Edit, Finding, SAVE, is_on_no_volume};
+use crate::rules::{Edit, Finding, OutputBufferClass, SAVE, has_data_directory_on_no_volume};
 use crate::workload::{Container, LastWord, Surroundings, Workload};
 
 /// Returns true if the fix of `finding` only wrote the previously owned values again, even if they were derived
@@ -64,8 +64,8 @@ pub(super) fn restore_directives_if_config_unreadable(
         if !is_reached && !patch::starts_alike(&stored, &rollout.object, &key.container) {
             continue;
         }
-        let adjusted_value = match Buffer::of_directive(&key.path) {
-            Some(buffer) => buffer.derive(server).map(|(value, _)| value),
+        let adjusted_value = match OutputBufferClass::from_directive_name(&key.path) {
+            Some(buffer) => buffer.derive_directive_value(server).map(|(value, _)| value),
             None => {
                 lower_maxmemory_to_fit_limit(policy, &workload, server, entry).filter(|_| key.path == size::MAXMEMORY)
             }
@@ -77,9 +77,9 @@ pub(super) fn restore_directives_if_config_unreadable(
 /// Returns true if an owned directive is no longer needed: `save ""` if the server may have a volume for snapshots, or
 /// an output buffer limit if the memory limit is large enough.
 pub(super) fn is_owned_directive_no_longer_needed(key: &Key, server: &Container) -> bool {
-    match Buffer::of_directive(&key.path) {
-        Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.is_sized_under(limit)),
-        None => key.path == SAVE && !is_on_no_volume(server),
+    match OutputBufferClass::from_directive_name(&key.path) {
+        Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.needs_directive_under_limit(limit)),
+        None => key.path == SAVE && !has_data_directory_on_no_volume(server),
     }
 }
 
@@ -99,5 +99,5 @@ fn lower_maxmemory_to_fit_limit(
         return None; // An older Plimsoll release may have derived the value with a different formula.
     }
     let allowed = policy.derivation.maxmemory_for(workload, server, limit)?;
-    (allowed < entry.maxmemory_bytes()?).then(|| size::directive(allowed))
+    (allowed < entry.maxmemory_bytes()?).then(|| size::format_redis_size(allowed))
 }

@@ -13,8 +13,8 @@ use crate::engine::verdict::{FIXED_RULES_ANNOTATION, Verdict};
 use crate::kubernetes::Lookup;
 use crate::patch::{self, Key, Mark, ownership, plan};
 use crate::policy::{Policies, Target};
-use crate::rules::maxmemory::headroom::most_data_under;
-use crate::rules::{self, Buffer, Derivation, maxmemory::size};
+use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
+use crate::rules::{self, Derivation, OutputBufferClass, maxmemory::size};
 use crate::workload::{Container, Fact, Topology, VolumeSource, Workload};
 
 pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
@@ -23,13 +23,13 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
     let derivation = policies.of(&Target::workload(pod, &request.object)).derivation;
     let (mut object, mark) = ((*request.object).clone(), read_mark_of_plan_or_owner(review, owner));
     let is_adjusted = ownership::follow_limits(&mut object, &mark, &|key, _| {
-        if let Some(buffer) = Buffer::of_directive(&key.path) {
+        if let Some(buffer) = OutputBufferClass::from_directive_name(&key.path) {
             let server = pod.servers().find(|server| server.name == key.container)?;
-            return server.memory.limit_bytes().map(|limit| buffer.value(limit));
+            return server.memory.limit_bytes().map(|limit| buffer.format_directive_value(limit));
         }
         let server = find_server_with_changed_limit(pod, &mark, key)?;
         let owned = mark.entries.get(key)?.maxmemory_bytes()?;
-        choose_maxmemory_for_changed_limit(review, derivation, pod, server, owned).map(size::directive)
+        choose_maxmemory_for_changed_limit(review, derivation, pod, server, owned).map(size::format_redis_size)
     });
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
     if is_adjusted {
@@ -89,7 +89,9 @@ fn choose_maxmemory_for_changed_limit(
     // A previous Pod may have had a higher maxmemory than the template sets. The memory request that the autoscaler
     // chose covers the memory which that Pod used.
     let used = match find_vertical_pod_autoscaler(&review.owners, &server.name, review.surroundings.inventory) {
-        Some(_) => server.memory.request.as_ref().map_or(limit, |request| request.bytes).min(most_data_under(limit)),
+        Some(_) => {
+            server.memory.request.as_ref().map_or(limit, |request| request.bytes).min(max_data_bytes_under_limit(limit))
+        }
         None => 0,
     };
     Some(derived.max(used)).filter(|bytes| *bytes > owned_maxmemory)

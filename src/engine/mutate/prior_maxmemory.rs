@@ -7,7 +7,8 @@ use crate::patch::{Entry, Key, Mark};
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{
-    Buffer, Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Lifecycle, Proposal, SAVE,
+    Context, Derivation, Derived, DirectiveValue, Door, Existing, Finding, Lifecycle, OutputBufferClass, ProposedFix,
+    SAVE,
 };
 use crate::workload::{Container, Workload};
 
@@ -84,7 +85,7 @@ impl PriorMaxmemory<'_> {
     /// Lists the `save ""` directives and output buffer limits that were owned in the target revision of a rollback.
     pub(super) fn list_save_and_buffer_entries_of_rollback(&self) -> Vec<(Key, Entry)> {
         let mut entries = self.rollback_revision.map(|revision| revision.mark.entries.clone()).unwrap_or_default();
-        entries.retain(|key, _| key.path == SAVE || Buffer::of_directive(&key.path).is_some());
+        entries.retain(|key, _| key.path == SAVE || OutputBufferClass::from_directive_name(&key.path).is_some());
         entries.into_iter().collect()
     }
 
@@ -153,13 +154,13 @@ impl PriorMaxmemory<'_> {
 impl MaxmemoryValue {
     /// Replaces the fix of a missing-maxmemory finding with a safe fix that sets this value.
     fn set_as_safe_fix(self, assessment: &mut Assessment, server: &Container, reason: &str) {
-        let mut value = DirectiveValue::from(size::directive(self.bytes)).because(reason.to_owned());
+        let mut value = DirectiveValue::from(size::format_redis_size(self.bytes)).because(reason.to_owned());
         if let Some(Derived { limit, by }) = self.derived {
             value = value.derived(limit, by);
         }
         let trusted = Context::new(Door::Admission, Lifecycle::Creating, assessment.policy.derivation);
-        assessment.replace_fix(Proposal::directive(&trusted, server, MAXMEMORY, value, Vec::new()));
-        assessment.violation.take_costs(); // The server already ran with a maxmemory, so the fix adds no cost.
+        assessment.replace_fix(ProposedFix::for_setting_directive(&trusted, server, MAXMEMORY, value, Vec::new()));
+        assessment.violation.take_cost_remarks(); // The server already ran with a maxmemory, so the fix adds no cost.
     }
 }
 

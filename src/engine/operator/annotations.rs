@@ -15,11 +15,11 @@ use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotat
 use crate::policy::Mode;
 use crate::purpose::PURPOSE;
 use crate::rules::ruleset::{self, RulesetGate};
-use crate::rules::{ADOPT, MEASURED};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION};
 
 /// Plimsoll's annotations that take effect without a Pod restart. The opt-out annotation is not among them, because a
 /// server loses the values that the operator has sent to it only when it restarts.
-const ANNOTATIONS_NEEDING_NO_RESTART: [&str; 5] = [PURPOSE, IGNORE, IGNORE_REASON, ADOPT, MEASURED];
+const ANNOTATIONS_NEEDING_NO_RESTART: [&str; 5] = [PURPOSE, IGNORE, IGNORE_REASON, ADOPT, MEASURED_ANNOTATION];
 
 impl Assessor<'_, '_> {
     /// Returns true if the resource has not opted out, its policy is in `enforce` mode, and the policy's ruleset
@@ -53,7 +53,8 @@ impl Assessor<'_, '_> {
             return None;
         }
         let components = expand_components(received, self.surroundings);
-        let may_list = self.is_patch_feature_enabled(received, &components, ruleset::hides_annotations_from_pods);
+        let may_list =
+            self.is_patch_feature_enabled(received, &components, ruleset::should_keep_annotations_out_of_operator_pods);
         let listed = self.prior_object().map_or(&[][..], |stored| list(stored, at));
         let mut hidden = None;
         for name in names {

@@ -13,7 +13,7 @@ use crate::kubernetes::Pointer;
 use crate::operators::{Field, choose_field};
 use crate::patch;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Applicability, Buffer, Edit};
+use crate::rules::{Applicability, Edit, OutputBufferClass};
 
 impl Assessor<'_, '_> {
     /// Chooses the resource fields that each fix writes, withholds the fixes that can't be written, and formats the
@@ -139,7 +139,7 @@ fn unify_or_withhold_fixes_to_shared_fields(assessments: &mut [Assessment], reso
         let readers = find_components_reading_field(resource.object, resource.components, field);
         let other =
             readers.iter().find(|(index, _)| sharing.iter().all(|assessment| assessment.component_index != *index));
-        let follows_limit = field.name() == MAXMEMORY || Buffer::of_directive(field.name()).is_some();
+        let follows_limit = field.name() == MAXMEMORY || OutputBufferClass::from_directive_name(field.name()).is_some();
         for assessment in &mut sharing {
             let limit =
                 resource.components.get(assessment.component_index).and_then(ComponentModel::server_memory_limit_bytes);
@@ -170,7 +170,7 @@ fn withhold_maxmemory_above_operator_maximum(assessment: &mut Assessment, resour
     };
     let Some(ceiling) = expanded.operator.ceiling(resource.object, &write.field) else { return };
     if write.maxmemory_bytes() > Some(ceiling.bytes) {
-        let (most, path) = (size::about(ceiling.bytes), write.field.path());
+        let (most, path) = (size::format_mb_rounded_up(ceiling.bytes), write.field.path());
         assessment.withhold_operator_field_writes(FieldBlocker::Other(format!(
             "first raise the memory request: {} {most} in {path}",
             ceiling.reason

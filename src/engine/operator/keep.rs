@@ -16,7 +16,7 @@ use crate::patch::Entry;
 use crate::patch::resource::{FieldEntries, ResourceDraft, has_users_original_value};
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Buffer, is_unbounded};
+use crate::rules::{OutputBufferClass, has_no_maxmemory};
 use crate::workload::Fact;
 
 const REQUEST: &str = "resources.requests.memory";
@@ -132,7 +132,7 @@ fn restore_directive_if_needed(
     let (mut is_set, mut is_unknown) = (false, false);
     for server in readers.iter().filter_map(|(_, component)| component.operator_generated_redis_server()) {
         match server.config.as_ref().map(|config| config.directive(field.name())) {
-            Some(Fact::Set(_)) => is_set |= field.name() != MAXMEMORY || !is_unbounded(server),
+            Some(Fact::Set(_)) => is_set |= field.name() != MAXMEMORY || !has_no_maxmemory(server),
             Some(Fact::Unset) => {}
             Some(Fact::Unknown(_)) | None => is_unknown = true,
         }
@@ -150,8 +150,8 @@ fn restore_directive_if_needed(
         .iter()
         .filter_map(|(_, component)| component.operator_generated_redis_server())
         .min_by_key(|server| server.memory.limit_bytes());
-    if let Some((buffer, server)) = Buffer::of_directive(field.name()).zip(smallest) {
-        if let Some((value, derived)) = buffer.derive(server) {
+    if let Some((buffer, server)) = OutputBufferClass::from_directive_name(field.name()).zip(smallest) {
+        if let Some((value, derived)) = buffer.derive_directive_value(server) {
             draft.write_owned_value(field, &value.into(), Some(&derived));
         }
         return;

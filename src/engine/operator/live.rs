@@ -14,9 +14,9 @@ use crate::operators::Field;
 use crate::patch::resource::FieldMark;
 use crate::patch::{self, earlier_maxmemory};
 use crate::policy::Action;
-use crate::rules::maxmemory::headroom::most_data_under;
+use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Buffer, Derivation, Derived, Edit};
+use crate::rules::{self, Derivation, Derived, Edit, OutputBufferClass};
 
 impl Assessor<'_, '_> {
     /// Restricts a fix to a live field to a value that is safe for the running servers, or withholds the fix.
@@ -32,7 +32,7 @@ impl Assessor<'_, '_> {
         // New resources and undelivered fixes affect no running server, and an output buffer limit evicts no keys.
         if self.is_new_workload()
             || !assessment.is_directive_delivery_allowed()
-            || Buffer::of_directive(write.field.name()).is_some()
+            || OutputBufferClass::from_directive_name(write.field.name()).is_some()
         {
             return;
         }
@@ -60,7 +60,7 @@ impl Assessor<'_, '_> {
         if let Some((kept, wanted)) =
             safe_write.maxmemory_bytes().zip(write.maxmemory_bytes()).filter(|(kept, wanted)| kept < wanted)
         {
-            let [kept, wanted] = [kept, wanted].map(size::directive);
+            let [kept, wanted] = [kept, wanted].map(size::format_redis_size);
             let target = ObjectRef::of(resource.object);
             assessment.add_withhold_reason(WithholdReason::MaxmemoryKeptLower(format!(
                 "{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods at once. After the rollout, \
@@ -75,7 +75,7 @@ impl Assessor<'_, '_> {
             && let [Edit::Directive { value, .. }] = fix.edits.as_mut_slice()
             && let Some(bytes) = safe_write.maxmemory_bytes()
         {
-            *value = size::directive(bytes);
+            *value = size::format_redis_size(bytes);
         }
         assessment.field_writes = vec![safe_write];
     }
@@ -106,7 +106,7 @@ impl Assessor<'_, '_> {
             let Some(memory) = old.operator_generated_redis_server().map(|server| &server.memory) else { continue };
             let fields = old.directive_fields(resource, MAXMEMORY);
             let Some(field) = fields.iter().find(|field| field.is_live()) else { continue };
-            let [before, now] = [stored, resource].map(|object| size::of_directive(field.get(object)?.as_str()?));
+            let [before, now] = [stored, resource].map(|object| size::parse_redis_size(field.get(object)?.as_str()?));
             let is_reported = self.policies.mode(self.policy_for_component(resource, old)).cap() >= Action::Warn;
             if is_reported && now > before && memory.limit_bytes().is_some_and(|limit| now >= Some(limit)) {
                 let ending = if FieldMark::read(resource).owned.contains_key(field) {
@@ -239,7 +239,9 @@ impl Assessor<'_, '_> {
         if write.field.is_live() && lags && old.iter().any(|(_, component)| self.has_unfinished_rollout(component)) {
             return None;
         }
-        let most = smallest_memory_limit_among_components(&old).map_or(wanted, most_data_under).max(running_maxmemory);
+        let most = smallest_memory_limit_among_components(&old)
+            .map_or(wanted, max_data_bytes_under_limit)
+            .max(running_maxmemory);
         if write.field.is_live()
             && wanted > most
             && old.iter().all(|(_, component)| self.are_all_pods_ready_with_stored_limit(component))
@@ -287,7 +289,7 @@ impl Assessor<'_, '_> {
 fn maxmemory_write_keeping_limit_in_mark(maxmemory_bytes: u64, field: &Field, marked: &FieldMark) -> FieldWrite {
     let entry = marked.owned.get(field);
     let derived = entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
-    FieldWrite { field: field.clone(), value: size::directive(maxmemory_bytes).into(), derived }
+    FieldWrite { field: field.clone(), value: size::format_redis_size(maxmemory_bytes).into(), derived }
 }
 
 /// Returns the live field that sets maxmemory, if the finding's rule requires maxmemory to follow the memory limit.
@@ -329,7 +331,7 @@ fn derive_maxmemory_per_component(
     for (_, component) in readers {
         let MaxmemoryValue { bytes, derived } =
             derive_maxmemory(derivation, &component.model, component.operator_generated_redis_server()?)?;
-        writes.push(FieldWrite { field: field.clone(), value: size::directive(bytes).into(), derived });
+        writes.push(FieldWrite { field: field.clone(), value: size::format_redis_size(bytes).into(), derived });
     }
     Some(writes)
 }

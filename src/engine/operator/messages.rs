@@ -9,7 +9,7 @@ use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::{Place, Pointer, plain};
 use crate::operators::{Component, Switch, field_name};
-use crate::rules::{self, ALSO_HERE, Cost, Door, Edit, Finding, Fix, Remark, ResourceFix, Violation};
+use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
     /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
@@ -18,7 +18,7 @@ impl Assessor<'_, '_> {
         let Some(component_model) = resource.components.get(assessment.component_index) else { return };
         let Some(expanded) = component_model.expanded.as_deref() else { return };
         for remark in &mut assessment.violation.remarks {
-            if let Remark::MoreToSchedule { pods, .. } = remark {
+            if let ViolationRemark::AddedMemoryRequest { pods, .. } = remark {
                 *pods = component_model.pod_count();
             }
         }
@@ -57,7 +57,7 @@ impl Assessor<'_, '_> {
             && fix.by_hand.is_some()
             && reads_users_config_map_last(component_model, component)
         {
-            assessment.violation.leave_to_user();
+            assessment.violation.make_fix_manual();
             return None;
         }
         let field = &write.field;
@@ -67,7 +67,7 @@ impl Assessor<'_, '_> {
                 // The value for the field may differ from the value proposed for the component, so the explanation is
                 // rebuilt.
                 let reasons = explain_maxmemory_derivation(assessment, write, component_model).unwrap_or_default();
-                assessment.violation.drop_explanations();
+                assessment.violation.drop_remarks_explaining_fix();
                 assessment.violation.remarks.splice(..0, reasons);
                 let option = if field.is_live() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
@@ -80,12 +80,12 @@ impl Assessor<'_, '_> {
             if origin.kind == "ConfigMap" && !component.makes(origin) {
                 let caveat =
                     format!("change it in ConfigMap {} too, which a restarted server reads first", origin.name);
-                assessment.violation.remarks.push(Remark::Caveat(caveat));
+                assessment.violation.remarks.push(ViolationRemark::Caveat(caveat));
             }
-            assessment.violation.remarks.push(Remark::Cost(Cost::GapAtStart(gap)));
+            assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
         }
         if let Some(condition) = operator.condition(resource.object, field) {
-            assessment.violation.remarks.push(Remark::Condition { field: path, condition });
+            assessment.violation.remarks.push(ViolationRemark::Condition { field: path, condition });
         }
         Some(description)
     }
@@ -110,14 +110,14 @@ impl Assessor<'_, '_> {
                 Some(format!("set `{name} {value}`"))
             }
             (Some(FieldBlocker::Other(_)), _) => None,
-            (None, []) if assessment.violation.remedies.iter().any(|remedy| remedy.suggestion().is_some()) => None,
+            (None, []) if assessment.violation.remedies.iter().any(|remedy| remedy.as_suggestion().is_some()) => None,
             (None, _) => format_fields_to_set(assessment, component_model.component()?),
         };
         if in_fields.is_some() {
-            assessment.violation.drop_explanations();
+            assessment.violation.drop_remarks_explaining_fix();
         }
         if let Some(FieldBlocker::Other(reason)) = blocker {
-            assessment.violation.remarks.push(Remark::Caveat(reason));
+            assessment.violation.remarks.push(ViolationRemark::Caveat(reason));
         }
         in_fields.or_else(|| self.describe_fix_from_rule(assessment, "", resource, component_model))
     }
@@ -137,19 +137,22 @@ impl Assessor<'_, '_> {
             workload: &component_model.model,
             finding: &assessment.violation,
 
-            is_early: self.must_change_maxmemory_after_rollout(assessment, resource),
+            is_maxmemory_applied_before_limit: self.must_change_maxmemory_after_rollout(assessment, resource),
         };
         let setting =
             assessment.policy.active_at(self.door).find(|setting| assessment.violation.rule == *setting.info.id);
-        let rule_description = setting.and_then(|setting| setting.check.describe_in_resource(&terms));
+        let rule_description = setting.and_then(|setting| setting.check.describe_fix_for_custom_resource(&terms));
         Some(match (rule_description, assessment.violation.remedies.as_slice()) {
             (Some(rule_description), _) => rule_description,
             (None, []) => format!("{}{field_suffix}", fix.description),
             (None, [first, others @ ..]) if !field_suffix.is_empty() && !others.is_empty() => {
-                let first = rules::word_remedies(std::slice::from_ref(first), component_model.component());
-                format!("{first}{field_suffix}, or {}", rules::word_remedies(others, component_model.component()))
+                let first = rules::format_advice_options(std::slice::from_ref(first), component_model.component());
+                format!(
+                    "{first}{field_suffix}, or {}",
+                    rules::format_advice_options(others, component_model.component())
+                )
             }
-            (None, remedies) => rules::word_remedies(remedies, component_model.component()) + field_suffix,
+            (None, remedies) => rules::format_advice_options(remedies, component_model.component()) + field_suffix,
         })
     }
 }
@@ -166,9 +169,9 @@ fn explain_maxmemory_derivation(
     assessment: &Assessment,
     write: &FieldWrite,
     component_model: &ComponentModel,
-) -> Option<Vec<Remark>> {
+) -> Option<Vec<ViolationRemark>> {
     let limit = &write.derived.as_ref()?.limit;
-    Some(assessment.policy.derivation.explain(
+    Some(assessment.policy.derivation.explain_derived_maxmemory(
         &component_model.model,
         component_model.operator_generated_redis_server()?,
         write.maxmemory_bytes()?,
@@ -244,7 +247,7 @@ fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, 
     if should_name_field_in_message && finding.at.object == component.resource && !component.is_home(&finding.at) {
         name = format!("{name}, {}", field_name(&finding.at.at));
     }
-    finding.name_component(name, component.container_name());
+    finding.prefix_message_with_component(name, component.container_name());
     finding.subject = component.subject(&finding.subject);
     finding.workload = component.resource.clone();
 }

@@ -26,7 +26,7 @@ use crate::patch::resource::{
     has_marked_value, restore_order_of_excluded_annotations,
 };
 use crate::patch::stages::{group_by_stage, repeat_until_unchanged, stage_of_finding};
-use crate::rules::{SettingGroup, ruleset, settings_of};
+use crate::rules::{SettingGroup, ruleset, setting_group_of_rule};
 
 /// The result of mutating an operator's resource.
 pub(crate) struct FieldChanges<'p> {
@@ -139,7 +139,7 @@ fn compute_initial_limits_record(assessor: &Assessor, object: &Value, is_patched
         let components =
             if assessor.is_new_workload() { expand_components(object, assessor.surroundings) } else { Vec::new() };
         return assessor
-            .is_patch_feature_enabled(object, &components, ruleset::records_first_limits)
+            .is_patch_feature_enabled(object, &components, ruleset::should_record_initial_memory_limits)
             .then(|| InitialLimits::for_new_resource(object));
     };
     let limits = InitialLimits::from_mark(&stored.mark.content).filter(|_| !is_opted_out(object))?;
@@ -238,7 +238,7 @@ fn write_fixes_and_list_ineffective_fields<'p>(
     }
     for assessment in applicable {
         let mut fixed = draft.clone();
-        let is_of_request = settings_of(&assessment.violation.rule) == Some(SettingGroup::Request);
+        let is_of_request = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
         let mut put = |FieldWrite { field, value, derived }: &FieldWrite| {
             if is_of_request && field.name() == MEMORY_LIMIT_PATH {
                 fixed.write_limit_from_limit_range(field, value)

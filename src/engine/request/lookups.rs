@@ -146,7 +146,7 @@ impl Review<'_> {
     fn has_server_without_password(&self, component: &ComponentModel) -> bool {
         let context = Context::new(Door::Admission, Lifecycle::Creating, Derivation::default());
         Scene::new(&context, &component.model, component.object(&self.request.object), self.surroundings.inventory)
-            .has_open_server()
+            .has_server_without_password()
     }
 
     /// Adds the look-ups for the owned fields of an operator's resource.

@@ -7,7 +7,7 @@ use crate::kubernetes::{Kind, KindRole, Lookup};
 use crate::patch;
 use crate::patch::ownership::MarkedObject;
 use crate::policy::{Action, Mode, Policies, Policy, Replaces, custom_rules};
-use crate::rules::{self, Door, FixSafety, SettingGroup, ruleset, settings_of};
+use crate::rules::{self, Door, FixSafety, SettingGroup, ruleset, setting_group_of_rule};
 use crate::workload;
 
 /// The objects that a policy's active rules need, in addition to the workload and its configuration.
@@ -136,7 +136,8 @@ impl LookupNeeds {
 /// Returns true if the mutation also runs the rules that may deny, to record their findings in the mark and to omit
 /// warnings for a request that will be denied.
 pub(crate) fn runs_denying_rules_at_mutation(policy: &Policy) -> bool {
-    ruleset::records_findings(policy.ruleset) || ruleset::denies_alone(policy.ruleset)
+    ruleset::should_record_denied_findings_in_mark(policy.ruleset)
+        || ruleset::should_omit_warnings_from_denials(policy.ruleset)
 }
 
 /// Returns true if the mutation may change the object under review. Otherwise the mutation needs no look-ups.
@@ -174,9 +175,9 @@ fn has_fixes_safe_only_on_create(policy: &Policy) -> bool {
 
 /// Returns true if `policy` applies fixes to memory requests or limits. The namespace's capacity must then be checked.
 pub(crate) fn fixes_requests_or_limits(policy: &Policy) -> bool {
-    policy
-        .fixing()
-        .any(|setting| matches!(settings_of(setting.info.id), Some(SettingGroup::Limit | SettingGroup::Request)))
+    policy.fixing().any(|setting| {
+        matches!(setting_group_of_rule(setting.info.id), Some(SettingGroup::Limit | SettingGroup::Request))
+    })
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use crate::kubernetes::{
     referenced_deployment,
 };
 use crate::operators::resource_of;
-use crate::rules::{Finding, exposes};
+use crate::rules::{Finding, may_expose_workload_externally};
 use crate::workload::{Needs, Role, Surroundings, Workload};
 
 /// The maximum total size of the related models in one review, in bytes. About a hundred typical workloads fit.
@@ -52,7 +52,7 @@ pub(crate) fn find_workloads_referring_to_object(
                 RequestKind::ConfigMap => mentions_config_map(object, &reviewed.name),
                 RequestKind::Service => {
                     json::at(object, "/spec/serviceName").and_then(Value::as_str) == Some(&reviewed.name)
-                        || exposes(&request.object, object)
+                        || may_expose_workload_externally(&request.object, object)
                 }
                 // The model refers only to a StatefulSet's first claim, so claims are matched by name instead.
                 RequestKind::Claim => Workload::mounts_claim(object, &request.target.name),
@@ -127,7 +127,7 @@ pub(crate) fn list_exposed_custom_resources(request: &Request, related: &[Relate
     if request.target.kind != "Service" {
         return BTreeSet::new();
     }
-    let exposed = related.iter().filter(|related| exposes(&request.object, &related.object));
+    let exposed = related.iter().filter(|related| may_expose_workload_externally(&request.object, &related.object));
     exposed.filter_map(|related| resource_of(&related.object)).collect()
 }
 

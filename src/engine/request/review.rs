@@ -200,7 +200,7 @@ impl<'a> Review<'a> {
 
     /// Returns true if the policy's ruleset selects the brief style of warnings and denials.
     pub(crate) fn uses_brief_messages(&self, policies: &Policies) -> bool {
-        ruleset::answers_briefly(self.policy_for_message_style(policies).ruleset)
+        ruleset::should_shorten_webhook_messages(self.policy_for_message_style(policies).ruleset)
     }
 
     /// Returns the policy whose ruleset selects the style of the messages: the workload's policy, or else the

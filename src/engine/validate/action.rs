@@ -105,7 +105,7 @@ mod tests {
         ] {
             let policies = Policies::pinned_profile("baseline", named).unwrap();
             let policy = policies.of(&Target::namespace("shop"));
-            let assessment = Assessment::new(policy, violation.clone().since(since));
+            let assessment = Assessment::new(policy, violation.clone().since_ruleset(since));
             assert_eq!(action_for_unfixed_finding(&assessment), action, "{since} under {named:?}");
             assert_eq!(policy.ruleset_to_count(&assessment.violation), waits_for, "{since} under {named:?}");
         }

@@ -8,7 +8,9 @@ use crate::engine::request::kind::{RequestKind, is_sent_by_redis_operator};
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{ObjectRef, json, printable};
-use crate::rules::{self, Door, Finding, Harm, SettingGroup, Severity, WhenLoaded, ruleset, settings_of};
+use crate::rules::{
+    self, ConfigLoadEffect, Door, Finding, Harm, SettingGroup, Severity, ruleset, setting_group_of_rule,
+};
 
 /// Words in the names of the annotations by which charts restart Pods when a ConfigMap changes.
 const CHECKSUM_WORDS: [&str; 4] = ["checksum", "hash", "sha", "digest"];
@@ -26,7 +28,7 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
     } else {
         None
     };
-    if when_loaded == Some(WhenLoaded::Exits) {
+    if when_loaded == Some(ConfigLoadEffect::Exits) {
         return true;
     }
     // A release may raise the memory limit in a later object, and an operator may set maxmemory itself.
@@ -35,8 +37,8 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
     if !review.is_lone_edit || !has_no_operator {
         return false;
     }
-    when_loaded == Some(WhenLoaded::OutgrowsLimit)
-        || (ruleset::refuses_harmful_edits(assessment.policy.ruleset)
+    when_loaded == Some(ConfigLoadEffect::OutgrowsLimit)
+        || (ruleset::should_deny_all_harmful_config_map_edits(assessment.policy.ruleset)
             && (is_maxmemory_finding(&assessment.violation) || prevents_server_start(&assessment.violation)))
 }
 
@@ -53,7 +55,10 @@ pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment
 }
 
 fn is_maxmemory_finding(finding: &Finding) -> bool {
-    matches!(settings_of(&finding.rule), Some(SettingGroup::MaxmemoryValue | SettingGroup::MaxmemoryDirective))
+    matches!(
+        setting_group_of_rule(&finding.rule),
+        Some(SettingGroup::MaxmemoryValue | SettingGroup::MaxmemoryDirective)
+    )
 }
 
 fn prevents_server_start(finding: &Finding) -> bool {
@@ -65,7 +70,7 @@ fn prevents_server_start(finding: &Finding) -> bool {
 pub(super) fn is_in_reviewed_config_map_and_deniable(review: &Review, assessment: &Assessment) -> bool {
     let object = &assessment.violation.at.object;
     review.kind == RequestKind::ConfigMap
-        && ruleset::refuses_bad_config_maps(assessment.policy.ruleset)
+        && ruleset::should_deny_config_maps_that_crash_servers(assessment.policy.ruleset)
         && object.kind == "ConfigMap"
         && object.name == review.request.target.name
 }

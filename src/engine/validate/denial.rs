@@ -9,8 +9,8 @@ use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Pointer, printable};
 use crate::rules::{
-    ADOPT, Decision, Finding, Lifecycle, Proposal, Recipient, Remark, Remedy, SettingGroup, Step, Violation,
-    is_unbounded, settings_of,
+    ADOPT, AdviceOption, AdviceStep, Decision, Finding, Lifecycle, ProposedFix, SettingGroup, SuggestionTarget,
+    Violation, ViolationRemark, has_no_maxmemory, setting_group_of_rule,
 };
 use crate::workload::{ChartRelease, Workload};
 
@@ -68,24 +68,24 @@ impl DenialFormatter<'_> {
                 "  Note: {leftover}, so Plimsoll adds a maxmemory only with {ADOPT}. Any data there must fit"
             ));
         }
-        lines.extend(violation.untold_risk().map(|risk| format!("  Note: {risk}")));
+        lines.extend(violation.risk_not_yet_in_remarks().map(|risk| format!("  Note: {risk}")));
     }
 
     /// Returns a copy of `violation` for each of its remedies, without the remarks that only explain a value.
     fn split_by_remedy(&self, violation: &Violation) -> Vec<Violation> {
         let mut original = violation.clone();
-        original.remarks.retain(|remark| !matches!(remark, Remark::WriteRate(_) | Remark::Reason(_)));
+        original.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Reason(_)));
         if original.remedies.is_empty() || self.find_workload_unless_chart_or_operator().is_none() {
             return vec![original];
         }
         let mut alternatives = Vec::new();
         for mut remedy in original.remedies.clone() {
             // The denial doesn't show the findings that depend on the limit, so the advice must not refer to them.
-            if let Remedy::Decision(Decision::ChooseLimit { is_first, .. }) = &mut remedy {
+            if let AdviceOption::Decision(Decision::ChooseLimit { is_first, .. }) = &mut remedy {
                 *is_first = false;
             }
             let mut alternative = original.clone();
-            alternative.set_fix(Proposal::by_hand(vec![remedy]));
+            alternative.set_fix(ProposedFix::manual_from_options(vec![remedy]));
             alternative.remarks.clone_from(&original.remarks);
             alternatives.push(alternative);
         }
@@ -113,20 +113,22 @@ impl DenialFormatter<'_> {
         }
         let Some(workload) = self.find_workload_unless_chart_or_operator() else { return Vec::new() };
         let mut steps = match violation.remedies.first() {
-            Some(Remedy::Suggestion(suggestion)) => suggestion.steps.clone(),
-            Some(Remedy::Decision(Decision::ChooseLimit { .. })) => vec![Step::Memory(EXAMPLE_LIMIT.to_owned())],
-            Some(Remedy::Decision(_)) => return Vec::new(),
+            Some(AdviceOption::Suggestion(suggestion)) => suggestion.steps.clone(),
+            Some(AdviceOption::Decision(Decision::ChooseLimit { .. })) => {
+                vec![AdviceStep::Memory(EXAMPLE_LIMIT.to_owned())]
+            }
+            Some(AdviceOption::Decision(_)) => return Vec::new(),
             None => violation.steps.clone(),
         };
         if !steps.iter().all(is_step_safe_to_show_unredacted) {
             return Vec::new();
         }
         if self.needs_adopt_annotation(violation, workload) {
-            steps.push(Step::field(Pointer::new("/metadata/annotations").key(ADOPT), "true"));
+            steps.push(AdviceStep::set_workload_field(Pointer::new("/metadata/annotations").key(ADOPT), "true"));
         }
         let (object, inventory) = (&self.review.request.object, self.review.surroundings.inventory);
-        let recipient = Recipient::new(workload, object, inventory, violation.container.as_deref());
-        let edits = recipient.and_then(|recipient| recipient.list_edits(&steps)).unwrap_or_default();
+        let recipient = SuggestionTarget::new(workload, object, inventory, violation.container.as_deref());
+        let edits = recipient.and_then(|recipient| recipient.list_edits_for_steps(&steps)).unwrap_or_default();
         Snippet::from_edits(workload, &edits)
     }
 
@@ -136,26 +138,26 @@ impl DenialFormatter<'_> {
         let server = workload.servers().find(|server| server.name == violation.subject);
         self.review.request.operation == Operation::Create
             && self.review.prior.lifecycle == Lifecycle::MayHoldData
-            && settings_of(&violation.rule) == Some(SettingGroup::Limit)
-            && server.is_some_and(is_unbounded)
+            && setting_group_of_rule(&violation.rule) == Some(SettingGroup::Limit)
+            && server.is_some_and(has_no_maxmemory)
     }
 }
 
 /// Returns false if the edit of `step` may repeat text from a command line or a ConfigMap, which can contain a
 /// password.
-fn is_step_safe_to_show_unredacted(step: &Step) -> bool {
+fn is_step_safe_to_show_unredacted(step: &AdviceStep) -> bool {
     match step {
-        Step::Field { object, at, .. } => object.is_none() && at.as_str().contains("/resources/"),
+        AdviceStep::Field { object, at, .. } => object.is_none() && at.as_str().contains("/resources/"),
         _ => matches!(
             step,
-            Step::Directive { .. }
-                | Step::LowerMaxmemory(_)
-                | Step::RaiseLimit(_)
-                | Step::Memory(_)
-                | Step::Purpose(_)
-                | Step::Claim(_)
-                | Step::Recreate
-                | Step::HeadlessService(_)
+            AdviceStep::Directive { .. }
+                | AdviceStep::LowerMaxmemory(_)
+                | AdviceStep::RaiseLimit(_)
+                | AdviceStep::Memory(_)
+                | AdviceStep::Purpose(_)
+                | AdviceStep::Claim(_)
+                | AdviceStep::Recreate
+                | AdviceStep::HeadlessService(_)
         ),
     }
 }

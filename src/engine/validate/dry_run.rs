@@ -17,7 +17,7 @@ use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{Finding, WhenLoaded};
+use crate::rules::{ConfigLoadEffect, Finding};
 
 /// Turns the denials that depend on other objects into warnings, and returns a warning that explains this.
 pub(super) fn downgrade_uncertain_dry_run_denials(
@@ -91,7 +91,7 @@ fn list_denials_ignoring_image_tags(assessor: &Assessor, review: &Review) -> Vec
             };
             let mut assessments = Assessor { policy, ..*assessor }.assess(resource);
             // The same apply may also raise the memory limit.
-            assessments.retain(|assessment| assessment.violation.when_loaded != Some(WhenLoaded::OutgrowsLimit));
+            assessments.retain(|assessment| assessment.violation.when_loaded != Some(ConfigLoadEffect::OutgrowsLimit));
             denials.extend(select_denied_findings(assessments));
         }
     }

@@ -31,7 +31,7 @@ pub(super) fn add_withhold_reasons_for_existing_data(
         return;
     }
     if review.prior.recovery.is_none()
-        && ruleset::bounds_every_new_server(review.policy_for_message_style(policies).ruleset)
+        && ruleset::should_deny_new_server_if_maxmemory_cannot_be_set(review.policy_for_message_style(policies).ruleset)
     {
         return;
     }

@@ -34,11 +34,11 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                     read_maxmemory_from_config_or_mark(review.received().mark, component, server)
                 && new_maxmemory < old_maxmemory
             {
-                let new_maxmemory = size::directive(new_maxmemory);
+                let new_maxmemory = size::format_redis_size(new_maxmemory);
                 let clauses = vec![
                     format!(
                         "maxmemory falls from {} to {new_maxmemory}, and a server that holds more {}",
-                        size::directive(old_maxmemory),
+                        size::format_redis_size(old_maxmemory),
                         describe_behaviour_above_maxmemory(server)
                     ),
                     format!(

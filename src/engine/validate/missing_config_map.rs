@@ -32,7 +32,9 @@ pub(super) fn list_findings_for_missing_config_maps<'p>(
     }
     for (index, component) in review.new.iter().enumerate() {
         let policy = component.policy(policies, &review.request.object);
-        if !ruleset::bounds_every_new_server(policy.ruleset) || !has_unknown_maxmemory(component) {
+        if !ruleset::should_deny_new_server_if_maxmemory_cannot_be_set(policy.ruleset)
+            || !has_unknown_maxmemory(component)
+        {
             continue;
         }
         let Some(violation) = build_missing_config_map_violation(review, component) else { continue };
@@ -68,7 +70,7 @@ fn build_missing_config_map_violation(review: &Review, component: &ComponentMode
     let message = format!("ConfigMap {names} does not exist yet, so its maxmemory can't be checked or set");
     let advice = format!("apply ConfigMap {names} first; if it is among the same files, just apply them again");
     let place = Place::new(target.clone(), Pointer::root());
-    Some(Violation::new(identity, rule.severity, place, message.into()).fix(Fix::display(&advice)))
+    Some(Violation::new(identity, rule.severity, place, message.into()).with_fix(Fix::display(&advice)))
 }
 
 /// Returns true if `workload_subtree`, a subtree of a workload, refers to `config_map` without `optional: true`.

@@ -14,7 +14,7 @@ use crate::kubernetes::{Layered, ObjectRef, json};
 use crate::operators::operator_of;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, SettingGroup, ruleset, settings_of};
+use crate::rules::{self, SettingGroup, ruleset, setting_group_of_rule};
 
 /// The annotation that `kubectl rollout restart` sets.
 const RESTARTED_AT_ANNOTATION: &str = "kubectl.kubernetes.io/restartedAt";
@@ -51,7 +51,7 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
         let ObjectRef { kind, name, .. } = &workload.object;
         // A release applies its ConfigMaps first, so a later object may still raise the memory limit.
         let ruleset = policies.of(&Target::workload(workload, object)).ruleset;
-        let may_fit = ruleset::refuses_bad_config_maps(ruleset)
+        let may_fit = ruleset::should_deny_config_maps_that_crash_servers(ruleset)
             && rules.iter().all(|rule| is_maxmemory_too_high_rule(rule) || !outcome.denied.contains(*rule));
         let denied = if may_fit { "will be denied unless it raises the limit" } else { "will be denied" };
         for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
@@ -69,7 +69,7 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
 }
 
 fn is_maxmemory_too_high_rule(rule: &str) -> bool {
-    settings_of(rule) == Some(SettingGroup::MaxmemoryValue)
+    setting_group_of_rule(rule) == Some(SettingGroup::MaxmemoryValue)
 }
 
 fn is_maxmemory_missing_rule(rule: &str) -> bool {

@@ -16,7 +16,7 @@ use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, field};
 use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
 use crate::policy::{Action, Policies, Policy, Target};
 use crate::purpose::PURPOSE;
-use crate::rules::{self, Finding, Lifecycle, exposes, ruleset};
+use crate::rules::{self, Finding, Lifecycle, may_expose_workload_externally, ruleset};
 use crate::workload::{FactName, Workload};
 
 /// The number of hex digits that are kept of the ConfigMaps' digest. So few digits can't confirm a guess at a password
@@ -33,7 +33,7 @@ pub(crate) fn list_denied_findings_for_record(
 ) -> Option<RolloutFindings> {
     let object = patched.object;
     let policy = policies.of(&Target::workload(model, object));
-    if !ruleset::records_findings(policy.ruleset) {
+    if !ruleset::should_record_denied_findings_in_mark(policy.ruleset) {
         return None;
     }
     let config_maps = digest_config_maps(review, model)?;
@@ -145,7 +145,10 @@ fn digest_services_exposing_workload(review: &Review, object: &Value, model: &Wo
         Seen::Absent => &[],
         Seen::Unknown(_) => return None,
     };
-    let exposing: Vec<&Value> =
-        listed.iter().filter(|service| exposes(service, object)).map(|service| &service["spec"]).collect();
+    let exposing: Vec<&Value> = listed
+        .iter()
+        .filter(|service| may_expose_workload_externally(service, object))
+        .map(|service| &service["spec"])
+        .collect();
     Some(format!("{:.8}", digest(&json!([digest_governing_service(review, model), exposing]))))
 }

@@ -11,7 +11,7 @@ use crate::patch::ownership::receipt::has_valid_receipt;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, Record};
 use crate::patch::{Key, resource};
 use crate::policy::Action;
-use crate::rules::{SettingGroup, settings_of};
+use crate::rules::{SettingGroup, setting_group_of_rule};
 use crate::workload::Amount;
 
 /// Replaces the advice on a low memory request if another webhook lowered the request, or if the user lowered it and is
@@ -23,7 +23,7 @@ pub(super) fn replace_memory_request_advice(
 ) {
     for assessment in assessments
         .iter_mut()
-        .filter(|assessment| settings_of(&assessment.violation.rule) == Some(SettingGroup::Request))
+        .filter(|assessment| setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request))
     {
         let Some(component) = review
             .new
@@ -36,7 +36,7 @@ pub(super) fn replace_memory_request_advice(
             component.model.redis_containers().find(|container| container.name == assessment.violation.subject);
         let Some(request) = container.and_then(|container| container.memory.request.as_ref()) else { continue };
         if let Some(raised) = find_owned_memory_request_lowered_by_webhook(review, assessment, request) {
-            assessment.violation.advise_instead(format!(
+            assessment.violation.replace_fix_with_advice(format!(
                 "another mutating webhook changed it after Plimsoll had set {raised}: have that webhook skip this workload, \
                  or set the limit to {} too",
                 request.text
@@ -44,7 +44,7 @@ pub(super) fn replace_memory_request_advice(
         } else if is_memory_request_lowered(review, assessment, request)
             && action_at_admission(review, assessment, prior_findings) == Action::Deny
         {
-            assessment.violation.advise_instead(format!(
+            assessment.violation.replace_fix_with_advice(format!(
                 "raise the request to the limit; or, to get a Pending Pod onto a node, lower the limit to {} too if the data \
                  fits, and delete that Pod",
                 request.text

@@ -110,6 +110,6 @@ fn list_changed_maxmemory_directives<'a>(
 }
 
 fn format_maxmemory_in_parentheses(setting: &ExternalSetting) -> Option<String> {
-    let bytes = size::of_directive(setting.value.as_deref().filter(|_| setting.name == MAXMEMORY)?)?;
-    Some(format!(" (maxmemory {})", size::directive(bytes)))
+    let bytes = size::parse_redis_size(setting.value.as_deref().filter(|_| setting.name == MAXMEMORY)?)?;
+    Some(format!(" (maxmemory {})", size::format_redis_size(bytes)))
 }

@@ -32,7 +32,7 @@ pub(super) struct SourceFiles<'a> {
 
 impl<'a> SourceFiles<'a> {
     pub(super) fn new(editable_paths: &'a BTreeSet<PathBuf>) -> Self {
-        Self { named: editable_paths, read: RefCell::default() }
+        Self { editable_paths, read: RefCell::default() }
     }
 
     pub(super) fn open(&self, name: &Arc<str>) -> Option<Rc<SourceFile>> {

@@ -15,7 +15,7 @@ pub(super) fn call_helper(
     maxmemory: &str,
     derived: &Derived,
 ) -> Option<String> {
-    let share = find_share(size::of_directive(maxmemory)?, derived)?;
+    let share = find_share(size::parse_redis_size(maxmemory)?, derived)?;
     Some(format!(
         "{{{{ include \"{}\" (dict \"limit\" {limit_expression} \"share\" {share}) }}}}",
         name_helper(chart_name)
@@ -42,7 +42,7 @@ fn name_helper(chart_name: &str) -> String {
 fn find_share(maxmemory: u64, derived: &Derived) -> Option<String> {
     let limit = Quantity::parse(&derived.limit).ok()?.bytes()?;
     if let Some(derivation) = Derivation::parse(&derived.by)
-        && derivation.resilient(false).maxmemory(limit) == Some(maxmemory)
+        && derivation.with_resilient_mode(false).maxmemory(limit) == Some(maxmemory)
     {
         return Some(derivation.ratio.to_string());
     }

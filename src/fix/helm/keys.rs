@@ -50,7 +50,7 @@ impl Keys<'_> {
             ChartKeys { chart: release.chart, section, topology: container.topology, container: &container.at, prefix };
         let mut assignments = Vec::new();
         for step in list_steps(self.step.edits(), changes) {
-            for edit in keys.to_edits(&step)? {
+            for edit in keys.translate_step_to_value_edits(&step)? {
                 assignments.push(assign_edit(self.merged, &edit)?);
             }
         }
@@ -232,14 +232,17 @@ impl Keys<'_> {
 }
 
 /// Converts a fix's changes to `rules::Step`s. A change of a probe's command is part of the step for its timeout.
-fn list_steps(edits: &[Edit], changes: &[Change]) -> Vec<rules::Step> {
+fn list_steps(edits: &[Edit], changes: &[Change]) -> Vec<rules::AdviceStep> {
     if let [Edit::Directive { name, value, .. }] = edits {
-        return vec![rules::Step::directive(name, value)];
+        return vec![rules::AdviceStep::set_directive(name, value)];
     }
     let (commands, fields): (Vec<&Change>, _) =
         changes.iter().partition(|change| change.at.as_str().contains("Probe/exec"));
     let command = commands.first().map(|change| (change.at.clone(), change.new.clone()));
-    fields.iter().map(|change| rules::Step::of_change(change.at.clone(), change.new, command.clone())).collect()
+    fields
+        .iter()
+        .map(|change| rules::AdviceStep::from_field_change(change.at.clone(), change.new, command.clone()))
+        .collect()
 }
 
 /// Returns true if the template may have copied the Helm value at `at` to the rendered field at `rendered_at`.

@@ -22,7 +22,7 @@ impl Sources<'_> {
         }
         let changes = Change::list(&fix.old, &fix.new);
         let merged = self.values.merged(drafts);
-        let keys = Keys { step: fix, merged: &merged };
+        let keys = Keys { fix, merged: &merged };
         let start = Attempt { drafts: drafts.clone(), note: keys.describe_ignored_maxmemory(), ..Attempt::default() };
         if let Some(purpose) = annotated_purpose(fix) {
             let mut attempts = Vec::new();
@@ -88,7 +88,7 @@ impl Sources<'_> {
     /// Lists the candidate edits that add `change` to `base_attempt`.
     fn list_options(&self, fix: &RenderedFix, base_attempt: &Attempt, change: &Change) -> Vec<Attempt> {
         let merged = self.values.merged(&base_attempt.drafts);
-        let keys = Keys { step: fix, merged: &merged };
+        let keys = Keys { fix, merged: &merged };
         let edit = ChartEdit::new(self, &keys, base_attempt, change);
         let mut options = Vec::new();
         for assignment in keys.find_in_controllers(change) {

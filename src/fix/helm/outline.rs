@@ -77,7 +77,13 @@ impl Outline {
             };
             let item = unindented.strip_prefix('-').filter(|rest| rest.starts_with(char::is_whitespace));
             let column = item.map_or(indent, |rest| text.len() - rest.trim_start().len());
-            lines.push(Line { range: start..start + text.len(), content, indent, column, depth: scopes.open.len() });
+            lines.push(Line {
+                range: start..start + text.len(),
+                kind: content,
+                indent,
+                column,
+                depth: scopes.open.len(),
+            });
             start += text.len();
         }
         Some(Self { masked, lines, references })

@@ -36,7 +36,7 @@ impl<'a> ChartEdit<'a> {
         base_attempt: &'a Attempt,
         change: &'a Change<'a>,
     ) -> Self {
-        let mut edit = Self { sources, keys, so_far: base_attempt, change, limit: Amount::Unknown, hazard: None };
+        let mut edit = Self { sources, keys, base_attempt, change, limit: Amount::Unknown, hazard: None };
         if sources.owns_chart && keys.step.template.is_some() {
             edit.limit = edit.read_amount("limits");
             edit.hazard = Hazard::of(keys.step, change, &edit.limit);
@@ -157,7 +157,7 @@ impl<'a> ChartEdit<'a> {
         if let Some((key, _)) = self.so_far.values.iter().find(|(key, _)| key.as_str().ends_with(LIMIT_KEY)) {
             return Some(key.clone());
         }
-        let Keys { step: fix, merged } = *self.keys;
+        let Keys { step, merged_values: merged } = *self.keys;
         let container = fix.container.as_ref().map_or("redis", |container| &container.name);
         let names = [container, text(&fix.new, "/metadata/name")];
         let mut sections =

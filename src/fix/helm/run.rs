@@ -134,7 +134,7 @@ fn search_all(
     }
 }
 
-fn describe(Made { step: fix, attempt, .. }: &Made) -> Applied {
+fn describe(Made { fix, attempt, .. }: &Made) -> Applied {
     let mut applied = fix.applied.clone();
     applied.fixable.alternatives.clear(); // The values are already written, so the summary need not suggest any.
     applied.changed_file = attempt.file.clone().unwrap_or(applied.changed_file);
@@ -179,7 +179,7 @@ fn list_unfounded(prover: &Prover, progress: &Progress, release_index: usize) ->
     };
     let merged = &values.merged(&progress.drafts);
     let blocked_fixes =
-        state.steps.iter().filter(|fix| Keys { step: fix, merged }.describe_ignored_resources().is_some());
+        state.steps.iter().filter(|fix| Keys { step, merged_values: merged }.describe_ignored_resources().is_some());
     blocked_fixes.map(|fix| (Arc::clone(&fix.applied.file), fix.id.clone())).collect()
 }
 
@@ -187,7 +187,7 @@ fn list_unfounded(prover: &Prover, progress: &Progress, release_index: usize) ->
 fn list_held<'a>(search: &'a Search, progress: &'a Progress, release_index: usize) -> Vec<(&'a Applied, &'a Danger)> {
     let Some(Some(state)) = progress.states.get(&release_index) else { return Vec::new() };
     let mut withheld = Vec::new();
-    let refusals = search.refusals.iter().map(|(id, refusal)| (id, &refusal.why));
+    let refusals = search.refusals.iter().map(|(id, refusal)| (id, &refusal.reason));
     for (id, reason) in refusals.chain(search.not_followed.iter().map(|(id, reason)| (id, reason))) {
         if let Unwritable::Harmful(danger) = reason {
             let applied = state.list_planned().find(|applied| FindingId::of(&applied.fixable.finding) == *id);
@@ -212,8 +212,10 @@ fn find_unwritten(
         .collect();
     let mut values = Value::Null;
     for fix in list_open(progress, release_index) {
-        let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.why)) else { continue };
-        reasons.push((fix.id.rule.clone(), refusal.why.to_string()));
+        let Some(refusal) = search.refusals.get(&fix.id).filter(|refusal| !is_withheld(&refusal.reason)) else {
+            continue;
+        };
+        reasons.push((fix.id.rule.clone(), refusal.reason.to_string()));
         for (at, value) in &refusal.values {
             let joined = join_additions(find(&values, at), value);
             set(&mut values, at, joined);

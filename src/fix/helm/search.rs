@@ -26,7 +26,7 @@ pub(super) struct Made {
 
 /// A candidate edit that was not written: the reason, and the values that the user could set by hand.
 pub(super) struct Refusal {
-    pub(super) why: Unwritable,
+    pub(super) reason: Unwritable,
     pub(super) values: Vec<Assignment>,
 }
 
@@ -116,7 +116,7 @@ impl Search {
                 search
                     .refusals
                     .entry(id.clone())
-                    .or_insert(Refusal { why: Unwritable::HalfOfLimit, values: Vec::new() });
+                    .or_insert(Refusal { reason: Unwritable::HalfOfLimit, values: Vec::new() });
                 *first_attempt_indices.entry(id.clone()).or_insert(0) +=
                     if incomplete.contains(id) { MAX_ATTEMPTS } else { 1 };
             }
@@ -184,7 +184,7 @@ impl Search {
                     let matching = tried.iter().filter(|(id, _)| id.rule == fix.id.rule);
                     let matching = matching.max_by_key(|(id, _)| (*id == fix.id, id.subject == fix.id.subject));
                     let attempt = matching.map_or(first, |(_, attempt)| attempt).clone();
-                    self.made.push(Made { release, step: fix, attempt });
+                    self.made.push(Made { release, fix, attempt });
                 }
                 for id in &findings {
                     self.advance(id);
@@ -206,7 +206,7 @@ impl Search {
 
     /// Allows another attempt for the edits that were postponed until another change was made.
     fn reopen_postponed(&mut self) {
-        for (id, _) in self.refusals.extract_if(.., |_, refusal| refusal.why.is_postponement()) {
+        for (id, _) in self.refusals.extract_if(.., |_, refusal| refusal.reason.is_postponement()) {
             self.next.remove(&id);
         }
         for (id, _) in self.not_followed.extract_if(.., |(_, reason)| reason.is_postponement()) {
@@ -224,13 +224,13 @@ impl Search {
 
     fn refuse(&mut self, id: &FindingId, reason: Unwritable, values: Vec<Assignment>) {
         self.advance(id);
-        let is_better = |known: &Refusal| match (&known.why, &reason) {
+        let is_better = |known: &Refusal| match (&known.reason, &reason) {
             (Unwritable::Harmful(_), _) => false,
             (_, Unwritable::Harmful(_)) => true,
             _ => known.values.is_empty() && !values.is_empty(),
         };
         if self.refusals.get(id).is_none_or(is_better) {
-            self.refusals.insert(id.clone(), Refusal { why: reason, values });
+            self.refusals.insert(id.clone(), Refusal { reason, values });
         }
     }
 }

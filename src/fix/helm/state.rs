@@ -138,7 +138,7 @@ impl State {
         plan.take_back(set);
         let mut suggested = plan.in_values;
         suggested.retain(|suggestion| !is_left_to_fixes(suggestion, &containers));
-        Self { proof, steps, suggested, is_public_chart, requested: plan.requested }
+        Self { proof, steps, suggestions: suggested, is_public_chart, requested: plan.requested }
     }
 }
 

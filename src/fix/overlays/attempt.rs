@@ -54,7 +54,7 @@ pub(super) struct Edits {
 pub(super) struct Failure {
     pub(super) subject: usize,
     pub(super) object: Option<Box<ObjectRef>>,
-    pub(super) why: String,
+    pub(super) reason: String,
 }
 
 /// A change that one overlay needs, as an edit of an existing base or patch.
@@ -83,7 +83,7 @@ impl Attempt<'_> {
             let fail = |object: Option<&ObjectRef>, reason: String| Failure {
                 subject: index,
                 object: object.cloned().map(Box::new),
-                why: format!("the edit is not made: in {}, {reason}", subject.overlay.name()),
+                reason: format!("the edit is not made: in {}, {reason}", subject.overlay.name()),
             };
             let build = build.map_err(|reason| fail(None, format!("it would break the build: {reason}")))?;
             if let Err(disproof) = subject.fixes.proof.check(&build, &subject.fixes.gone) {
@@ -169,8 +169,7 @@ impl Attempt<'_> {
             if missing.is_empty() {
                 continue;
             }
-            let fail =
-                |reason: String| Failure { subject: index, object: Some(changed.name.clone().into()), why: reason };
+            let fail = |reason: String| Failure { subject: index, object: Some(changed.name.clone().into()), reason };
             if subject.belongs_in_values(changed, &missing) {
                 return Err(fail("a chart makes it, and a patch would override that chart's values".to_owned()));
             }
@@ -207,7 +206,7 @@ impl Attempt<'_> {
 impl Edits {
     /// Writes a value into the draft of its file. Returns false if the file can't be read or edited there.
     fn write(&mut self, write: &Write) -> bool {
-        let Address { file, name, hops } = &write.address;
+        let Address { file, name, nested_paths: hops } = &write.address;
         let text = self.drafts.get(file).or(self.base.get(file)).cloned().or_else(|| read_text(file));
         let Some(edited) = text.and_then(|text| write_value(&text, hops, &write.value)) else { return false };
         self.drafts.insert(file.clone(), edited);

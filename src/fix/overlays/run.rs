@@ -138,7 +138,7 @@ fn suggest_patch(subject: &Subject, changed: &Changed) -> Option<UnprovedPatch> 
 /// share a file with it. Returns the rendering indexes of the affected overlays.
 fn give_up(subjects: &mut [Subject], failure: &Failure) -> Vec<usize> {
     let Some(failed) = subjects.get_mut(failure.subject) else { return Vec::new() };
-    if failed.give_up(failure.object.as_deref(), &failure.why) {
+    if failed.give_up(failure.object.as_deref(), &failure.reason) {
         return vec![failed.index];
     }
     let overlay = Arc::clone(&failed.overlay);
@@ -150,7 +150,7 @@ fn give_up(subjects: &mut [Subject], failure: &Failure) -> Vec<usize> {
     for is_culprit in relations {
         let mut culprits = Vec::new();
         for subject in subjects.iter_mut().filter(|subject| is_culprit(subject)) {
-            if subject.give_up(None, &failure.why) {
+            if subject.give_up(None, &failure.reason) {
                 culprits.push(subject.index);
             }
         }

@@ -88,7 +88,7 @@ impl<'a> Pods<'a> {
             None => Class::Unwritten,
         };
         let defaults = Defaults::read(&name.namespace, inventory);
-        Self { spec, number, each_node, defaults, class, overhead: None }.with_overhead(inventory)
+        Self { spec, number, is_one_per_node: each_node, defaults, class, overhead: None }.with_overhead(inventory)
     }
 
     /// Returns these Pods with the memory overhead of their `RuntimeClass`, looked up in `inventory`.

@@ -56,7 +56,7 @@ impl RenderOptions {
 
     /// Returns true if the ruleset judges only the manifests and values that are actually deployed.
     pub(crate) fn follows_deployments(&self) -> bool {
-        ruleset::follows_deployments(self.ruleset)
+        ruleset::should_skip_undeployed_manifests(self.ruleset)
     }
 
     /// Returns true if the file, or any file in the folder, has changed. Without a list of changed files, every path

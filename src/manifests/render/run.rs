@@ -30,7 +30,7 @@ use crate::kubernetes::ObjectRef;
 use crate::manifests::base_checkout::name_from_here;
 use crate::manifests::document::Document;
 use crate::manifests::set::ManifestSet;
-use crate::rules::ruleset::reads_helmfiles;
+use crate::rules::ruleset::should_render_helmfiles;
 use crate::yaml::Diagnostic;
 
 /// The maximum depth of releases that install other releases, as in Argo CD's app of apps.
@@ -63,7 +63,18 @@ pub(super) struct Run<'a> {
 impl<'a> Run<'a> {
     /// Reads and renders all sources, except for the Helm jobs that can be postponed.
     pub(super) fn start(sources: Sources, options: &'a RenderOptions) -> Self {
-        let Sources { files, overlays, inner, charts, copies, tool_files, errors, links_out, absent, .. } = sources;
+        let Sources {
+            files,
+            overlays,
+            inner,
+            charts,
+            public_chart_copies: copies,
+            tool_files,
+            errors,
+            links_out,
+            absent,
+            ..
+        } = sources;
         let has_sources = !overlays.is_empty() || !charts.is_empty();
         let tools = options.tools();
         let builder = Builder {
@@ -128,7 +139,7 @@ impl<'a> Run<'a> {
 
     fn read_helmfiles(&mut self, tool_files: &[PathBuf]) -> Vec<Job> {
         let options = self.options;
-        if options.is_off || !reads_helmfiles(options.ruleset) {
+        if options.is_off || !should_render_helmfiles(options.ruleset) {
             return Vec::new();
         }
         let mut jobs = self.helmfile_releases.read(self.plain.other_files.iter().chain(tool_files), &options.boundary);

@@ -99,8 +99,16 @@ impl ManifestSet {
     fn index(mut manifests: Manifests) -> Self {
         let notes = manifests.take_notes();
         manifests.documents.iter_mut().for_each(Document::unfold_plan);
-        let Manifests { documents, mut diagnostics, unread_redis, unjudged, other_files, objects, absent, .. } =
-            manifests;
+        let Manifests {
+            documents,
+            mut diagnostics,
+            unread_redis,
+            unjudged,
+            other_files,
+            objects,
+            has_missing_path: absent,
+            ..
+        } = manifests;
         let (redis_diagnostics, others) = diagnostics.split_at_mut(unread_redis);
         for diagnostics in [redis_diagnostics, others] {
             diagnostics.sort_by(|first, second| place_of(first).cmp(&place_of(second)));
@@ -213,7 +221,7 @@ impl ManifestSet {
     /// Builds a set from the documents of a cluster, which may be stored as serialized JSON to save memory.
     pub(crate) fn of_cluster_documents(documents: Vec<Document>, object_count: usize, unseen: Unseen) -> Self {
         let unjudged = find_unjudged_owners(documents.iter().map(Document::peek));
-        let set = Self::index(Manifests { documents, unjudged, objects: object_count, ..Manifests::default() });
+        let set = Self::index(Manifests { documents, unjudged, object_count, ..Manifests::default() });
         Self { unseen: Some(unseen), ..set }
     }
 
@@ -306,7 +314,7 @@ pub(crate) struct DocumentId(usize);
 /// The methods for `plimsoll fix`, which changes objects and then reads the workloads again.
 impl ManifestSet {
     /// Parses manifests from `text`. `file` is the file name in diagnostics.
-    pub(crate) fn of_text(file: &str, text: &str, default_namespace: Option<&str>) -> Self {
+    pub(crate) fn from_text(file: &str, text: &str, default_namespace: Option<&str>) -> Self {
         Self::new(Manifests::parse(file, text), default_namespace)
     }
 

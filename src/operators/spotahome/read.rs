@@ -64,7 +64,7 @@ pub(super) fn expand(resource: &Resource) -> Expansion {
     let sentinels = has_sentinels.then(|| sentinels(resource, &mut notes));
     servers.facts.watched_by = sentinels.as_ref().map(|sentinels| ObjectRef::of(&sentinels.object));
     let components = std::iter::once(servers.finish()).chain(sentinels).collect();
-    Expansion { is_served, ..Expansion::new(components, notes) }
+    Expansion { is_accepted_by_operator: is_served, ..Expansion::new(components, notes) }
 }
 
 /// Repeats the operator's own validation, which runs only after the API server has accepted the resource.

@@ -145,7 +145,7 @@ impl Entry {
     #[must_use]
     pub fn maxmemory_bytes(&self) -> Option<u64> {
         let set = self.set.as_str().filter(|_| self.via.is_some())?;
-        size::of_directive(set)
+        size::parse_redis_size(set)
     }
 
     /// Returns the memory limit from which the directive's value was computed, in bytes.

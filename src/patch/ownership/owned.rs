@@ -19,10 +19,10 @@ pub(crate) fn build_owned_values(present: &Mark, waiting: &Mark) -> OwnedValues 
         waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.to_owned_value(key) });
     let mut values: OwnedValues = present.chain(waiting).collect();
     for (key, entry) in maxmemory_entries {
-        values.derived_by(&key.container, entry.derive.as_deref().unwrap_or_default());
+        values.record_maxmemory_derivation(&key.container, entry.derive.as_deref().unwrap_or_default());
     }
     for (key, _) in default_limits {
-        values.add_default_limit(&key.container);
+        values.record_limit_from_limit_range(&key.container);
     }
     values
 }

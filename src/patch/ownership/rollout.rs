@@ -10,9 +10,9 @@ use crate::patch::delivery::delivered::DeliveredDirectives;
 use crate::patch::delivery::directive::Directive;
 use crate::patch::delivery::overlay;
 use crate::patch::{container_path, edit};
-use crate::rules::maxmemory::resilient::Forks;
+use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size;
-use crate::rules::{Buffer, Derivation, OwnedValues};
+use crate::rules::{Derivation, OutputBufferClass, OwnedValues};
 use crate::workload::declared_limit;
 
 pub(crate) const MEMORY_REQUEST_PATH: &str = "resources.requests.memory";
@@ -184,12 +184,13 @@ fn find_owned_directive_value(
 /// Lists the values that Plimsoll could have derived for this directive from the memory limit in `object`.
 fn list_values_derivable_from_limit(object: &Value, key: &Key, entry: &Entry) -> Option<Vec<String>> {
     let limit = declared_limit(object, &container_path::pod_template_pointer(object), &key.container)?;
-    if let Some(buffer) = Buffer::of_directive(&key.path) {
-        return buffer.is_sized_under(limit).then(|| vec![buffer.value(limit)]);
+    if let Some(buffer) = OutputBufferClass::from_directive_name(&key.path) {
+        return buffer.needs_directive_under_limit(limit).then(|| vec![buffer.format_directive_value(limit)]);
     }
     let derivation = Derivation::parse(entry.derive.as_deref()?)?;
-    let sizes = [Forks::Maybe, Forks::Never].map(|forks| derivation.maxmemory_if(forks, limit));
-    Some(sizes.into_iter().flatten().map(size::directive).collect())
+    let sizes =
+        [ForkBehavior::Maybe, ForkBehavior::Never].map(|forks| derivation.derive_maxmemory_from_limit(forks, limit));
+    Some(sizes.into_iter().flatten().map(size::format_redis_size).collect())
 }
 
 /// Returns `entry` with the memory request that Plimsoll owned when the Pod template of `object` was stored. A rollback

@@ -14,9 +14,9 @@ use crate::patch::ownership::owned::{
 };
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, follow_limits, revert_owned_values};
 use crate::patch::{container_path, edit};
-use crate::rules::maxmemory::resilient::Forks;
+use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size;
-use crate::rules::{Buffer, Derivation};
+use crate::rules::{Derivation, OutputBufferClass};
 use crate::workload::declared_limit;
 
 /// Writes the plan's values that are still valid for `object`, and returns a mark of the written values.
@@ -135,12 +135,12 @@ fn lower_directives_to_fit_limit(object: &mut Value, mut applied: Mark, containe
 
 /// Returns a directive's value for a lower memory `limit`; `None` if the limit is too low for any value.
 fn derive_value_for_lower_limit(key: &Key, entry: &Entry, limit: u64) -> Option<String> {
-    if let Some(buffer) = Buffer::of_directive(&key.path) {
-        return Some(buffer.value(limit));
+    if let Some(buffer) = OutputBufferClass::from_directive_name(&key.path) {
+        return Some(buffer.format_directive_value(limit));
     }
     let planned_maxmemory = entry.maxmemory_bytes()?;
     let derived = if let Some(derivation) = entry.derive.as_deref().and_then(Derivation::parse) {
-        derivation.maxmemory_if(Forks::Maybe, limit)?
+        derivation.derive_maxmemory_from_limit(ForkBehavior::Maybe, limit)?
     } else {
         // The formula `headroom` needs the model, which is not available here, so maxmemory keeps its share of the
         // limit.
@@ -148,5 +148,5 @@ fn derive_value_for_lower_limit(key: &Key, entry: &Entry, limit: u64) -> Option<
             / u128::from(entry.limit_bytes()?.max(planned_maxmemory).max(1));
         u64::try_from(scaled).ok()? >> 20 << 20
     };
-    (derived > 0).then(|| size::directive(derived.min(planned_maxmemory)))
+    (derived > 0).then(|| size::format_redis_size(derived.min(planned_maxmemory)))
 }

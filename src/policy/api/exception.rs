@@ -41,7 +41,7 @@ pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
                 &raw.workload.namespace,
                 &raw.workload.name,
             ),
-            rules: raw.rules.iter().map(|id| rules::resolve_alias(id).to_owned()).collect(),
+            rules: raw.rules.iter().map(|id| rules::resolve_rule_alias(id).to_owned()).collect(),
             reason: raw.reason,
             expires,
             created: text(object, "/metadata/creationTimestamp").and_then(|text| text.parse::<Timestamp>().ok()),

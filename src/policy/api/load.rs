@@ -182,7 +182,7 @@ fn build_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Der
         },
         existing: raw.existing.unwrap_or(base.existing),
     }
-    .resilient(raw.derive.map_or(base.is_resilient(), |derive| derive == Derive::Resilient))
+    .with_resilient_mode(raw.derive.map_or(base.is_resilient(), |derive| derive == Derive::Resilient))
 }
 
 /// The prefix of every service account's user name.
@@ -229,7 +229,7 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
-        (_, params) => entry.configure(params.as_ref()).map(Arc::from),
+        (_, params) => entry.build_configured_rule(params.as_ref()).map(Arc::from),
     };
     match check {
         Ok(check) => {

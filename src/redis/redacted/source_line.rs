@@ -281,7 +281,7 @@ mod tests {
     use super::*;
 
     fn redact_excerpt(before: &str, text: &str) -> String {
-        let Harmless { length, rest } = find_harmless(before, text, None);
+        let Harmless { length, rest_marker: rest } = find_harmless(before, text, None);
         format!("{}{}", &text[..length], rest.map_or(String::new(), |rest| format!(" {rest}")))
     }
 

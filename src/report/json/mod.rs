@@ -16,7 +16,7 @@ use crate::report::format::ToJson;
 use crate::report::rule_table::RuleTable;
 use crate::report::snapshot::SnapshotView;
 use crate::report::{Inspection, Model, ModelFacts};
-use crate::rules::{Endpoint, RuleInfo};
+use crate::rules::{ClientEndpoint, RuleInfo};
 use crate::workload::WorkloadView;
 
 /// The value of the field `version` in the JSON output.
@@ -55,7 +55,7 @@ struct ModelView<'a> {
     #[serde(flatten)]
     workload: WorkloadView<'a>,
     /// Where clients connect; null without a Service, and for servers that clients must not use directly.
-    endpoint: Option<&'a Endpoint>,
+    endpoint: Option<&'a ClientEndpoint>,
     /// Absent if it is neither declared nor inferred.
     #[serde(skip_serializing_if = "Option::is_none")]
     purpose: Option<&'a KnownPurpose>,
@@ -65,7 +65,7 @@ struct ModelView<'a> {
 
 impl<'a> ModelView<'a> {
     fn new(Model { workload, .. }: &'a Model, facts: &'a ModelFacts) -> Self {
-        let snapshots = workload.servers().filter_map(|server| SnapshotView::of(workload, server)).collect();
+        let snapshots = workload.servers().filter_map(|server| SnapshotView::for_server(workload, server)).collect();
         Self {
             workload: WorkloadView { component: facts.component.as_deref(), ..workload.view() },
             endpoint: facts.endpoint.as_ref(),

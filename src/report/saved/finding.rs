@@ -178,7 +178,7 @@ impl SavedFinding {
     }
 
     pub(crate) fn urgency(&self) -> Urgency {
-        Urgency::of(&self.rule, self.severity)
+        Urgency::from_rule_and_severity(&self.rule, self.severity)
     }
 
     /// Returns true if the finding is not suppressed, and keeps a server from starting or from being reached.

@@ -21,13 +21,17 @@ pub(crate) struct SavedSnapshot {
 /// the same order.
 pub(super) fn list_snapshots(report: &RunReport, saved_workloads: &[SavedWorkload]) -> Vec<SavedSnapshot> {
     let mut snapshots = Vec::new();
-    for (index, (checked, saved)) in report.workloads.iter().zip(saved).enumerate() {
+    for (index, (checked, saved)) in report.workloads.iter().zip(saved_workloads).enumerate() {
         for (server, saved) in checked.workload.servers().zip(&saved.servers) {
             let Some((maxmemory, limit)) = saved.maxmemory_bytes.zip(saved.limit_bytes) else { continue };
             let demand = Demand::of(&checked.workload, server, checked.writes);
-            let Some(rate) = demand.borne_rate(maxmemory, limit) else { continue };
+            let Some(rate) = demand.max_safe_write_rate(maxmemory, limit) else { continue };
             let container = server.name.clone();
-            snapshots.push(SavedSnapshot { workload: index, container, writes_per_second: rate.stated() });
+            snapshots.push(SavedSnapshot {
+                workload: index,
+                container,
+                writes_per_second: rate.capped_for_reporting(),
+            });
         }
     }
     snapshots

@@ -37,8 +37,15 @@ pub(in crate::report) fn list_standings(report: &SavedReport) -> Vec<Standing<'_
         let headroom =
             workload.headroom().or_else(|| has_unknown_role(workload, &findings).then_some(Headroom::Unknown));
         let (audited, purpose) = (audit.find(workload), purposes.take(workload));
-        let mut summary =
-            Standing { workload, findings, counted, audited, headroom, purpose, concerns: BTreeSet::new() };
+        let mut summary = Standing {
+            workload,
+            findings,
+            counted,
+            audit_results: audited,
+            headroom,
+            purpose,
+            concerns: BTreeSet::new(),
+        };
         summary.concerns = summary.find_concerns(report);
         summaries.push(summary);
     }

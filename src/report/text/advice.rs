@@ -48,7 +48,7 @@ impl Page<'_> {
         let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
         match report.rehearsal {
             Some(Rehearsal { count: 0, .. }) => Ok(()),
-            Some(Rehearsal { count, are_suggested }) => {
+            Some(Rehearsal { count, needs_suggested_flag: are_suggested }) => {
                 let option = if are_suggested { " --suggested" } else { "" };
                 writeln!(self.out, "`{command}{option}` repairs {}.", counted(count, "finding"))
             }

@@ -11,7 +11,7 @@ use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::summary::{Concern, list_concerns};
 use crate::report::triage::{Assessed, Growth, Incident, IncidentKind, Risk, fold_findings, short_kind};
 use crate::report::{CheckedFinding, CheckedWorkload, RunReport};
-use crate::rules::{Fault, Finding};
+use crate::rules::{Finding, OutageCause};
 
 /// The maximum number of workloads whose findings and incidents are shown in full without `--all`.
 pub(crate) const MAX_IN_FULL: usize = 10;
@@ -262,7 +262,7 @@ fn is_serving(verdict: &Verdict) -> bool {
 /// stopped.
 fn follows_from_crash(incident: &Incident, all_incidents: &[Incident]) -> bool {
     incident.kind == IncidentKind::NotServing
-        && incident.fault == Some(Fault::ServerDown)
+        && incident.fault == Some(OutageCause::ServerDown)
         && all_incidents.iter().any(|other| other.kind != incident.kind && other.is_down && other.container.is_some())
 }
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde_json::Value;
 
 use crate::kubernetes::plain;
-use crate::rules::expand_fragment;
+use crate::rules::expand_example_to_statefulset;
 
 /// The maximum length of a line on which a YAML map or list is written in flow style.
 const WIDTH: usize = 76;
@@ -42,7 +42,7 @@ fn expand_example(example: &str) -> String {
                 for comment in written.lines().take_while(|line| line.starts_with('#')) {
                     let _ = writeln!(manifest, "{comment}");
                 }
-                write_block(&mut manifest, &expand_fragment(document), 0);
+                write_block(&mut manifest, &expand_example_to_statefulset(document), 0);
                 manifests.push(manifest);
             }
             _ => manifests.push(format!("{written}\n")),
@@ -156,7 +156,7 @@ mod tests {
         for rule in crate::rules::all() {
             let mut written = read_examples(&rule.page.replace("\n ", "\n"));
             written.retain(|document| document.get("live").is_none());
-            let tested: Vec<Value> = written.into_iter().map(expand_fragment).collect();
+            let tested: Vec<Value> = written.into_iter().map(expand_example_to_statefulset).collect();
             assert_eq!(read_examples(&expand_examples(rule.page)), tested, "{}", rule.id);
         }
     }

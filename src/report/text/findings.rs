@@ -42,7 +42,7 @@ impl ToText for ReportText<'_> {
 
 impl RunReport {
     fn write_findings(&self, page: &mut Page<'_>, text: &ReportText) -> io::Result<()> {
-        let ReportText { is_folded: is_collapsed, gate, .. } = *text;
+        let ReportText { is_collapsed, gate, .. } = *text;
         if let Some(comparison) = &self.comparison {
             page.changes(comparison)?;
         }

@@ -169,14 +169,14 @@ pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) 
 }
 
 fn describe_quota(quota: &Quota) -> String {
-    let hard = format!("quota {} of {}", quota.name, size::quantity(quota.hard));
+    let hard = format!("quota {} of {}", quota.name, size::format_quantity(quota.hard));
     let remaining = match &quota.left {
         Ok(remaining) => remaining,
         Err(why) => return format!("{hard}: can't be counted, since {why}"),
     };
     let scopes =
         if remaining.scopes.is_empty() { String::new() } else { format!(" ({})", remaining.scopes.join("; ")) };
-    let bytes = size::quantity(remaining.bytes.unsigned_abs());
+    let bytes = size::format_quantity(remaining.bytes.unsigned_abs());
     let bytes = if remaining.bytes < 0 { format!("exceeded by {bytes}") } else { format!("{bytes} left") };
     let nodes = match remaining.each_node {
         0 => String::new(),
@@ -187,5 +187,5 @@ fn describe_quota(quota: &Quota) -> String {
 
 /// Formats a number of bytes as a quantity with a leading `+` or `-`.
 fn signed_size(bytes: i64) -> String {
-    format!("{}{}", if bytes < 0 { '-' } else { '+' }, size::quantity(bytes.unsigned_abs()))
+    format!("{}{}", if bytes < 0 { '-' } else { '+' }, size::format_quantity(bytes.unsigned_abs()))
 }

@@ -163,7 +163,7 @@ impl Page<'_> {
             && container.role == Role::Server
         {
             self.config(model, config, container.storage.as_ref())?;
-            if let Some(snapshot) = SnapshotView::of(&model.workload, container) {
+            if let Some(snapshot) = SnapshotView::for_server(&model.workload, container) {
                 self.line(2, "snapshot", &snapshot.to_string())?;
             }
             if !model.workload.is_under_resource() {

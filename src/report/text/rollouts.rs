@@ -79,7 +79,7 @@ impl Page<'_> {
                 self.wrapped(&printable(&note), 4)?;
             }
             if let Some(bytes) = rollout.exceeds_nodes {
-                let bytes = size::rounded_up(bytes);
+                let bytes = size::format_mi_rounded_up(bytes);
                 writeln!(self.out, "    its Pods will wait for a larger node: each asks for {bytes} then")?;
             }
         }
@@ -149,19 +149,20 @@ impl Page<'_> {
 
 /// Describes the allocatable memory of the nodes, and how much remains once `added_bytes` are requested too.
 fn describe_nodes(nodes: NodeMemory, added_bytes: i64) -> String {
-    let (allocatable, requested) = (rounded_down(nodes.allocatable), size::rounded_up(nodes.requested));
+    let (allocatable, requested) = (rounded_down(nodes.allocatable), size::format_mi_rounded_up(nodes.requested));
     let remaining = nodes.left_after(added_bytes);
     let outlook = match u64::try_from(remaining) {
         Err(_) if nodes.left_after(0) < 0 => {
-            let missing = format!("{} are missing already", size::rounded_up(nodes.left_after(0).unsigned_abs()));
+            let missing =
+                format!("{} are missing already", size::format_mi_rounded_up(nodes.left_after(0).unsigned_abs()));
             if added_bytes == 0 {
                 missing
             } else {
-                format!("{missing}, and {} then", size::rounded_up(remaining.unsigned_abs()))
+                format!("{missing}, and {} then", size::format_mi_rounded_up(remaining.unsigned_abs()))
             }
         }
         Ok(remaining) => format!("{} will be left", rounded_down(remaining)),
-        Err(_) => format!("{} will be missing", size::rounded_up(remaining.unsigned_abs())),
+        Err(_) => format!("{} will be missing", size::format_mi_rounded_up(remaining.unsigned_abs())),
     };
     format!("nodes that take Pods have {allocatable}; {requested} requested now, {outlook}")
 }

@@ -31,7 +31,7 @@ pub(crate) fn lines(object: &Value) -> Vec<Line> {
 
 /// Appends the YAML lines of a map or a list to `lines`.
 fn write(lines: &mut Vec<Line>, cursor: Cursor, value: &Value) {
-    let Cursor { lead, indent, place } = cursor;
+    let Cursor { prefix: lead, indent, path: place } = cursor;
     let blank = " ".repeat(indent);
     let start = |index: usize| if index == 0 && !lead.is_empty() { lead.to_owned() } else { blank.clone() };
     match value {
@@ -60,7 +60,7 @@ fn write(lines: &mut Vec<Line>, cursor: Cursor, value: &Value) {
 
 /// Appends the YAML lines of a value that follows a key or a list dash.
 fn write_member(lines: &mut Vec<Line>, cursor: Cursor, value: &Value, child_path: &str) {
-    let Cursor { lead: start, indent, place } = cursor;
+    let Cursor { lead: start, indent, path: place } = cursor;
     let mut push = |text: String, place: &str| lines.push(Line { text, place: place.to_owned() });
     match value {
         Value::String(text) if text.contains('\n') => {

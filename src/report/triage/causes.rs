@@ -2,7 +2,7 @@
 
 use super::incident::{Cause, Incident, IncidentKind};
 use crate::report::{CheckedFinding, CheckedWorkload};
-use crate::rules::{self, Fault, Finding, Harm, Severity, Urgency};
+use crate::rules::{self, Finding, Harm, OutageCause, Severity, Urgency};
 
 /// The rule groups whose findings on one workload count as a single cause, since they are fixed together.
 const FOLDED_GROUPS: [&str; 3] = ["memory", "probes", "monitoring"];
@@ -37,7 +37,7 @@ fn rank(finding: &Finding) -> (Urgency, u8, usize) {
         None => 2,
     };
     let position = rules::entries().position(|entry| entry.info.id == finding.rule.as_str());
-    (Urgency::of(&finding.rule, finding.severity), by_harm, position.unwrap_or(usize::MAX))
+    (Urgency::from_rule_and_severity(&finding.rule, finding.severity), by_harm, position.unwrap_or(usize::MAX))
 }
 
 /// Finds the finding that most likely caused an incident. Suppressed findings are included, since they do the same
@@ -60,7 +60,7 @@ fn explains(checked: &CheckedWorkload, finding: &Finding, incident: &Incident) -
     if incident.container.as_ref().is_some_and(|container| !concerns(checked, finding, container)) {
         return false;
     }
-    if let Some(fault) = incident.fault.filter(|fault| *fault != Fault::ProbeFailed) {
+    if let Some(fault) = incident.fault.filter(|fault| *fault != OutageCause::ProbeFailed) {
         return rules::entry(&finding.rule).is_some_and(|entry| entry.traits.explains.contains(&fault));
     }
     let is_harm_proved =
@@ -83,7 +83,7 @@ pub(super) fn set_aside(checked: &mut CheckedWorkload, incidents: &[Incident]) {
     let mut related = Vec::with_capacity(checked.findings.len());
     for finding in checked.findings.iter().map(CheckedFinding::finding) {
         // A fatal finding is always relevant, since it would keep the workload down after the incident is over.
-        let is_fatal = Urgency::of(&finding.rule, finding.severity) == Urgency::Fatal;
+        let is_fatal = Urgency::from_rule_and_severity(&finding.rule, finding.severity) == Urgency::Fatal;
         related.push(is_fatal || current.iter().any(|incident| explains(checked, finding, incident)));
     }
     for (finding, is_related) in checked.findings.iter_mut().zip(related) {

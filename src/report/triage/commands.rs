@@ -49,7 +49,7 @@ impl Commands {
     }
 
     pub(super) fn audit_rule(&self, workloads: &[&ObjectRef], rule: &str) -> String {
-        let (Self { cluster, policies, .. }, source) = (self, self.source_of(workloads));
+        let (Self { cluster, policy_options: policies, .. }, source) = (self, self.source_of(workloads));
         self.repeat_for(
             workloads,
             "plimsoll audit",

@@ -4,9 +4,9 @@ use super::causes::{harm_of, list_known};
 use super::incident::{Adoption, History, IncidentKind};
 use super::ranking::Growth;
 use crate::report::{CheckedWorkload, Headroom};
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Harm, Severity, is_unbounded};
+use crate::rules::{self, Harm, Severity, has_no_maxmemory};
 use crate::workload::{FactName, LiveServer, Role, Workload};
 
 impl Growth {
@@ -21,7 +21,7 @@ impl Growth {
         });
         let incidents = &history.incidents;
         let declared = match checked.headroom() {
-            _ if workload.servers().any(is_unbounded) => Self::Unbounded,
+            _ if workload.servers().any(has_no_maxmemory) => Self::Unbounded,
             _ if incidents.iter().any(|incident| incident.has_unbounded_pods(IncidentKind::WithoutPlan)) => {
                 Self::UnplannedPods
             }
@@ -61,7 +61,7 @@ impl Growth {
         match self {
             Self::Stops => String::new(),
             Self::StopsUntilRestart(Some(bytes)) => {
-                format!("maxmemory {} is set only on the running servers", size::directive(bytes))
+                format!("maxmemory {} is set only on the running servers", size::format_redis_size(bytes))
             }
             Self::StopsUntilRestart(None) => "`plimsoll adopt` set maxmemory on the running servers".to_owned(),
             Self::Unbounded if has_limit => "no maxmemory".to_owned(),
@@ -92,7 +92,7 @@ pub(in crate::report) fn limit_of(workload: &Workload, server: &LiveServer) -> O
 /// Returns the maxmemory of a running server; `None` if it has none, or if a full server would exceed its memory limit.
 fn find_fitting_bound(workload: &Workload, server: &LiveServer) -> Option<u64> {
     let maxmemory = server.answers.info.number(MAXMEMORY).filter(|bytes| *bytes > 0)?;
-    limit_of(workload, server).is_none_or(|limit| floor_of_use(maxmemory) <= limit).then_some(maxmemory)
+    limit_of(workload, server).is_none_or(|limit| memory_needed_without_fork(maxmemory) <= limit).then_some(maxmemory)
 }
 
 /// Returns the percentage of its memory limit that the fullest running server uses, if that is half or more.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::{Cure, ServingState, Verdict};
 use crate::kubernetes::ObjectRef;
-use crate::rules::{Fault, Harm};
+use crate::rules::{Harm, OutageCause};
 
 /// The runtime facts of a workload, which its Pod template does not show.
 #[derive(Debug, Default)]
@@ -65,7 +65,7 @@ pub(crate) struct Incident {
     pub(crate) explanation: Option<String>,
     /// The fault that caused the incident, if there is evidence of one.
     #[serde(default, rename = "reason", skip_serializing_if = "Option::is_none")]
-    pub(crate) fault: Option<Fault>,
+    pub(crate) fault: Option<OutageCause>,
     /// The command that shows the log of the terminated container.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) log_command: Option<String>,
@@ -164,7 +164,9 @@ impl Incident {
         match self.kind {
             IncidentKind::OomKilled if self.is_current => "OOMKilled",
             IncidentKind::OomKilled => "OOMKilled earlier",
-            IncidentKind::ProbeKilled if matches!(self.fault, Some(Fault::ProbeFailed | Fault::Loading)) => {
+            IncidentKind::ProbeKilled
+                if matches!(self.fault, Some(OutageCause::ProbeFailed | OutageCause::Loading)) =>
+            {
                 "killed by a probe"
             }
             IncidentKind::ProbeKilled if self.is_current => "stopped",

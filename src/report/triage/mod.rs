@@ -60,12 +60,11 @@ impl RunReport {
             }
         }
         let shown = all.iter().filter(|(_, assessment)| assessment.is_shown);
-        let triaged: Vec<Subject> =
-            shown.map(|(checked, assessment)| Subject { reported: checked, assessed: assessment }).collect();
+        let triaged: Vec<Subject> = shown.map(|(checked, assessment)| Subject { checked, assessment }).collect();
         let steps = choose_steps(&triaged, commands);
         let (workloads, assessments) = all.into_iter().unzip();
         self.workloads = workloads;
-        self.triage = Some(Triage { assessed: assessments, steps, rules });
+        self.triage = Some(Triage { assessments, steps, rules });
     }
 
     pub(crate) fn has_outage(&self) -> bool {

@@ -70,7 +70,7 @@ impl Assessed {
             memory = format!("{memory}; {fill}% of the limit is used");
         }
         memory.push_str(describe_future(growth, adoption, rollout_adds_maxmemory));
-        Self { risk, incidents, verdict, growth, fill, memory, is_shown: true, counts }
+        Self { risk, incidents, verdict, growth, fill, memory_problem: memory, is_shown: true, counts }
     }
 
     fn is_not_serving(&self) -> bool {

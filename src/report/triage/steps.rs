@@ -10,7 +10,7 @@ use crate::diagnosis::{Cure, ServingState};
 use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::page::counted;
-use crate::rules::{self, Fault, Finding, Harm, Severity};
+use crate::rules::{self, Finding, Harm, OutageCause, Severity};
 use crate::workload::LONE_SERVER;
 
 const MAX_STEPS: usize = 5;
@@ -39,7 +39,7 @@ pub(super) fn choose_steps(workloads: &[Subject], commands: &Commands) -> Vec<Ne
     let mut steps = Vec::new();
     for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()) {
         // One slot is reserved for each later tier of steps, so that every kind of risk gets a step.
-        waiting -= 1;
+        later_tiers -= 1;
         let capacity = MAX_STEPS.saturating_sub(steps.len() + later_tiers).min(tier.len());
         let omitted: usize = tier.split_off(capacity).iter().map(|step| step.workloads.len()).sum();
         if let Some(last) = tier.last_mut()
@@ -78,12 +78,12 @@ impl Subject<'_> {
         // A `NotServing` incident sorts last, so that a Pod's incident decides the step, if it has no recovery or if
         // the server is killed each time it loads its data.
         let is_killed = current.iter().any(|incident| {
-            (incident.restarts > 0 && incident.fault == Some(Fault::Loading))
+            (incident.restarts > 0 && incident.fault == Some(OutageCause::Loading))
                 || (incident.is_down && incident.kind == IncidentKind::OomKilled)
         });
         current.sort_by_key(|incident| {
             incident.kind == IncidentKind::NotServing
-                && (incident.cure.is_none() || (is_killed && incident.fault == Some(Fault::Loading)))
+                && (incident.cure.is_none() || (is_killed && incident.fault == Some(OutageCause::Loading)))
         });
         let Some((first, others)) = current.split_first() else {
             let finding = find_high(self.reported, Harm::Outage).filter(|_| self.has_workload());
@@ -124,7 +124,7 @@ impl Subject<'_> {
         let (object, name) = (self.object(), incident.container.as_deref().unwrap_or_default());
         let pod = ObjectRef::new("v1", "Pod", &object.namespace, incident.pods.first().map_or("", String::as_str));
         let container = self.reported.workload.containers.iter().find(|container| container.name == name);
-        let is_unbounded = self.assessed.growth == Growth::Unbounded && container.is_some_and(rules::is_unbounded);
+        let is_unbounded = self.assessed.growth == Growth::Unbounded && container.is_some_and(rules::has_no_maxmemory);
         let cause = incident.likely_cause.as_ref();
         match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
             (IncidentKind::OomKilled, _) if is_unbounded => {
@@ -136,7 +136,7 @@ impl Subject<'_> {
             }
             (_, None) => {
                 if let Some(command) =
-                    incident.log_command.clone().filter(|_| incident.fault != Some(Fault::ProbeFailed))
+                    incident.log_command.clone().filter(|_| incident.fault != Some(OutageCause::ProbeFailed))
                 {
                     let offer = if commands.offers_logs { ", or audit again with --logs" } else { "" };
                     return (format!("read the log of its last run{offer}"), command);
@@ -216,7 +216,7 @@ fn bound_memory(workloads: &[Subject], commands: &Commands) -> Vec<NextStep> {
     let (mut steps, mut others) = (Vec::new(), Vec::new());
     let mut unbounded = Vec::new();
     for workload in workloads.iter().filter(|workload| workload.assessed.risk != Risk::Dying) {
-        let Assessed { growth, memory, fill, .. } = workload.assessed;
+        let Assessed { growth, memory, memory_usage_percent: fill, .. } = workload.assessed;
         let command = match growth {
             Growth::Stops | Growth::StopsUntilRestart(_) => continue,
             Growth::Unbounded => {

@@ -8,7 +8,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{AddressLoss, Answer, LostAddress, Port, Scene, StartVariant};
+use crate::rules::scene::{AddressLoss, LostAddress, Port, Scene, StartVariant, Tristate};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -83,22 +83,22 @@ rule! {
 }
 
 /// The maximum number of clients that a message lists by name.
-const MAX_NAMED: usize = 3;
+const MAX_CLIENTS_IN_MESSAGE: usize = 3;
 
 impl SceneRule for ClientsCutOff {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let Some(old_scene) = scene.old_scene() else { return };
-        for lost in scene.lost_addresses(&old_scene) {
-            findings.extend(check_address(scene, &lost));
+        let Some(old_scene) = scene.scene_before_change() else { return };
+        for lost in scene.list_addresses_lost_by_change(&old_scene) {
+            findings.extend(report_lost_service_address(scene, &lost));
         }
-        if !scene.is_removed() {
-            findings.extend(check_policies(scene, &old_scene));
-            findings.extend(check_login(scene, &old_scene));
+        if !scene.is_workload_removed() {
+            findings.extend(check_network_policies_admit_clients(scene, &old_scene));
+            findings.extend(check_new_password_or_tls_requirement(scene, &old_scene));
         }
     }
 }
 
-fn check_address(scene: &Scene, lost_address: &LostAddress) -> Option<Violation> {
+fn report_lost_service_address(scene: &Scene, lost_address: &LostAddress) -> Option<Violation> {
     let name = &lost_address.service.name;
     let fault = match lost_address.loss {
         AddressLoss::Service => format!("Service {name} is removed"),
@@ -106,16 +106,20 @@ fn check_address(scene: &Scene, lost_address: &LostAddress) -> Option<Violation>
         AddressLoss::Pods => format!("Service {name} no longer leads to a Pod"),
     };
     let (severity, message) = if !lost_address.remaining_clients.is_empty() {
-        (Severity::High, format!("{fault}, but is still used by {}", name_clients(&lost_address.remaining_clients)))
-    } else if lost_address.had_clients || lost_address.is_for_peers || scene.is_switched_off() {
+        (
+            Severity::High,
+            format!("{fault}, but is still used by {}", format_client_list(&lost_address.remaining_clients)),
+        )
+    } else if lost_address.had_clients || lost_address.is_for_peers || scene.is_removed_or_scaled_to_zero() {
         return None;
     } else {
         let severity = if lost_address.has_alternative { Severity::Low } else { Severity::Medium };
         (severity, format!("{fault}, and the files don't show that its clients have moved"))
     };
     let advice = match lost_address.loss {
-        _ if scene.is_switched_off() => "move the clients to another server first".to_owned(),
-        AddressLoss::Service => match scene.client_services().first().map(|service| ObjectRef::of(service)) {
+        _ if scene.is_removed_or_scaled_to_zero() => "move the clients to another server first".to_owned(),
+        AddressLoss::Service => match scene.list_client_facing_services().first().map(|service| ObjectRef::of(service))
+        {
             Some(successor) => {
                 format!("point the clients at {successor}, and keep the old Service until all have moved")
             }
@@ -124,70 +128,78 @@ fn check_address(scene: &Scene, lost_address: &LostAddress) -> Option<Violation>
         AddressLoss::Port(_) => "keep the old port beside the new one until all clients have moved".to_owned(),
         AddressLoss::Pods => "keep the labels that the Service selects, or change its selector with them".to_owned(),
     };
-    let place = match scene.find_counterpart(&lost_address.service) {
-        Some(service) if !scene.is_switched_off() => Place::new(ObjectRef::of(service), Pointer::new("/spec")),
-        _ if scene.is_switched_off() && !scene.is_removed() => scene.workload().place(Pointer::new("/spec/replicas")),
+    let place = match scene.find_own_version_of_object(&lost_address.service) {
+        Some(service) if !scene.is_removed_or_scaled_to_zero() => {
+            Place::new(ObjectRef::of(service), Pointer::new("/spec"))
+        }
+        _ if scene.is_removed_or_scaled_to_zero() && !scene.is_workload_removed() => {
+            scene.workload().place(Pointer::new("/spec/replicas"))
+        }
         _ => scene.workload().place(Pointer::new("/metadata/name")),
     };
     let violation = ClientsCutOff::finding(scene.workload(), &format!("Service/{name}"), place, message);
-    Some(violation.severity(severity).fix(Fix::display(&advice)))
+    Some(violation.with_severity(severity).with_fix(Fix::display(&advice)))
 }
 
-fn check_policies<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
-    let policy = ObjectRef::of(scene.ingress_policies()?.first()?);
-    if old_scene.services().is_empty() || !old_scene.may_admit(None) {
+fn check_network_policies_admit_clients<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
+    let policy = ObjectRef::of(scene.list_ingress_network_policies()?.first()?);
+    if old_scene.selecting_services().is_empty() || !old_scene.network_policies_may_admit_client(None) {
         return None;
     }
     let mut refused = Vec::new();
-    for client in scene.staying_clients(old_scene) {
-        if old_scene.may_admit(Some(client.old)) && !scene.may_admit(Some(client.new)) {
+    for client in scene.list_clients_retained_by_change(old_scene) {
+        if old_scene.network_policies_may_admit_client(Some(client.old))
+            && !scene.network_policies_may_admit_client(Some(client.new))
+        {
             refused.push(ObjectRef::of(client.new));
         }
     }
-    let message = if !scene.may_admit(None) {
+    let message = if !scene.network_policies_may_admit_client(None) {
         format!("NetworkPolicy {} admits nobody to the server's port", policy.name)
     } else if !refused.is_empty() {
-        format!("NetworkPolicy {} does not admit {}", policy.name, name_clients(&refused))
+        format!("NetworkPolicy {} does not admit {}", policy.name, format_client_list(&refused))
     } else {
         return None;
     };
     let place = Place::new(policy, Pointer::new("/spec/ingress"));
     let fix = Fix::display("add an ingress rule for the clients in the same change");
-    Some(ClientsCutOff::finding(scene.workload(), "NetworkPolicy", place, message).fix(fix))
+    Some(ClientsCutOff::finding(scene.workload(), "NetworkPolicy", place, message).with_fix(fix))
 }
 
-fn check_login<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
+fn check_new_password_or_tls_requirement<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
     let server = scene.workload().servers().next()?;
-    let predecessor = scene.predecessor(server)?;
-    let old_auth = old_scene.auth(predecessor);
-    let passwords =
-        [predecessor, server].map(|container| StartVariant::all(container).next()?.lines("requirepass")?.last());
-    let new_auth = scene.auth(server);
-    let requirement = if old_auth.password == Answer::No && new_auth.password == Answer::Yes {
+    let predecessor = scene.find_server_before_update(server)?;
+    let old_auth = old_scene.ports_and_auth(predecessor);
+    let passwords = [predecessor, server]
+        .map(|container| StartVariant::list_for_container(container).next()?.directive_lines("requirepass")?.last());
+    let new_auth = scene.ports_and_auth(server);
+    let requirement = if old_auth.password == Tristate::No && new_auth.password == Tristate::Yes {
         "a password"
     } else if matches!(passwords, [Some(old), Some(new)] if old.has_other_password_than(new)) {
         "another password"
-    } else if old_auth.tls == Answer::No && new_auth.tls == Answer::Yes && new_auth.port == Port::Closed {
+    } else if old_auth.tls == Tristate::No && new_auth.tls == Tristate::Yes && new_auth.port == Port::Closed {
         "TLS"
     } else {
         return None;
     };
-    let clients = scene.staying_clients(old_scene);
+    let clients = scene.list_clients_retained_by_change(old_scene);
     let unchanged: Vec<ObjectRef> =
         clients.iter().filter(|client| !client.is_changed).map(|client| ObjectRef::of(client.new)).collect();
     if unchanged.is_empty() {
         return None;
     }
-    let message =
-        format!("the server begins to demand {requirement}, but nothing changes for {}", name_clients(&unchanged));
+    let message = format!(
+        "the server begins to demand {requirement}, but nothing changes for {}",
+        format_client_list(&unchanged)
+    );
     let fix = Fix::display("change the clients' settings in the same change");
     let violation =
         ClientsCutOff::finding(scene.workload(), &server.name, scene.workload().place(server.at.clone()), message);
-    Some(violation.severity(Severity::Medium).fix(fix))
+    Some(violation.with_severity(Severity::Medium).with_fix(fix))
 }
 
-fn name_clients(clients: &[ObjectRef]) -> String {
-    let names: Vec<String> = clients.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+fn format_client_list(clients: &[ObjectRef]) -> String {
+    let names: Vec<String> = clients.iter().take(MAX_CLIENTS_IN_MESSAGE).map(ToString::to_string).collect();
     match clients.len() - names.len() {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),

@@ -8,7 +8,7 @@ use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::finds_dissolved_clusters;
+use crate::rules::ruleset::should_report_restart_that_loses_nodes_conf;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
@@ -77,16 +77,16 @@ rule! {
 impl SceneRule for ClusterLosesSlots {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if finds_dissolved_clusters(scene.ruleset()) && scene.dissolves_cluster() {
+        if should_report_restart_that_loses_nodes_conf(scene.ruleset()) && scene.rollout_loses_cluster_membership() {
             let message = "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster".to_owned();
-            let fix = Fix::display(&format!("first {}", Precaution::GiveUpCluster.word(false)));
+            let fix = Fix::display(&format!("first {}", Precaution::AcceptClusterLoss.format_instruction(false)));
             let finding = Self::finding(workload, "restart", workload.place(workload.template.clone()), message);
-            findings.push(finding.fix(fix).only_in_files());
+            findings.push(finding.with_fix(fix).mark_as_found_only_in_files());
         }
         let Some(old) = scene.context().old else { return };
         let (Some(&old_pods), Some(&new_pods)) = (old.replicas.value(), workload.replicas.value()) else { return };
-        let is_shrunk = scene.is_updated() && (1..old_pods).contains(&new_pods);
-        if !is_shrunk || old.topology != Topology::Cluster || scene.operator_kind().is_some() {
+        let is_shrunk = scene.is_workload_updated_in_place() && (1..old_pods).contains(&new_pods);
+        if !is_shrunk || old.topology != Topology::Cluster || scene.custom_resource_kind().is_some() {
             return;
         }
         let name = &workload.object.name;
@@ -102,6 +102,6 @@ impl SceneRule for ClusterLosesSlots {
         let fix =
             Fix::display("first empty those nodes with `redis-cli --cluster reshard`, and remove them with `del-node`");
         let place = workload.place(Pointer::new("/spec/replicas"));
-        findings.push(Self::finding(workload, "replicas", place, message).fix(fix));
+        findings.push(Self::finding(workload, "replicas", place, message).with_fix(fix));
     }
 }

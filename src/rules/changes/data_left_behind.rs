@@ -8,9 +8,10 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{
-    ClaimDeletion, DataFate, DataHome, DeletionCause, FullStop, LastingVolume, Removal, Scene, StartVariant, Succession,
+    AllPodsStopCause, ClaimDeletion, DataLocation, DeletionCause, DurableVolume, PredictedDataOutcome, RemovalCause,
+    Scene, ServerChange, StartVariant,
 };
-use crate::rules::transition::{Teardown, Tool};
+use crate::rules::transition::{DeployTool, Teardown};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -80,102 +81,112 @@ rule! {
 
 impl SceneRule for DataLeftBehind {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for succession in scene.successions() {
-            findings.extend(check_server(scene, &succession));
+        for succession in scene.list_server_changes() {
+            findings.extend(check_server_keeps_data(scene, &succession));
         }
     }
 }
 
-fn check_server(scene: &Scene, succession: &Succession) -> Option<Violation> {
+fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Violation> {
     let report = |directive: Option<&str>, message: String, advice: &str| {
         let subject = &succession.new.unwrap_or(succession.old).name;
-        DataLeftBehind::finding(scene.workload(), subject, locate(scene, succession, directive), message)
-            .fix(Fix::display(advice))
+        DataLeftBehind::finding(scene.workload(), subject, choose_finding_place(scene, succession, directive), message)
+            .with_fix(Fix::display(advice))
     };
-    Some(match &succession.fate {
-        DataFate::Deleted(deletion) => {
+    Some(match &succession.data_outcome {
+        PredictedDataOutcome::Deleted(deletion) => {
             let verb = if deletion.is_certain() { "is" } else { "may be" };
             let message = format!("the data {verb} deleted with {}: {deletion}", deletion.claims);
-            report(None, message, &advise_on_deletion(deletion)).severity(rate_deletion(deletion)).only_in_files()
+            report(None, message, &format_claim_deletion_advice(deletion))
+                .with_severity(severity_of_claim_deletion(deletion))
+                .mark_as_found_only_in_files()
         }
-        DataFate::NeverKept if scene.fails_over_within() => {
-            let stop = scene.find_full_stop()?;
+        PredictedDataOutcome::NeverKept if scene.can_fail_over_within_workload() => {
+            let stop = scene.find_cause_of_all_pods_stopping()?;
             let message = format!("all Pods stop at once and none keeps files, so the data is lost: {stop}");
-            let advice = advise_on_stop(&stop);
-            report(None, message, advice).only_in_files()
+            let advice = advice_to_avoid_stopping_all_pods(&stop);
+            report(None, message, advice).mark_as_found_only_in_files()
         }
-        DataFate::LeftBehind { from, .. } if succession.new.is_none() => {
-            let message = format!("the server is removed, and its data stays behind in {}", name_old_home(scene, from));
+        PredictedDataOutcome::LeftBehind { from, .. } if succession.new.is_none() => {
+            let message = format!(
+                "the server is removed, and its data stays behind in {}",
+                describe_old_data_location(scene, from)
+            );
             report(None, message, "keep the server, or first save a copy with `redis-cli --rdb`")
-                .severity(Severity::Medium)
+                .with_severity(Severity::Medium)
         }
-        DataFate::LeftBehind { from, to: Some(to) } if from.is_on_volume_of(to) && scene.relocation().is_none() => {
+        PredictedDataOutcome::LeftBehind { from, to: Some(to) }
+            if from.is_on_same_volume_as(to) && scene.workload_relocation().is_none() =>
+        {
             report(
                 None,
                 format!("the server starts empty in another folder of {from}, and its data stays behind"),
                 "keep `dir`, the mount and its subPath, or move the files in an init container",
             )
         }
-        DataFate::LeftBehind { from, to } => {
+        PredictedDataOutcome::LeftBehind { from, to } => {
             let place = to.as_ref().map_or_else(|| "without a lasting volume".to_owned(), |to| format!("on {to}"));
             report(
                 None,
-                format!("the data stays behind in {}; the server starts empty {place}", name_old_home(scene, from)),
+                format!(
+                    "the data stays behind in {}; the server starts empty {place}",
+                    describe_old_data_location(scene, from)
+                ),
                 "keep that volume at the data directory, or run the new server beside the old one and copy the data first",
             )
         }
-        DataFate::FileRenamed(home, directive) => report(
+        PredictedDataOutcome::FileRenamed(home, directive) => report(
             Some(directive),
             format!("{directive} changes, so the server ignores its files in {home} and starts empty"),
             "keep the name of the files",
         ),
-        DataFate::AofIgnored(home) => report(
+        PredictedDataOutcome::AofIgnored(home) => report(
             Some("appendonly"),
             format!(
                 "appendonly is turned off and there is no snapshot, so the server ignores its data in {home} and starts empty"
             ),
             "keep appendonly, or first add save points in a rollout of their own",
         ),
-        DataFate::NoLongerSaved(home) => report(
+        PredictedDataOutcome::NoLongerSaved(home) => report(
             Some("save"),
             format!("persistence is turned off, so every restart goes back to the last snapshot in {home}"),
             "keep the save points; or declare the server a cache, and delete the snapshot",
         ),
-        DataFate::NeverKept
-        | DataFate::WithMaster
-        | DataFate::Loaded(_)
-        | DataFate::VolumeKept(_)
-        | DataFate::SnapshotIgnored(_) => return None,
+        PredictedDataOutcome::NeverKept
+        | PredictedDataOutcome::WithMaster
+        | PredictedDataOutcome::Loaded(_)
+        | PredictedDataOutcome::VolumeKept(_)
+        | PredictedDataOutcome::SnapshotIgnored(_) => return None,
     })
 }
 
-fn rate_deletion(deletion: &ClaimDeletion) -> Severity {
+fn severity_of_claim_deletion(deletion: &ClaimDeletion) -> Severity {
     match deletion.cause {
         _ if deletion.is_certain() => Severity::High,
         // A plain `kubectl apply` deletes nothing.
-        DeletionCause::Claim(Removal::Pruned { tool: Tool::Unknown, .. }) => Severity::Low,
+        DeletionCause::Claim(RemovalCause::Pruned { tool: DeployTool::Unknown, .. }) => Severity::Low,
         _ => Severity::Medium,
     }
 }
 
 /// Returns advice on how to keep a claim that the change deletes. A deployment tool reads the objects that it applied
 /// earlier, so most safeguards must be deployed before the change.
-fn advise_on_deletion(deletion: &ClaimDeletion) -> String {
+fn format_claim_deletion_advice(deletion: &ClaimDeletion) -> String {
     let safeguard = match &deletion.cause {
         DeletionCause::Scaling => return "set `whenScaled: Retain` in persistentVolumeClaimRetentionPolicy".to_owned(),
-        DeletionCause::Claim(Removal::Forced { tool: Tool::Argo, .. }) => {
+        DeletionCause::Claim(RemovalCause::Forced { tool: DeployTool::Argo, .. }) => {
             return "don't force this object; Argo CD also obeys the live claim, so take its sync options off with kubectl \
                     annotate first, and then accept this finding; a refused change needs a new claim and a copy of the data"
                 .to_owned();
         }
-        DeletionCause::Claim(Removal::Forced { .. }) | DeletionCause::Namespace(Removal::Forced { .. }) => {
+        DeletionCause::Claim(RemovalCause::Forced { .. }) | DeletionCause::Namespace(RemovalCause::Forced { .. }) => {
             return "don't force this object; create a claim with another name, and copy the data to it".to_owned();
         }
-        DeletionCause::Claim(Removal::Teardown(Teardown { tool, .. }) | Removal::Pruned { tool, .. }) => {
-            protect("claim", *tool)
+        DeletionCause::Claim(RemovalCause::Teardown(Teardown { tool, .. }) | RemovalCause::Pruned { tool, .. }) => {
+            format_prune_protection_advice("claim", *tool)
         }
-        DeletionCause::Namespace(Removal::Teardown(Teardown { tool, .. }) | Removal::Pruned { tool, .. }) => {
-            protect("Namespace", *tool)
+        DeletionCause::Namespace(RemovalCause::Teardown(Teardown { tool, .. }) | RemovalCause::Pruned { tool, .. }) => {
+            format_prune_protection_advice("Namespace", *tool)
         }
         DeletionCause::WithStatefulSet(_) => {
             "set `whenDeleted: Retain` in persistentVolumeClaimRetentionPolicy".to_owned()
@@ -185,19 +196,19 @@ fn advise_on_deletion(deletion: &ClaimDeletion) -> String {
     format!("{safeguard}, and deploy that before this change")
 }
 
-fn protect(object_noun: &str, tool: Tool) -> String {
-    match tool.keeping_annotation() {
+fn format_prune_protection_advice(object_noun: &str, tool: DeployTool) -> String {
+    match tool.annotation_that_prevents_deletion() {
         Some(annotation) => format!("annotate the {object_noun} with `{annotation}`"),
         None => format!("exempt the {object_noun} from pruning"),
     }
 }
 
 /// Describes the volume on which the old data remains, and notes if the change removes its claim from the manifests.
-fn name_old_home(scene: &Scene, home: &DataHome) -> String {
-    if let Some(place) = scene.relocation() {
+fn describe_old_data_location(scene: &Scene, home: &DataLocation) -> String {
+    if let Some(place) = scene.workload_relocation() {
         return format!("{home} of the old {place}");
     }
-    let (LastingVolume::Claim { claim, .. }, Some(old_scene)) = (&home.volume, scene.old_scene()) else {
+    let (DurableVolume::Claim { claim, .. }, Some(old_scene)) = (&home.volume, scene.scene_before_change()) else {
         return home.to_string();
     };
     let mut name = home.to_string();
@@ -205,31 +216,33 @@ fn name_old_home(scene: &Scene, home: &DataHome) -> String {
         name = format!("{name} of namespace {}", claim.namespace);
     }
     if scene.context().door == Door::Files
-        && old_scene.find_counterpart(claim).is_some()
-        && scene.find_counterpart(claim).is_none()
+        && old_scene.find_own_version_of_object(claim).is_some()
+        && scene.find_own_version_of_object(claim).is_none()
     {
         name.push_str(", which this change removes");
     }
     name
 }
 
-fn locate(scene: &Scene, succession: &Succession, directive: Option<&str>) -> Place {
+fn choose_finding_place(scene: &Scene, succession: &ServerChange, directive: Option<&str>) -> Place {
     let workload = scene.workload();
-    let (Some(server), true) = (succession.new, scene.is_updated()) else {
+    let (Some(server), true) = (succession.new, scene.is_workload_updated_in_place()) else {
         return workload.place(Pointer::new("/metadata/name"));
     };
-    if let (Some(directive), Some(variant)) = (directive, StartVariant::all(server).next()) {
-        return variant.place_of(directive);
+    if let (Some(directive), Some(variant)) = (directive, StartVariant::list_for_container(server).next()) {
+        return variant.place_of_directive(directive);
     }
     let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
     workload.place(volume.map_or(&server.at, |volume| &volume.mount).clone())
 }
 
-fn advise_on_stop(stop: &FullStop) -> &'static str {
+fn advice_to_avoid_stopping_all_pods(stop: &AllPodsStopCause) -> &'static str {
     match stop {
-        FullStop::Removal(_) => {
+        AllPodsStopCause::Removal(_) => {
             "undo this part of the change, or run the new servers beside the old ones and copy the data first"
         }
-        FullStop::Recreate | FullStop::MaxUnavailable => "use the strategy RollingUpdate with `maxUnavailable: 1`",
+        AllPodsStopCause::Recreate | AllPodsStopCause::MaxUnavailable => {
+            "use the strategy RollingUpdate with `maxUnavailable: 1`"
+        }
     }
 }

@@ -12,7 +12,7 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::transition::Tool;
+use crate::rules::transition::DeployTool;
 use crate::rules::violation::Violation;
 
 rule! {
@@ -87,19 +87,20 @@ rule! {
 
 impl SceneRule for ImmutableFieldChanged {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for update in scene.list_updates() {
-            let is_recreated =
-                scene.find_removal(update.old, Some(update.new)).is_some_and(|removal| removal.is_certain());
-            for change in scene.list_refusals(update.old, update.new) {
+        for update in scene.list_old_and_new_object_versions() {
+            let is_recreated = scene
+                .find_removal_by_deployer(update.old, Some(update.new))
+                .is_some_and(|removal| removal.is_certain());
+            for change in scene.list_api_server_refusals(update.old, update.new) {
                 if !is_recreated || matches!(change.cause, RefusalCause::Invalid(_)) {
-                    findings.push(report(scene, update.old, update.new, &change));
+                    findings.push(report_refused_change(scene, update.old, update.new, &change));
                 }
             }
         }
     }
 }
 
-fn report(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Violation {
+fn report_refused_change(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Violation {
     let object = ObjectRef::of(new);
     let field = Pointer::new(change.field).segments().collect::<Vec<String>>().join(".");
     let verb = if change.field == CLAIM_SIZE { "lower" } else { "change" };
@@ -119,7 +120,9 @@ fn report(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Vi
     };
     let severity = match change.cause {
         _ if scene.is_refusal_certain(change, new) => Severity::High,
-        RefusalCause::StoredDefaultOnServerSide if scene.applier_of(new).tool == Tool::Helm => Severity::Medium,
+        RefusalCause::StoredDefaultOnServerSide if scene.deployer_settings_for_object(new).tool == DeployTool::Helm => {
+            Severity::Medium
+        }
         _ => Severity::Low,
     };
     // A report quotes the lines around a finding's place, so the place must never be inside a Secret.
@@ -129,11 +132,11 @@ fn report(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Vi
     };
     let message = format!("the API server refuses to {verb} {field} of {} {}{reason}", object.kind, object.name);
     let subject = format!("{}/{}/{field}", object.kind, object.name);
-    let fix = Fix::display(&advise(&object, old, new, change));
-    ImmutableFieldChanged::finding(scene.workload(), &subject, place, message).severity(severity).fix(fix)
+    let fix = Fix::display(&format_advice_for_refused_change(&object, old, new, change));
+    ImmutableFieldChanged::finding(scene.workload(), &subject, place, message).with_severity(severity).with_fix(fix)
 }
 
-fn advise(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) -> String {
+fn format_advice_for_refused_change(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) -> String {
     let advice = match (change.cause, object.kind.as_str()) {
         (RefusalCause::Invalid(contradiction), _) => match contradiction {
             Contradiction::LabelsOffSelector => "keep the labels that the selector names",
@@ -149,7 +152,7 @@ fn advise(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) 
                 "first deploy the old strategy with `rollingUpdate: {{{defaults}}}`; then remove that and change the type"
             );
         }
-        (_, "StatefulSet") => return advise_on_statefulset(object, old, new, change),
+        (_, "StatefulSet") => return format_advice_for_refused_statefulset_change(object, old, new, change),
         (_, "PersistentVolumeClaim") => "keep the field; or create a claim with another name, and copy the data to it",
         (_, "Service") => {
             "add a second Service and move the clients to it; or delete the Service before you apply, which breaks its connections"
@@ -163,7 +166,12 @@ fn advise(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) 
     advice.to_owned()
 }
 
-fn advise_on_statefulset(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) -> String {
+fn format_advice_for_refused_statefulset_change(
+    object: &ObjectRef,
+    old: &Value,
+    new: &Value,
+    change: &RefusedChange,
+) -> String {
     let namespace =
         if object.namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(&object.namespace)) };
     let orphan_advice = format!(

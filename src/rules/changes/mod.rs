@@ -9,8 +9,8 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<immutable_field_changed::ImmutableFieldChanged>(),
-    Entry::with_scene::<data_left_behind::DataLeftBehind>(),
-    Entry::with_scene::<cluster_loses_slots::ClusterLosesSlots>(),
-    Entry::with_scene::<clients_cut_off::ClientsCutOff>(),
+    Entry::for_scene_rule::<immutable_field_changed::ImmutableFieldChanged>(),
+    Entry::for_scene_rule::<data_left_behind::DataLeftBehind>(),
+    Entry::for_scene_rule::<cluster_loses_slots::ClusterLosesSlots>(),
+    Entry::for_scene_rule::<clients_cut_off::ClientsCutOff>(),
 ];

@@ -1,7 +1,7 @@
 //! A client that connects to a Sentinel-managed server directly.
 
 use crate::kubernetes::ClientRole;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -92,7 +92,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::ServiceMissesMaster],
+        explains: &[OutageCause::ServiceMissesMaster],
     }
 }
 
@@ -102,7 +102,7 @@ impl SceneRule for ClientBypassesSentinel {
         if workload.servers().next().is_none() || (workload.sentinels.is_none() && workload.watched_by.is_none()) {
             return;
         }
-        for connection in scene.connections(ClientRole::Application) {
+        for connection in scene.list_client_connections(ClientRole::Application) {
             let client = &connection.from;
             if client.client.knows_sentinel {
                 continue;
@@ -116,8 +116,9 @@ impl SceneRule for ClientBypassesSentinel {
             let fix = Fix::display(
                 "give the client the Sentinel Service and the master's name, as `plimsoll inspect` shows them",
             );
-            findings
-                .push(Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).fix(fix));
+            findings.push(
+                Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).with_fix(fix),
+            );
         }
     }
 }

@@ -11,7 +11,10 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Address, Answer, Connection, Scene, StartsAs, base_of_name, is_headless, list_other_names};
+use crate::rules::scene::{
+    ClientConnection, ConfiguredAddress, Scene, StartupRole, Tristate, is_headless, list_service_name_variants,
+    strip_product_and_role_suffixes,
+};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -105,47 +108,66 @@ rule! {
 impl SceneRule for ClientMissesServer {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // An operator may create more Services and ports than Plimsoll's model of that operator has.
-        let knows_services = scene.operator_kind().is_none();
-        for connection in scene.connections(ClientRole::Application) {
-            let addresses = scene.addresses_of(&connection);
+        let knows_services = scene.custom_resource_kind().is_none();
+        for connection in scene.list_client_connections(ClientRole::Application) {
+            let addresses = scene.list_configured_addresses(&connection);
             // Report a wrong port only if all addresses have one: the client may use only the address that works.
-            let faults: Option<Vec<_>> =
-                addresses.iter().map(|address| find_wrong_port(scene, &connection, address)).collect();
+            let faults: Option<Vec<_>> = addresses
+                .iter()
+                .map(|address| check_client_port_is_offered_by_service(scene, &connection, address))
+                .collect();
             if knows_services {
                 findings.extend(faults.into_iter().flatten().next());
             }
-            findings.extend(addresses.iter().find_map(|address| find_missing_key(scene, &connection, address)));
+            findings.extend(
+                addresses.iter().find_map(|address| check_password_secret_key_exists(scene, &connection, address)),
+            );
         }
-        add_missing_passwords(scene, findings);
+        report_clients_without_password(scene, findings);
         if knows_services
             && scene.workload().servers().next().is_some()
-            && !matches!(scene.starts_as(), Some(StartsAs::Replica(_)))
+            && !matches!(scene.find_startup_role(), Some(StartupRole::Replica(_)))
         {
-            add_old_names(scene, findings);
+            report_clients_using_old_service_name(scene, findings);
         }
     }
 }
 
-fn report(scene: &Scene, connection: &Connection, topic: &str, at: Place, problem: &str) -> Violation {
+fn build_client_finding(
+    scene: &Scene,
+    connection: &ClientConnection,
+    topic: &str,
+    at: Place,
+    problem: &str,
+) -> Violation {
     let client = &connection.from.name;
     ClientMissesServer::finding(scene.workload(), &format!("{client}/{topic}"), at, format!("{client} {problem}"))
 }
 
-fn find_wrong_port(scene: &Scene, connection: &Connection, address: &Address) -> Option<Violation> {
+fn check_client_port_is_offered_by_service(
+    scene: &Scene,
+    connection: &ClientConnection,
+    address: &ConfiguredAddress,
+) -> Option<Violation> {
     let port = address.port?;
     let mut right_port = None;
     // The files may define the same Service several times, once for each environment.
-    for service in
-        scene.list(&Kind::SERVICE)?.iter().filter(|service| text(service, "/metadata/name") == address.service)
+    for service in scene
+        .list_in_own_namespace(&Kind::SERVICE)?
+        .iter()
+        .filter(|service| text(service, "/metadata/name") == address.service)
     {
         // A client of a headless Service connects to the Pods directly, so it can reach any of their ports.
-        let has_unknown_ports =
-            scene.workload().containers.iter().any(|container| scene.auth(container).ports().next().is_none());
+        let has_unknown_ports = scene
+            .workload()
+            .containers
+            .iter()
+            .any(|container| scene.ports_and_auth(container).open_ports().next().is_none());
         if is_headless(service) && (has_unknown_ports || scene.redis_ports().contains(&port)) {
             return None;
         }
         for entry in list(service, "/spec/ports") {
-            let target = scene.target_port(entry);
+            let target = scene.resolve_target_port(entry);
             let offered = if is_headless(service) { u64::from(target?) } else { entry["port"].as_u64()? };
             if offered == u64::from(port) {
                 return None;
@@ -157,10 +179,14 @@ fn find_wrong_port(scene: &Scene, connection: &Connection, address: &Address) ->
     }
     let fault = format!("can't connect: it asks Service {} for port {port}, which leads nowhere", address.service);
     let fix = Fix::display(&format!("give the client port {}", right_port?));
-    Some(report(scene, connection, "port", address.at.clone(), &fault).fix(fix))
+    Some(build_client_finding(scene, connection, "port", address.at.clone(), &fault).with_fix(fix))
 }
 
-fn find_missing_key(scene: &Scene, connection: &Connection, address: &Address) -> Option<Violation> {
+fn check_password_secret_key_exists(
+    scene: &Scene,
+    connection: &ClientConnection,
+    address: &ConfiguredAddress,
+) -> Option<Violation> {
     let (at, container) = address.container.as_ref()?;
     let client = &connection.from.name;
     let mut missing = None;
@@ -181,110 +207,149 @@ fn find_missing_key(scene: &Scene, connection: &Connection, address: &Address) -
         }
         let outcome = if source["optional"] != true {
             "can't start"
-        } else if scene.workload().servers().any(|server| scene.auth(server).password == Answer::Yes) {
+        } else if scene.workload().servers().any(|server| scene.ports_and_auth(server).password == Tristate::Yes) {
             "starts without a password and gets NOAUTH"
         } else {
             continue;
         };
         let place = Place::new(client.clone(), at.key("env").key(index));
         let severity = if source["optional"] == true { Severity::Medium } else { Severity::High };
-        let finding = report(scene, connection, "key", place, &format!("{outcome}: Secret {secret} has no key {key}"));
-        missing = Some(finding.severity(severity).fix(Fix::display("give the client the key that the server reads")));
+        let finding = build_client_finding(
+            scene,
+            connection,
+            "key",
+            place,
+            &format!("{outcome}: Secret {secret} has no key {key}"),
+        );
+        missing = Some(
+            finding.with_severity(severity).with_fix(Fix::display("give the client the key that the server reads")),
+        );
     }
     missing
 }
 
-fn add_missing_passwords(scene: &Scene, findings: &mut Vec<Violation>) {
+fn report_clients_without_password(scene: &Scene, findings: &mut Vec<Violation>) {
     if scene.context().door != Door::Files {
         return;
     }
     let mut servers = scene.workload().servers().peekable();
     let Some(&server) = servers.peek() else { return };
     // A proxy in the Pod may log in for its clients.
-    if !servers.all(|server| scene.auth(server).password == Answer::Yes) || scene.has_sidecar() {
+    if !servers.all(|server| scene.ports_and_auth(server).password == Tristate::Yes) || scene.may_have_proxy_sidecar() {
         return;
     }
     let mut reported = Vec::new();
-    for connection in scene.connections_anywhere(&[ClientRole::Application, ClientRole::Exporter]) {
+    for connection in scene.list_connections_from_all_sources(&[ClientRole::Application, ClientRole::Exporter]) {
         let client = &connection.from;
         if !client.client.lacks_password || client.client.proxy.is_some() || reported.contains(&client.name) {
             continue;
         }
         let at = match scene.inventory().object(&client.name).found() {
             Some(_) => {
-                let address = scene.addresses_of(&connection).into_iter().next();
-                address.map(|address| address.at).or_else(|| find_sentinel_address(&connection))
+                let address = scene.list_configured_addresses(&connection).into_iter().next();
+                address.map(|address| address.at).or_else(|| find_place_of_sentinel_address(&connection))
             }
             // The client is defined in other files than the server, so only a summary of the client is available.
-            None => may_be_address(scene, &connection).then(|| scene.workload().place(server.at.clone())),
+            None => client_host_looks_like_redis_address(scene, &connection)
+                .then(|| scene.workload().place(server.at.clone())),
         };
         let Some(at) = at else { continue };
-        let finding =
-            report(scene, &connection, "password", at, "has no password, so the server answers it with NOAUTH");
+        let finding = build_client_finding(
+            scene,
+            &connection,
+            "password",
+            at,
+            "has no password, so the server answers it with NOAUTH",
+        );
         let fix = Fix::display("give the client the server's password from its Secret");
-        let lines = vec![lines::give_client_password(&client.name, &lines::name_password_source(scene, server))];
-        findings.push(finding.severity(Severity::Medium).since(Ruleset::V0_6).fix(fix).lines(lines));
+        let lines = vec![lines::build_client_password_snippet(
+            &client.name,
+            &lines::password_value_from_or_placeholder(scene, server),
+        )];
+        findings.push(
+            finding
+                .with_severity(Severity::Medium)
+                .since_ruleset(Ruleset::V0_6)
+                .with_fix(fix)
+                .with_example_lines(lines),
+        );
         reported.push(connection.from.name);
     }
 }
 
 /// Returns true if the client uses a Redis port, or, without a port, a host with a hyphen. A bare word such as `redis`
 /// may not be a host name.
-fn may_be_address(scene: &Scene, connection: &Connection) -> bool {
+fn client_host_looks_like_redis_address(scene: &Scene, connection: &ClientConnection) -> bool {
     connection.mentions.iter().any(|mention| match mention.host.port {
         Some(port) => scene.redis_ports().contains(&port),
         None => mention.host.service.contains('-'),
     })
 }
 
-fn find_sentinel_address(connection: &Connection) -> Option<Place> {
+fn find_place_of_sentinel_address(connection: &ClientConnection) -> Option<Place> {
     let mention = connection.mentions.iter().find(|mention| mention.host.port == Some(26379))?;
     Some(connection.from.place_of(mention))
 }
 
-fn add_old_names(scene: &Scene, findings: &mut Vec<Violation>) {
+fn report_clients_using_old_service_name(scene: &Scene, findings: &mut Vec<Violation>) {
     let ports = scene.redis_ports();
-    let services = scene.services().iter().filter(|service| ports.iter().any(|port| scene.leads_to(service, *port)));
+    let services = scene
+        .selecting_services()
+        .iter()
+        .filter(|service| ports.iter().any(|port| scene.service_forwards_to_port(service, *port)));
     let Some(service) = services.min_by_key(|service| is_headless(service)) else { return };
     let name = text(service, "/metadata/name");
     let mut reported = Vec::new();
-    for old_name in list_other_names(name) {
-        for connection in scene.connections_to(&old_name) {
+    for old_name in list_service_name_variants(name) {
+        for connection in scene.list_connections_to_service(&old_name) {
             if scene.inventory().service(&scene.workload().object.namespace, &old_name) != Seen::Absent
-                || scene.may_be_made_elsewhere(&old_name)
+                || scene.operator_or_flux_may_create_service(&old_name)
             {
                 break;
             }
-            let Some(address) = scene.addresses_of(&connection).into_iter().find(|address| address.is_of_redis) else {
+            let Some(address) =
+                scene.list_configured_addresses(&connection).into_iter().find(|address| address.looks_like_redis)
+            else {
                 continue;
             };
-            if reported.contains(&connection.from.name) || !belongs_to_server(scene, &connection, &address, name) {
+            if reported.contains(&connection.from.name)
+                || !is_client_meant_for_this_server(scene, &connection, &address, name)
+            {
                 continue;
             }
             let fault =
                 format!("connects to {old_name}, but no Service here has that name: this Redis is behind {name}");
             let fix = Fix::display(&format!("give the client the host {name}"));
-            findings.push(report(scene, &connection, "host", address.at, &fault).severity(Severity::Medium).fix(fix));
+            findings.push(
+                build_client_finding(scene, &connection, "host", address.at, &fault)
+                    .with_severity(Severity::Medium)
+                    .with_fix(fix),
+            );
             reported.push(connection.from.name);
         }
     }
 }
 
 /// Returns true if there is evidence, beyond a similar host name, that the client is meant to use this server.
-fn belongs_to_server(scene: &Scene, connection: &Connection, address: &Address, service_name: &str) -> bool {
+fn is_client_meant_for_this_server(
+    scene: &Scene,
+    connection: &ClientConnection,
+    address: &ConfiguredAddress,
+    service_name: &str,
+) -> bool {
     let Some(client) = scene.inventory().object(&connection.from.name).found() else { return false };
     let uses_both = connection.from.client.mentions.iter().any(|mention| mention.host.service == service_name);
     if uses_both || json::holds(&client["spec"]["template"]["spec"]["hostAliases"], &address.service) {
         return false;
     }
-    if scene.is_whole_cluster() {
+    if scene.has_complete_inventory() {
         return true;
     }
     let Some((_, container)) = &address.container else { return false };
-    let mut own_secrets: Vec<&str> = scene.all_containers().flat_map(list_secrets).collect();
+    let mut own_secrets: Vec<&str> = scene.all_containers().flat_map(list_secret_names_in_env).collect();
     own_secrets
         .extend(list(scene.pod_spec(), "/volumes").iter().filter_map(|volume| volume["secret"]["secretName"].as_str()));
-    let secrets = list_secrets(container);
+    let secrets = list_secret_names_in_env(container);
     if secrets.iter().any(|secret| own_secrets.contains(secret)) {
         return true;
     }
@@ -294,10 +359,13 @@ fn belongs_to_server(scene: &Scene, connection: &Connection, address: &Address, 
     }
     let differs_in_role =
         ["redis", "valkey"].iter().all(|word| service_name.contains(word) == address.service.contains(word));
-    differs_in_role && !base_of_name(service_name).is_empty() && secrets.is_empty() && own_secrets.is_empty()
+    differs_in_role
+        && !strip_product_and_role_suffixes(service_name).is_empty()
+        && secrets.is_empty()
+        && own_secrets.is_empty()
 }
 
-fn list_secrets(container: &Value) -> Vec<&str> {
+fn list_secret_names_in_env(container: &Value) -> Vec<&str> {
     let keys = list(container, "/env").iter().map(|entry| &entry["valueFrom"]["secretKeyRef"]);
     let whole = list(container, "/envFrom").iter().map(|source| &source["secretRef"]);
     keys.chain(whole).filter_map(|source| source["name"].as_str()).collect()

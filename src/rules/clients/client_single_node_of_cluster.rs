@@ -94,7 +94,7 @@ impl SceneRule for ClientSingleNodeOfCluster {
         if workload.topology != Topology::Cluster {
             return;
         }
-        for connection in scene.connections(ClientRole::Application) {
+        for connection in scene.list_client_connections(ClientRole::Application) {
             let client = &connection.from;
             let Some(mention) = connection.mentions.first() else { continue };
             // Count all of the client's seed nodes: some may be in other shards, which are separate workloads.
@@ -109,7 +109,7 @@ impl SceneRule for ClientSingleNodeOfCluster {
                     "give the client the Cluster's Service, or several Pods, as `plimsoll inspect` shows them",
                 );
                 findings.push(
-                    Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).fix(fix),
+                    Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).with_fix(fix),
                 );
             }
         }

@@ -8,7 +8,7 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<client_bypasses_sentinel::ClientBypassesSentinel>(),
-    Entry::with_scene::<client_single_node_of_cluster::ClientSingleNodeOfCluster>(),
-    Entry::with_scene::<client_misses_server::ClientMissesServer>(),
+    Entry::for_scene_rule::<client_bypasses_sentinel::ClientBypassesSentinel>(),
+    Entry::for_scene_rule::<client_single_node_of_cluster::ClientSingleNodeOfCluster>(),
+    Entry::for_scene_rule::<client_misses_server::ClientMissesServer>(),
 ];

@@ -9,10 +9,10 @@ use crate::rules::info::FixSafety;
 use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, is_known_image};
 
 rule! {
@@ -57,87 +57,98 @@ rule! {
     }
 }
 
-const PRODUCTS: [&str; 3] = ["redis", "valkey", "keydb"];
+const PRODUCT_NAMES: [&str; 3] = ["redis", "valkey", "keydb"];
 
-const TAKES_EFFECT: &str = "a password, port or bind in the file can cut clients off";
+const RISK_OF_READING_FILE: &str = "a password, port or bind in the file can cut clients off";
 
 /// The directives that set the names of the server's data files, each with its default value.
-const FILE_NAMES: [(&str, &str); 3] =
+const DATA_FILE_DIRECTIVES: [(&str, &str); 3] =
     [("dbfilename", "dump.rdb"), ("appendfilename", "appendonly.aof"), ("appenddirname", "appendonlydir")];
 
 impl SceneRule for ConfigFileNotRead {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| reads_no_file(scene, server)) {
-            let Some((mount, path)) = find_unread(scene, scene.container(server)) else { continue };
-            let message = Message::in_container(
+        for server in workload.servers().filter(|server| starts_without_config_file(scene, server)) {
+            let Some((mount, path)) = find_mount_index_and_path_of_unread_config(scene, scene.container_json(server))
+            else {
+                continue;
+            };
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("{path} is mounted, but the server starts without it, so its settings have no effect"),
             );
-            let fix = advise(scene, server, &path);
+            let fix = build_advice_to_load_config_file(scene, server, &path);
             let place = workload.place(server.at.join("volumeMounts").key(mount));
             // The file's name may be a key of a ConfigMap, which not every recipient of the finding may read.
             let quoted = Some(path).filter(|path| path.starts_with('/'));
-            let finding = Self::finding(workload, &server.name, place, message).quoting(quoted);
-            findings.push(finding.fix(fix).risk(TAKES_EFFECT));
+            let finding = Self::finding(workload, &server.name, place, message).with_quoted_text_to_redact(quoted);
+            findings.push(finding.with_fix(fix).with_risk_of_advice(RISK_OF_READING_FILE));
         }
     }
 }
 
-fn reads_no_file(scene: &Scene, server: &Container) -> bool {
+fn starts_without_config_file(scene: &Scene, server: &Container) -> bool {
     let is_read_whole = server.config.as_ref().is_some_and(|config| config.unseen.is_none());
     is_read_whole
-        && scene.operator_kind().is_none()
-        && StartVariant::all(server).all(|variant| {
-            variant.files().is_some_and(<[String]>::is_empty)
-                && (!variant.is_scripted_by_image(scene.container(server)) || is_known_image(&server.image))
+        && scene.custom_resource_kind().is_none()
+        && StartVariant::list_for_container(server).all(|variant| {
+            variant.config_file_paths().is_some_and(<[String]>::is_empty)
+                && (!variant.is_started_by_image_script(scene.container_json(server)) || is_known_image(&server.image))
         })
 }
 
 /// Returns the mount index and the path of a configuration file that no command, variable or script refers to. If the
 /// ConfigMap's files are unknown, returns a description of the folder instead of a path.
-fn find_unread<'a>(scene: &Scene<'a>, container: &'a Value) -> Option<(usize, String)> {
-    let files = scene.mounted_files(container);
-    for file in files.iter().filter(|file| is_configuration(file)) {
-        let mut scripts = files.iter().filter(|script| script.name().contains(".sh")).filter_map(MountedFile::text);
-        if !is_named_by(container, file.name()) && !scripts.any(|script| script.contains(file.name())) {
-            return Some((file.mount, file.path.clone()));
+fn find_mount_index_and_path_of_unread_config<'a>(scene: &Scene<'a>, container: &'a Value) -> Option<(usize, String)> {
+    let files = scene.list_mounted_files(container);
+    for file in files.iter().filter(|file| is_server_config_file(file)) {
+        let mut scripts =
+            files.iter().filter(|script| script.file_name().contains(".sh")).filter_map(MountedFile::contents);
+        if !container_mentions_file(container, file.file_name())
+            && !scripts.any(|script| script.contains(file.file_name()))
+        {
+            return Some((file.mount_index, file.path.clone()));
         }
     }
     for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
         let folder = text(mount, "/mountPath").trim_end_matches('/');
         let product = folder.trim_start_matches("/usr/local").strip_prefix("/etc/");
-        if !product.is_some_and(|product| PRODUCTS.contains(&product)) || files.iter().any(|file| file.mount == index) {
+        if !product.is_some_and(|product| PRODUCT_NAMES.contains(&product))
+            || files.iter().any(|file| file.mount_index == index)
+        {
             continue;
         }
-        let name = scene.volume_of(mount).map_or("", |volume| text(volume, "/configMap/name"));
-        if !name.is_empty() && scene.config_map(name).is_none() && !is_named_by(container, folder) {
+        let name = scene.find_volume_for_mount(mount).map_or("", |volume| text(volume, "/configMap/name"));
+        if !name.is_empty() && scene.find_config_map(name).is_none() && !container_mentions_file(container, folder) {
             return Some((index, format!("the configuration in {folder}/")));
         }
     }
     None
 }
 
-fn is_configuration(file: &MountedFile) -> bool {
-    let Some(stem) = file.name().strip_suffix(".conf").filter(|stem| !stem.contains("sentinel")) else { return false };
-    let Some(text) = file.text() else { return PRODUCTS.contains(&stem) };
+fn is_server_config_file(file: &MountedFile) -> bool {
+    let Some(stem) = file.file_name().strip_suffix(".conf").filter(|stem| !stem.contains("sentinel")) else {
+        return false;
+    };
+    let Some(text) = file.contents() else { return PRODUCT_NAMES.contains(&stem) };
     let mut names =
         text.lines().filter_map(|line| line.split_whitespace().next()).filter(|name| !name.starts_with('#'));
-    let has_product_name = PRODUCTS.iter().any(|product| stem.contains(product));
+    let has_product_name = PRODUCT_NAMES.iter().any(|product| stem.contains(product));
     match names.next() {
         None => false,
         Some(first) => has_product_name || names.chain([first]).all(is_directive),
     }
 }
 
-fn is_named_by(container: &Value, file_name: &str) -> bool {
+fn container_mentions_file(container: &Value, file_name: &str) -> bool {
     let fields = ["/command", "/args", "/env", "/lifecycle", "/livenessProbe", "/readinessProbe", "/startupProbe"];
     fields.iter().filter_map(|field| json::at(container, field)).any(|field| json::mentions(field, file_name))
 }
 
-fn advise(scene: &Scene, server: &Container, path: &str) -> Remedy {
-    let container = scene.container(server);
-    let is_scripted = StartVariant::all(server).any(|variant| variant.is_scripted_by_image(container));
+fn build_advice_to_load_config_file(scene: &Scene, server: &Container, path: &str) -> AdviceOption {
+    let container = scene.container_json(server);
+    let is_scripted =
+        StartVariant::list_for_container(server).any(|variant| variant.is_started_by_image_script(container));
     let file = if path.starts_with('/') { path } else { "the file's path" };
     let edit = if is_scripted && server.image.contains("bitnami") {
         "mount it as overrides.conf in the image's folder mounted-etc, such as /opt/bitnami/redis/mounted-etc"
@@ -149,31 +160,36 @@ fn advise(scene: &Scene, server: &Container, path: &str) -> Remedy {
     } else {
         format!("give the server {file} as its first argument")
     };
-    let files = scene.mounted_files(container);
-    let Some(lines) = files.iter().find(|file| file.path == path).and_then(MountedFile::text) else {
-        return Remedy::decision(format!("check that its settings lose no keys and no clients, and {edit}"));
+    let files = scene.list_mounted_files(container);
+    let Some(lines) = files.iter().find(|file| file.path == path).and_then(MountedFile::contents) else {
+        return AdviceOption::from_decision_text(format!(
+            "check that its settings lose no keys and no clients, and {edit}"
+        ));
     };
     let advice = format!("check that the file's settings are still meant, and {edit}");
-    Remedy::decision(scene.begin_with(choose_precaution(scene, server, lines), advice))
+    AdviceOption::from_decision_text(
+        scene.prefix_advice_with_precaution(choose_precaution_against_data_loss(scene, server, lines), advice),
+    )
 }
 
 /// Returns the precaution that the server needs to keep its data when it starts to read `config_text`, if any.
-fn choose_precaution(scene: &Scene, server: &Container, config_text: &str) -> Option<Precaution> {
+fn choose_precaution_against_data_loss(scene: &Scene, server: &Container, config_text: &str) -> Option<Precaution> {
     let config = server.config.as_ref()?;
     // Command-line options override the file, so only a directive that is not set yet takes effect.
-    let new_value = |name: &str| find_value(config_text, name).filter(|_| config.directive(name).is_unset());
+    let new_value =
+        |name: &str| find_last_directive_value(config_text, name).filter(|_| config.directive(name).is_unset());
     let directory = server.storage.as_ref().and_then(|storage| storage.directory.value());
     let moves = new_value("dir")
         .map(|new| new.trim_end_matches('/'))
         .is_some_and(|new| new != "." && directory.is_none_or(|old| old != new));
-    let renames = FILE_NAMES.iter().any(|(name, default)| new_value(name).is_some_and(|new| new != *default));
+    let renames = DATA_FILE_DIRECTIVES.iter().any(|(name, default)| new_value(name).is_some_and(|new| new != *default));
     if moves || renames {
-        return scene.rescue_keys(server);
+        return scene.precaution_before_moving_data(server);
     }
     new_value("appendonly").filter(|new| new.eq_ignore_ascii_case("yes")).map(|_| Precaution::TurnOnAof)
 }
 
-fn find_value<'a>(config_text: &'a str, directive: &str) -> Option<&'a str> {
+fn find_last_directive_value<'a>(config_text: &'a str, directive: &str) -> Option<&'a str> {
     let mut settings = config_text.lines().filter_map(|line| line.trim().split_once(char::is_whitespace));
     let (_, value) = settings.rfind(|(written, _)| written.eq_ignore_ascii_case(directive))?;
     Some(value.trim().trim_matches(['"', '\'']))
@@ -208,7 +224,7 @@ mod tests {
             ("name: a", "dir /data/"),
             ("args: [--appendonly, 'no']", "appendonly yes"),
         ] {
-            let findings = Fixture::new(&with(container, lines)).findings_of(ConfigFileNotRead {});
+            let findings = Fixture::new(&with(container, lines)).findings_of_scene_rule(ConfigFileNotRead {});
             assert!(findings[0].fix.as_ref().unwrap().description.starts_with("check that"), "{lines}");
         }
     }

@@ -1,6 +1,6 @@
 //! A program, file or folder that a container needs and does not have.
 
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -8,7 +8,7 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Absence, MissingFile, NeededBy, find_missing_files};
 
 rule! {
@@ -59,27 +59,31 @@ rule! {
         since: (0, 4),
     }
     RuleTraits {
-        explains: &[Fault::ConfigMissing],
+        explains: &[OutageCause::ConfigMissing],
         harm: Some(Harm::FailedStart),
     }
 }
 
 impl SceneRule for FileMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        if !scene.has_whole_pod() {
+        if !scene.is_pod_template_complete() {
             return;
         }
         let workload = scene.workload();
         for file in find_missing_files(workload, scene.object(), scene.inventory()) {
-            let message = Message::in_container(&file.container, describe(&file));
-            let fix = Fix::display(advise(&file));
+            let message = ViolationMessage::with_container_label(&file.container, format_missing_file_message(&file));
+            let fix = Fix::display(advice_for_missing_file(&file));
             let quoted = Some(file.path).filter(|path| path.starts_with('/'));
-            findings.push(Self::finding(workload, &file.container, file.at, message).quoting(quoted).fix(fix));
+            findings.push(
+                Self::finding(workload, &file.container, file.at, message)
+                    .with_quoted_text_to_redact(quoted)
+                    .with_fix(fix),
+            );
         }
     }
 }
 
-fn describe(file: &MissingFile) -> String {
+fn format_missing_file_message(file: &MissingFile) -> String {
     let path = &file.path;
     let cause = match &file.absence {
         Absence::NotInImage => format!("neither the image nor a volume has {path}"),
@@ -102,7 +106,7 @@ fn describe(file: &MissingFile) -> String {
     }
 }
 
-fn advise(file: &MissingFile) -> &'static str {
+fn advice_for_missing_file(file: &MissingFile) -> &'static str {
     match (&file.absence, file.needed_by) {
         (Absence::NoProgramName, _) => "write the program and each argument as items of their own, or use `sh -c`",
         (Absence::NotExecutable, _) => "set `defaultMode: 0755` on the volume",

@@ -9,8 +9,8 @@ use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Readability, Scene};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DataCompatibility, Scene};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// An update changes to an image that can't read the stored data
@@ -108,39 +108,39 @@ impl SceneRule for ImageCannotReadData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(readability) = scene.find_readability(server) else { continue };
-            let Some(sentence) = describe(readability) else { continue };
-            let message = Message::in_container(&server.name, sentence);
+            let Some(readability) = scene.check_old_data_compatibility(server) else { continue };
+            let Some(sentence) = format_unreadable_data_message(readability) else { continue };
+            let message = ViolationMessage::with_container_label(&server.name, sentence);
             let fix = Fix::display("keep the image, or start the new one on an empty volume and copy the keys over");
-            let is_in_doubt = scene.is_rolling_out() || readability == Readability::FewerModules;
+            let is_in_doubt = scene.is_rolling_out() || readability == DataCompatibility::FewerModules;
             let severity = if is_in_doubt { Severity::Medium } else { Severity::High };
             let place = workload.place(server.at.join("image"));
-            let violation = Self::finding(workload, &server.name, place, message).severity(severity).fix(fix);
-            if is_back_within_valkey_9(readability) {
-                findings.push(violation.since(Ruleset::V0_7));
-            } else if is_proved(readability) {
+            let violation = Self::finding(workload, &server.name, place, message).with_severity(severity).with_fix(fix);
+            if is_refused_downgrade_to_valkey_9(readability) {
+                findings.push(violation.since_ruleset(Ruleset::V0_7));
+            } else if is_rdb_format_refusal_proven(readability) {
                 findings.push(violation);
             } else if scene.context().door == Door::Files {
-                findings.push(violation.only_in_files());
+                findings.push(violation.mark_as_found_only_in_files());
             }
         }
     }
 }
 
-fn describe(readability: Readability) -> Option<String> {
+fn format_unreadable_data_message(readability: DataCompatibility) -> Option<String> {
     Some(match readability {
-        Readability::Readable | Readability::Unknown => return None,
-        Readability::RefusedFormat { old, new, written } => format!(
+        DataCompatibility::Readable | DataCompatibility::Unknown => return None,
+        DataCompatibility::RefusedFormat { old, new, written } => format!(
             "{} {} refuses the files that {} {} has written (RDB format {written}), and will crash-loop",
-            new.0.name(),
+            new.0.display_name(),
             new.1,
-            old.0.name(),
+            old.0.display_name(),
             old.1
         ),
-        Readability::NoModules => {
+        DataCompatibility::NoModules => {
             "the files of Redis Stack hold module data, so a server without modules will crash-loop".to_owned()
         }
-        Readability::FewerModules => {
+        DataCompatibility::FewerModules => {
             "the new server may lack a module whose data is in the files, and then crash-loops".to_owned()
         }
     })
@@ -148,16 +148,16 @@ fn describe(readability: Readability) -> Option<String> {
 
 /// Returns true if the new image is proven to refuse the RDB format. A case that is only known from public reports does
 /// not justify denying a request.
-fn is_proved(readability: Readability) -> bool {
-    let Readability::RefusedFormat { new: (product, numbers), written, .. } = readability else { return false };
+fn is_rdb_format_refusal_proven(readability: DataCompatibility) -> bool {
+    let DataCompatibility::RefusedFormat { new: (product, numbers), written, .. } = readability else { return false };
     !matches!(
         (product, numbers.major, numbers.minor, written),
         (Product::Redis, 8, Some(4), 13) | (Product::Redis, 8, Some(8..), 15..=17)
     )
 }
 
-fn is_back_within_valkey_9(readability: Readability) -> bool {
-    matches!(readability, Readability::RefusedFormat { old: (Product::Valkey, _), new: (Product::Valkey, numbers), .. } if numbers.major == 9)
+fn is_refused_downgrade_to_valkey_9(readability: DataCompatibility) -> bool {
+    matches!(readability, DataCompatibility::RefusedFormat { old: (Product::Valkey, _), new: (Product::Valkey, numbers), .. } if numbers.major == 9)
 }
 
 #[cfg(test)]
@@ -245,7 +245,7 @@ mod tests {
             let mut fixture = Fixture::new(&update("redis:7.4.99", "redis:7.2.14", ""));
             Arc::make_mut(&mut fixture.objects[1])["status"] =
                 json!({"replicas": 1, "updatedReplicas": 1, "readyReplicas": ready});
-            assert_eq!(fixture.findings_of(ImageCannotReadData {})[0].severity, severity);
+            assert_eq!(fixture.findings_of_scene_rule(ImageCannotReadData {})[0].severity, severity);
         }
     }
 }

@@ -16,15 +16,15 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<server_leaves_container::ServerLeavesContainer>(),
-    Entry::with_scene::<sentinel_config_read_only::SentinelConfigReadOnly>(),
-    Entry::with_scene::<root_cannot_start::RootCannotStart>(),
-    Entry::with_scene::<pod_cannot_start::PodCannotStart>(),
-    Entry::with_scene::<file_missing::FileMissing>(),
-    Entry::with_scene::<stop_signal_lost::StopSignalLost>(),
-    Entry::with_scene::<modules_not_loaded::ModulesNotLoaded>(),
-    Entry::with_scene::<config_file_not_read::ConfigFileNotRead>(),
-    Entry::with_scene::<image_cannot_read_data::ImageCannotReadData>(),
-    Entry::with_scene::<rename_hides_aof_command::RenameHidesAofCommand>(),
-    Entry::with_scene::<purpose_not_readable::PurposeNotReadable>(),
+    Entry::for_scene_rule::<server_leaves_container::ServerLeavesContainer>(),
+    Entry::for_scene_rule::<sentinel_config_read_only::SentinelConfigReadOnly>(),
+    Entry::for_scene_rule::<root_cannot_start::RootCannotStart>(),
+    Entry::for_scene_rule::<pod_cannot_start::PodCannotStart>(),
+    Entry::for_scene_rule::<file_missing::FileMissing>(),
+    Entry::for_scene_rule::<stop_signal_lost::StopSignalLost>(),
+    Entry::for_scene_rule::<modules_not_loaded::ModulesNotLoaded>(),
+    Entry::for_scene_rule::<config_file_not_read::ConfigFileNotRead>(),
+    Entry::for_scene_rule::<image_cannot_read_data::ImageCannotReadData>(),
+    Entry::for_scene_rule::<rename_hides_aof_command::RenameHidesAofCommand>(),
+    Entry::for_scene_rule::<purpose_not_readable::PurposeNotReadable>(),
 ];

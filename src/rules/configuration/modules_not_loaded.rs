@@ -7,7 +7,7 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::split_image;
 
 rule! {
@@ -55,7 +55,7 @@ impl SceneRule for ModulesNotLoaded {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let field = if list(scene.container(server), "/command").is_empty() { "args" } else { "command" };
+            let field = if list(scene.container_json(server), "/command").is_empty() { "args" } else { "command" };
             let advice = match (split_image(&server.image).0.rsplit('/').next(), field) {
                 // Redis Stack loads its modules in the image's default command, so `args` alone already replace that
                 // script.
@@ -64,15 +64,15 @@ impl SceneRule for ModulesNotLoaded {
                 (Some("redismod"), _) => "add --loadmodule for each module",
                 _ => continue,
             };
-            if list(scene.container(server), &format!("/{field}")).is_empty() || scene.may_load_modules(server) {
+            if list(scene.container_json(server), &format!("/{field}")).is_empty() || scene.may_load_modules(server) {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("`{field}` skips the start that loads the image's modules"),
             );
             let at = workload.place(server.at.join(field));
-            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(advice)));
+            findings.push(Self::finding(workload, &server.name, at, message).with_fix(Fix::display(advice)));
         }
     }
 }

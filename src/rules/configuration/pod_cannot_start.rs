@@ -10,8 +10,8 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, mount_at};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, find_mount_containing_path};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::is_busybox;
 
 rule! {
@@ -68,37 +68,53 @@ rule! {
 
 impl SceneRule for PodCannotStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for (at, container) in scene.placed_containers() {
-            findings.extend(find_missing_variable(scene, &at, container));
+        for (at, container) in scene.list_containers_with_pointers() {
+            findings.extend(check_env_references_existing_keys(scene, &at, container));
         }
-        if scene.has_whole_pod() {
-            findings.extend(find_missing_volume(scene));
-            findings.extend(find_missing_item(scene));
-            findings.extend(find_failing_sysctl(scene));
-            findings.extend(find_refusal(scene));
+        if scene.is_pod_template_complete() {
+            findings.extend(check_mounts_have_volumes(scene));
+            findings.extend(check_volume_items_reference_existing_keys(scene));
+            findings.extend(check_unprivileged_sysctl_init_container(scene));
+            findings.extend(check_pod_security_admission(scene));
         }
     }
 }
 
-fn report(scene: &Scene, subject: &str, at: Pointer, message: impl Into<Message>, advice: &str) -> Violation {
-    PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message).fix(Fix::display(advice))
+fn build_pod_start_finding(
+    scene: &Scene,
+    subject: &str,
+    at: Pointer,
+    message: impl Into<ViolationMessage>,
+    advice: &str,
+) -> Violation {
+    PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message)
+        .with_fix(Fix::display(advice))
 }
 
-fn find_missing_variable(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {
+fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {
     for (index, entry) in list(container, "/env").iter().enumerate() {
         for (field, kind) in [("secretKeyRef", "Secret"), ("configMapKeyRef", "ConfigMap")] {
             let source = &entry["valueFrom"][field];
-            let Some(fault) = describe_missing_key(scene, kind, source, text(source, "/key")) else { continue };
+            let Some(fault) = describe_missing_secret_or_config_map_key(scene, kind, source, text(source, "/key"))
+            else {
+                continue;
+            };
             let name = text(container, "/name");
-            let message = Message::of_container(name, format!("can't start: {fault}"));
+            let message = ViolationMessage::with_container_as_subject(name, format!("can't start: {fault}"));
             let fix = format!("name a key that the {kind} has, or add this one");
-            return Some(report(scene, &format!("{name}/env"), at.key("env").key(index), message, &fix));
+            return Some(build_pod_start_finding(
+                scene,
+                &format!("{name}/env"),
+                at.key("env").key(index),
+                message,
+                &fix,
+            ));
         }
     }
     None
 }
 
-fn find_missing_item(scene: &Scene) -> Option<Violation> {
+fn check_volume_items_reference_existing_keys(scene: &Scene) -> Option<Violation> {
     let mounts: Vec<&Value> = scene.all_containers().flat_map(|container| list(container, "/volumeMounts")).collect();
     for (index, volume) in list(scene.pod_spec(), "/volumes").iter().enumerate() {
         // The kubelet does not set up a volume that no container mounts.
@@ -108,33 +124,43 @@ fn find_missing_item(scene: &Scene) -> Option<Violation> {
         for projection in list(volume, "/projected/sources").iter().chain([volume]) {
             for (source, kind) in [(&projection["secret"], "Secret"), (&projection["configMap"], "ConfigMap")] {
                 let mut keys = list(source, "/items").iter().map(|item| text(item, "/key"));
-                let Some(fault) = keys.find_map(|key| describe_missing_key(scene, kind, source, key)) else { continue };
+                let Some(fault) =
+                    keys.find_map(|key| describe_missing_secret_or_config_map_key(scene, kind, source, key))
+                else {
+                    continue;
+                };
                 let message =
                     format!("volume {} can't be mounted, so the Pod never starts: {fault}", text(volume, "/name"));
                 let fix = format!("name a key that the {kind} has, or add this one");
-                return Some(report(scene, "items", scene.pod_pointer("spec/volumes").key(index), message, &fix));
+                return Some(build_pod_start_finding(
+                    scene,
+                    "items",
+                    scene.pointer_in_pod_template("spec/volumes").key(index),
+                    message,
+                    &fix,
+                ));
             }
         }
     }
     None
 }
 
-fn describe_missing_key(scene: &Scene, kind: &str, source: &Value, key: &str) -> Option<String> {
+fn describe_missing_secret_or_config_map_key(scene: &Scene, kind: &str, source: &Value, key: &str) -> Option<String> {
     let name = source["name"].as_str().or(source["secretName"].as_str())?;
-    if source["optional"] == true || !scene.keys_of(kind, name)?.lack(key) {
+    if source["optional"] == true || !scene.find_config_map_or_secret_keys(kind, name)?.lack(key) {
         return None;
     }
     Some(format!("{kind} {name} has no key {key}"))
 }
 
-fn find_missing_volume(scene: &Scene) -> Option<Violation> {
+fn check_mounts_have_volumes(scene: &Scene) -> Option<Violation> {
     let claims = list(scene.object(), "/spec/volumeClaimTemplates").iter().map(|claim| text(claim, "/metadata/name"));
     let volumes: Vec<&str> =
         list(scene.pod_spec(), "/volumes").iter().map(|volume| text(volume, "/name")).chain(claims).collect();
-    if scene.is_injected() || volumes.iter().any(|volume| has_placeholder(volume.as_bytes())) {
+    if scene.has_injection_annotation() || volumes.iter().any(|volume| has_placeholder(volume.as_bytes())) {
         return None;
     }
-    for (at, container) in scene.placed_containers() {
+    for (at, container) in scene.list_containers_with_pointers() {
         for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
             let volume = text(mount, "/name");
             if volume.is_empty() || volumes.contains(&volume) || has_placeholder(volume.as_bytes()) {
@@ -142,9 +168,15 @@ fn find_missing_volume(scene: &Scene) -> Option<Violation> {
             }
             let fault =
                 format!("mounts {volume}, but no volume or claim template has that name: Kubernetes refuses the Pod");
-            let message = Message::of_container(text(container, "/name"), fault);
+            let message = ViolationMessage::with_container_as_subject(text(container, "/name"), fault);
             let fix = "give the mount the name of its volume, or add the volume";
-            return Some(report(scene, "volumeMounts", at.key("volumeMounts").key(index), message, fix));
+            return Some(build_pod_start_finding(
+                scene,
+                "volumeMounts",
+                at.key("volumeMounts").key(index),
+                message,
+                fix,
+            ));
         }
     }
     None
@@ -152,7 +184,7 @@ fn find_missing_volume(scene: &Scene) -> Option<Violation> {
 
 /// Reports an unprivileged init container that runs `sysctl -w`, as guides to Redis recommend. Only `busybox` images
 /// are reported, because other builds of `sysctl` may ignore the error.
-fn find_failing_sysctl(scene: &Scene) -> Option<Violation> {
+fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Violation> {
     for (index, container) in list(scene.pod_spec(), "/initContainers").iter().enumerate() {
         let line = command_line(container);
         let command = line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim();
@@ -161,23 +193,35 @@ fn find_failing_sysctl(scene: &Scene) -> Option<Violation> {
             && is_busybox(text(container, "/image"))
             && container["securityContext"]["privileged"] != true
             && container["securityContext"]["procMount"] != "Unmasked"
-            && mount_at(container, "/proc/sys").is_none();
+            && find_mount_containing_path(container, "/proc/sys").is_none();
         if always_fails {
             let name = text(container, "/name");
             let message =
                 format!("init container {name} is not privileged, so `sysctl -w` fails and the Pod never starts");
             let fix = "set the value on the node and remove the init container, or make it privileged";
-            return Some(report(scene, "sysctl", scene.pod_pointer("spec/initContainers").key(index), message, fix));
+            return Some(build_pod_start_finding(
+                scene,
+                "sysctl",
+                scene.pointer_in_pod_template("spec/initContainers").key(index),
+                message,
+                fix,
+            ));
         }
     }
     None
 }
 
-fn find_refusal(scene: &Scene) -> Option<Violation> {
-    let refusal = scene.pod_security_refusal()?;
+fn check_pod_security_admission(scene: &Scene) -> Option<Violation> {
+    let refusal = scene.find_pod_security_refusal()?;
     let message = format!(
         "the namespace enforces the Pod Security level {}, which the Pod breaks, so no Pod is created",
         refusal.level
     );
-    Some(report(scene, "podSecurity", scene.pod_pointer("spec"), message, &refusal.remedies.join("; ")))
+    Some(build_pod_start_finding(
+        scene,
+        "podSecurity",
+        scene.pointer_in_pod_template("spec"),
+        message,
+        &refusal.required_changes.join("; "),
+    ))
 }

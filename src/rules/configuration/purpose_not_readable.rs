@@ -8,7 +8,7 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 
 rule! {
@@ -55,49 +55,52 @@ rule! {
 impl SceneRule for PurposeNotReadable {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let Some(server) = scene.workload().servers().next() else { return };
-        if let Some(mistake) = Self::find_mistake(scene, &server.name) {
+        if let Some(mistake) = Self::report_invalid_purpose_declaration(scene, &server.name) {
             findings.push(mistake);
         } else if let Some(purpose) = scene.purpose()
             && purpose.is_declared()
             && !purpose.source.is_seen_at_admission()
         {
-            findings.push(Self::ask_for_annotation(scene, &server.name, purpose));
+            findings.push(Self::report_missing_purpose_annotation(scene, &server.name, purpose));
         }
     }
 }
 
 impl PurposeNotReadable {
-    fn find_mistake(scene: &Scene, subject: &str) -> Option<Violation> {
+    fn report_invalid_purpose_declaration(scene: &Scene, subject: &str) -> Option<Violation> {
         let workload = scene.workload();
-        for place in scene.purpose_places("annotations") {
+        for place in scene.find_purpose_key_pointers("annotations") {
             let Some(value) = place.find(scene.object()) else { continue };
             if let Err(error) = value.as_str().unwrap_or_default().parse::<Purpose>() {
                 let message = format!("annotation {PURPOSE} names no purpose");
                 let violation = Self::finding(workload, subject, workload.place(place), message);
-                return Some(violation.fix(Fix::display(&error.to_string())));
+                return Some(violation.with_fix(Fix::display(&error.to_string())));
             }
         }
         if scene.purpose().is_some_and(KnownPurpose::is_declared) {
             return None;
         }
-        let label = scene.purpose_places("labels").into_iter().next()?;
+        let label = scene.find_purpose_key_pointers("labels").into_iter().next()?;
         let violation =
             Self::finding(workload, subject, workload.place(label), format!("{PURPOSE} has no effect as a label"));
-        Some(violation.fix(Fix::display("write it as an annotation")))
+        Some(violation.with_fix(Fix::display("write it as an annotation")))
     }
 
-    fn ask_for_annotation(scene: &Scene, subject: &str, purpose: &KnownPurpose) -> Violation {
+    fn report_missing_purpose_annotation(scene: &Scene, subject: &str, purpose: &KnownPurpose) -> Violation {
         let workload = scene.workload();
         let description = format!("add the annotation `{PURPOSE}: {}`", purpose.value);
-        let fix = if scene.copies_annotations_to_pods() {
+        let fix = if scene.operator_may_copy_annotations_to_pods() {
             Fix::unsafe_(&format!("{description}, which restarts the Pods,"))
         } else {
             Fix::safe(&description)
         };
         let message = format!("the webhook does not see that this is a {purpose}");
         Self::finding(workload, subject, workload.place(Pointer::new("/metadata")), message)
-            .severity(Severity::Info)
-            .fix(fix.taking(Step::field(Pointer::new("/metadata/annotations").key(PURPOSE), purpose.value.name())))
-            .resting_on(purpose)
+            .with_severity(Severity::Info)
+            .with_fix(fix.with_step(AdviceStep::set_workload_field(
+                Pointer::new("/metadata/annotations").key(PURPOSE),
+                purpose.value.name(),
+            )))
+            .depending_on_purpose(purpose)
     }
 }

@@ -8,7 +8,7 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence};
 
 rule! {
@@ -85,7 +85,7 @@ rule! {
 
 /// The commands that can appear in an append-only file. These are `ACL CAT write` of Redis 7.0, without those that
 /// Redis logs as another command, plus `MULTI`, `EXEC` and `SELECT`.
-const LOGGED: &str = "append bitfield bitop copy decr decrby del exec flushall flushdb function geoadd georadius \
+const AOF_COMMANDS: &str = "append bitfield bitop copy decr decrby del exec flushall flushdb function geoadd georadius \
     georadiusbymember geosearchstore hdel hincrby hmset hset hsetnx incr incrby linsert lmove lpop lpush lpushx lrem lset \
     ltrim move mset msetnx multi persist pexpireat pfadd pfmerge rename renamenx restore rpop rpoplpush rpush rpushx sadd \
     sdiffstore select set setbit setnx setrange sinterstore smove sort srem sunionstore swapdb unlink xack xadd xclaim xdel \
@@ -96,20 +96,27 @@ impl SceneRule for RenameHidesAofCommand {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some((before, Persistence::Aof | Persistence::Both)) = scene.predecessor_with_data(server) else {
+            let Some((before, Persistence::Aof | Persistence::Both)) =
+                scene.find_old_server_with_inherited_files(server)
+            else {
                 continue;
             };
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             if !matches!(persistence, Some(Persistence::Aof | Persistence::Both)) {
                 continue;
             }
-            let (Some((_, old)), Some((variant, new))) = (read_renames(before), read_renames(server)) else { continue };
-            let hidden = LOGGED.split_whitespace().filter(|command| is_hidden(command, &old, &new));
+            let (Some((_, old)), Some((variant, new))) =
+                (read_rename_command_directives(before), read_rename_command_directives(server))
+            else {
+                continue;
+            };
+            let hidden =
+                AOF_COMMANDS.split_whitespace().filter(|command| is_old_command_name_lost(command, &old, &new));
             let hidden: Vec<String> = hidden.map(str::to_uppercase).collect();
             if hidden.is_empty() {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "the update renames {}; the server won't start if its append-only file holds the old name",
@@ -118,23 +125,27 @@ impl SceneRule for RenameHidesAofCommand {
             );
             let fix =
                 Fix::display("run BGREWRITEAOF on each server before the rollout, or forbid the command by an ACL");
-            findings.push(Self::finding(workload, &server.name, variant.place_of("rename-command"), message).fix(fix));
+            findings.push(
+                Self::finding(workload, &server.name, variant.place_of_directive("rename-command"), message)
+                    .with_fix(fix),
+            );
         }
     }
 }
 
-fn read_renames(server: &Container) -> Option<(StartVariant<'_>, Vec<&Applied>)> {
-    let variant = StartVariant::all(server).next()?;
-    Some((variant, variant.lines("rename-command")?.collect()))
+fn read_rename_command_directives(server: &Container) -> Option<(StartVariant<'_>, Vec<&Applied>)> {
+    let variant = StartVariant::list_for_container(server).next()?;
+    Some((variant, variant.directive_lines("rename-command")?.collect()))
 }
 
 /// Returns true if clients could call `command` before the update under a name that no longer works after it.
-fn is_hidden(command: &str, old_renames: &[&Applied], new_renames: &[&Applied]) -> bool {
-    let (old, new) = (name_of(command, old_renames), name_of(command, new_renames));
+fn is_old_command_name_lost(command: &str, old_renames: &[&Applied], new_renames: &[&Applied]) -> bool {
+    let (old, new) =
+        (command_name_after_renames(command, old_renames), command_name_after_renames(command, new_renames));
     !old.is_empty() && !old.eq_ignore_ascii_case(new) && !has_placeholder(old.as_bytes())
 }
 
-fn name_of<'a>(command: &'a str, renames: &[&'a Applied]) -> &'a str {
+fn command_name_after_renames<'a>(command: &'a str, renames: &[&'a Applied]) -> &'a str {
     let mut name = command;
     for rename in renames {
         if let [from, to] = rename.words.as_slice()

@@ -9,9 +9,9 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Scene, mount_at};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, find_mount_containing_path};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, changes_user_blindly, is_busybox, keeps_capability, starts_as_root};
 
 rule! {
@@ -67,69 +67,80 @@ rule! {
 impl SceneRule for RootCannotStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        findings.extend(find_other_root(scene));
+        findings.extend(check_non_redis_containers_running_as_root(scene));
         for redis in workload.redis_containers() {
-            let Some(reason) = find_fault(scene, redis) else { continue };
-            if scene.operator_kind().is_some() || scene.is_given_security_context() {
+            let Some(reason) = explain_why_start_as_root_fails(scene, redis) else { continue };
+            if scene.custom_resource_kind().is_some() || scene.is_on_openshift_or_already_running() {
                 return;
             }
-            let message = Message::of_container(&redis.name, format!("starts as root, but {reason}: it never runs"));
-            let user = Step::field(redis.at.join("securityContext/runAsUser"), 999);
-            let group = Step::field(scene.pod_pointer("spec/securityContext/fsGroup"), 999);
-            let fix = Suggestion::new(vec![user, group]).only_if("the platform assigns no user");
+            let message = ViolationMessage::with_container_as_subject(
+                &redis.name,
+                format!("starts as root, but {reason}: it never runs"),
+            );
+            let user = AdviceStep::set_workload_field(redis.at.join("securityContext/runAsUser"), 999);
+            let group =
+                AdviceStep::set_workload_field(scene.pointer_in_pod_template("spec/securityContext/fsGroup"), 999);
+            let fix = Suggestion::new(vec![user, group]).with_condition("the platform assigns no user");
             let container_context = redis.at.join("securityContext");
             let at = if container_context.find(scene.object()).is_some() {
                 container_context
             } else {
-                scene.pod_pointer("spec/securityContext")
+                scene.pointer_in_pod_template("spec/securityContext")
             };
-            findings.push(Self::finding(workload, &redis.name, workload.place(at), message).fix(fix));
+            findings.push(Self::finding(workload, &redis.name, workload.place(at), message).with_fix(fix));
         }
     }
 }
 
-fn find_fault(scene: &Scene, redis: &Container) -> Option<String> {
-    let container = scene.container(redis);
-    let user = scene.security_setting(container, "runAsUser");
+fn explain_why_start_as_root_fails(scene: &Scene, redis: &Container) -> Option<String> {
+    let container = scene.container_json(redis);
+    let user = scene.effective_security_context_field(container, "runAsUser");
     let is_root = user.is_null() || *user == 0;
     if !is_root || !starts_as_root(text(container, "/image")) {
         return None;
     }
-    if *scene.security_setting(container, "runAsNonRoot") == true {
+    if *scene.effective_security_context_field(container, "runAsNonRoot") == true {
         return Some("runAsNonRoot forbids that".to_owned());
     }
     if !changes_user_blindly(container) || container["securityContext"]["privileged"] == true {
         return None;
     }
     // A new volume belongs to root, so the entrypoint must `chown` it, unless an init container does that.
-    let must_chown = mount_at(container, "/data").is_some() && list(scene.pod_spec(), "/initContainers").is_empty();
+    let must_chown = find_mount_containing_path(container, "/data").is_some()
+        && list(scene.pod_spec(), "/initContainers").is_empty();
     let needed: &[&str] = if must_chown { &["SETUID", "SETGID", "CHOWN"] } else { &["SETUID", "SETGID"] };
     let dropped = needed.iter().find(|capability| !keeps_capability(container, capability))?;
     Some(format!("the image's entrypoint fails without the capability {dropped}"))
 }
 
 /// Reports a sidecar or init container that the kubelet refuses to start because it would run as root.
-fn find_other_root(scene: &Scene) -> Option<Violation> {
+fn check_non_redis_containers_running_as_root(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
-    for (at, container) in scene.placed_containers() {
+    for (at, container) in scene.list_containers_with_pointers() {
         let image = text(container, "/image");
-        let user = scene.security_setting(container, "runAsUser");
+        let user = scene.effective_security_context_field(container, "runAsUser");
         let is_root = *user == 0 || (user.is_null() && (starts_as_root(image) || is_busybox(image)));
-        if !is_root || *scene.security_setting(container, "runAsNonRoot") != true {
+        if !is_root || *scene.effective_security_context_field(container, "runAsNonRoot") != true {
             continue;
         }
         if starts_as_root(image) && workload.redis_containers().any(|redis| redis.at == at) {
             continue;
         }
-        if scene.operator_kind().is_some() || (user.is_null() && scene.is_given_security_context()) {
+        if scene.custom_resource_kind().is_some() || (user.is_null() && scene.is_on_openshift_or_already_running()) {
             return None;
         }
         let name = text(container, "/name");
-        let kind = if at.is_within(&scene.pod_pointer("spec/initContainers")) { "init container" } else { "container" };
+        let kind = if at.is_within(&scene.pointer_in_pod_template("spec/initContainers")) {
+            "init container"
+        } else {
+            "container"
+        };
         let message = format!("{kind} {name} starts as root, but runAsNonRoot forbids that: the Pod never gets ready");
         let fix = Fix::display("give it a runAsUser other than 0, or `runAsNonRoot: false` if it needs root");
         return Some(
-            RootCannotStart::finding(workload, name, workload.place(at), message).since(Ruleset::V0_4).fix(fix),
+            RootCannotStart::finding(workload, name, workload.place(at), message)
+                .since_ruleset(Ruleset::V0_4)
+                .with_fix(fix),
         );
     }
     None

@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::member;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartVariant, mount_at};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, StartVariant, find_mount_containing_path};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Role;
 
 rule! {
@@ -55,7 +55,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::SentinelFileUnwritable],
+        explains: &[OutageCause::SentinelFileUnwritable],
         harm: Some(Harm::FailedStart),
         is_essential: true,
     }
@@ -64,41 +64,48 @@ rule! {
 impl SceneRule for SentinelConfigReadOnly {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if scene.operator_kind().is_some() {
+        if scene.custom_resource_kind().is_some() {
             return; // An operator copies the Sentinel's configuration file itself.
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            let mounts = StartVariant::all(sentinel)
-                .map(|variant| find_read_only_mount(scene, scene.container(sentinel), variant));
+            let mounts = StartVariant::list_for_container(sentinel).map(|variant| {
+                find_read_only_config_mount_index_and_kind(scene, scene.container_json(sentinel), variant)
+            });
             let Some(mounts) = mounts.collect::<Option<Vec<_>>>() else { continue };
             let Some((index, source)) = mounts.first() else { continue };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &sentinel.name,
                 format!("its configuration file is on {source}; a Sentinel exits unless it can write that file"),
             );
             let fix =
                 Fix::display("copy the file to a writable volume at the start, and start the Sentinel with the copy");
             let place = workload.place(sentinel.at.join("volumeMounts").key(index));
-            findings.push(Self::finding(workload, &sentinel.name, place, message).fix(fix));
+            findings.push(Self::finding(workload, &sentinel.name, place, message).with_fix(fix));
         }
     }
 }
 
 /// Returns the index of the read-only mount with the Sentinel's configuration file, and the kind of that volume, such
 /// as "a ConfigMap".
-fn find_read_only_mount(scene: &Scene, container: &Value, variant: StartVariant) -> Option<(usize, &'static str)> {
+fn find_read_only_config_mount_index_and_kind(
+    scene: &Scene,
+    container: &Value,
+    variant: StartVariant,
+) -> Option<(usize, &'static str)> {
     const SOURCES: [(&str, &str); 4] = [
         ("configMap", "a ConfigMap"),
         ("secret", "a Secret"),
         ("projected", "a projected volume"),
         ("downwardAPI", "a downwardAPI volume"),
     ];
-    if variant.is_scripted_by_image(container) || !(variant.is_main_process() || variant.is_awaited()) {
+    if variant.is_started_by_image_script(container)
+        || !(variant.is_main_process() || variant.runs_in_script_foreground())
+    {
         return None;
     }
-    let path = variant.files()?.first().filter(|path| !path.contains("${") && !path.contains(".."))?;
-    let (index, mount) = mount_at(container, path)?;
-    let volume = scene.volume_of(mount).unwrap_or(&Value::Null);
+    let path = variant.config_file_paths()?.first().filter(|path| !path.contains("${") && !path.contains(".."))?;
+    let (index, mount) = find_mount_containing_path(container, path)?;
+    let volume = scene.find_volume_for_mount(mount).unwrap_or(&Value::Null);
     let source = SOURCES.into_iter().find(|(field, _)| member(volume, field).is_some_and(Value::is_object));
     let source =
         source.map(|(_, source)| source).or_else(|| (mount["readOnly"] == true).then_some("a read-only mount"))?;

@@ -10,8 +10,8 @@ use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation, WhenLoaded};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 
 rule! {
     /// `daemonize yes` makes the container exit
@@ -62,40 +62,42 @@ impl SceneRule for ServerLeavesContainer {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
-            let Some(first_variant) = StartVariant::all(redis).next() else { continue };
-            if !StartVariant::all(redis).all(|variant| {
-                variant.value("daemonize").is("yes") && ends_container(scene, scene.container(redis), variant)
+            let Some(first_variant) = StartVariant::list_for_container(redis).next() else { continue };
+            if !StartVariant::list_for_container(redis).all(|variant| {
+                variant.directive_value("daemonize").equals_ignoring_case("yes")
+                    && container_exits_if_server_daemonizes(scene, scene.container_json(redis), variant)
             }) {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &redis.name,
                 "with `daemonize yes` its process exits at once, and is restarted in a loop",
             );
-            let fix = Step::directive("daemonize", "no");
+            let fix = AdviceStep::set_directive("daemonize", "no");
             let mut finding =
-                Self::finding(workload, &redis.name, first_variant.place_of("daemonize"), message).fix(fix);
-            finding.when_loaded = Some(WhenLoaded::Exits);
+                Self::finding(workload, &redis.name, first_variant.place_of_directive("daemonize"), message)
+                    .with_fix(fix);
+            finding.when_loaded = Some(ConfigLoadEffect::Exits);
             findings.push(finding);
         }
     }
 }
 
-fn ends_container<'a>(scene: &Scene<'a>, container: &'a Value, variant: StartVariant) -> bool {
-    if variant.is_scripted_by_image(container) {
+fn container_exits_if_server_daemonizes<'a>(scene: &Scene<'a>, container: &'a Value, variant: StartVariant) -> bool {
+    if variant.is_started_by_image_script(container) {
         return false;
     }
     if variant.is_main_process() {
         return true;
     }
     let Some(last_word) = said(container, "/command").chain(said(container, "/args")).last() else { return false };
-    let files = scene.mounted_files(container);
-    let mounted = files.iter().find(|file| file.path == last_word).and_then(MountedFile::text);
-    variant.is_awaited() && ends_with_server(mounted.unwrap_or(&last_word))
+    let files = scene.list_mounted_files(container);
+    let mounted = files.iter().find(|file| file.path == last_word).and_then(MountedFile::contents);
+    variant.runs_in_script_foreground() && is_server_last_command(mounted.unwrap_or(&last_word))
 }
 
 /// Returns true if the last command of a script starts a server, and the script has no `trap` that could wait for it.
-fn ends_with_server(script: &str) -> bool {
+fn is_server_last_command(script: &str) -> bool {
     let script = script.replace("\\\n", " ");
     let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
     let mut commands = lines.flat_map(|line| line.split([';', '&', '|']));

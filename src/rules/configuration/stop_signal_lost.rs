@@ -9,8 +9,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, StartVariant, Written};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, ConfiguredValue, Scene, StartVariant};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::shell::{Link, base_name, mentions_server, outline};
 use crate::workload::{Container, Persistence, split_image};
 
@@ -67,35 +67,40 @@ impl SceneRule for StopSignalLost {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let (severity, harm) = match Scene::kept_persistence(server) {
+            let (severity, harm) = match Scene::intended_persistence(server) {
                 Some(Persistence::Rdb) => (Severity::Medium, "each stop loses the writes since the last snapshot"),
                 Some(Persistence::Both) => {
                     (Severity::Low, "each stop takes the whole grace period, and ends with a kill")
                 }
                 _ => continue,
             };
-            if scene.operator_kind().is_some() || !keeps_shell(scene, server) || is_stopped_otherwise(scene, server) {
+            if scene.custom_resource_kind().is_some()
+                || !shell_remains_pid_1(scene, server)
+                || has_custom_shutdown_handling(scene, server)
+            {
                 continue;
             }
-            let message =
-                Message::in_container(&server.name, format!("its shell keeps SIGTERM from the server: {harm}"));
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                format!("its shell keeps SIGTERM from the server: {harm}"),
+            );
             let fix = Fix::display("start the server with `exec`, as the last command of each script on the way");
-            let field = if scene.container(server)["command"].is_null() { "args" } else { "command" };
+            let field = if scene.container_json(server)["command"].is_null() { "args" } else { "command" };
             let finding = Self::finding(workload, &server.name, workload.place(server.at.join(field)), message);
-            findings.push(finding.severity(severity).fix(fix));
+            findings.push(finding.with_severity(severity).with_fix(fix));
         }
     }
 }
 
 /// Returns true if a shell remains PID 1 while the server runs, on every execution path of the start script.
-fn keeps_shell(scene: &Scene, server: &Container) -> bool {
-    let container = scene.container(server);
+fn shell_remains_pid_1(scene: &Scene, server: &Container) -> bool {
+    let container = scene.container_json(server);
     let line = [words(container, "/command"), words(container, "/args")].concat();
     let Some((program, arguments)) = line.split_first() else { return false };
-    let lacks_exec = StartVariant::all(server).all(|variant| !variant.is_main_process());
+    let lacks_exec = StartVariant::list_for_container(server).all(|variant| !variant.is_main_process());
     let shell = base_name(program);
     if !matches!(shell, "sh" | "dash" | "ash" | "bash") {
-        return lacks_exec && runs_mounted_script(scene, container, program);
+        return lacks_exec && runs_mounted_server_script(scene, container, program);
     }
     let Some(operand) = arguments.iter().position(|word| !word.starts_with(['-', '+']) && word != "pipefail") else {
         return false;
@@ -105,42 +110,42 @@ fn keeps_shell(scene: &Scene, server: &Container) -> bool {
     let image = text(container, "/image");
     // Busybox's shell implicitly `exec`s the last command only if no newline follows; a YAML block ends with a newline.
     let is_busybox = shell == "ash" || (shell == "sh" && image.contains("alpine"));
-    if shell == "dash" || (shell == "sh" && has_dash(image)) || (is_busybox && script.ends_with('\n')) {
-        return lacks_exec || !may_exec(script);
+    if shell == "dash" || (shell == "sh" && image_uses_dash_as_sh(image)) || (is_busybox && script.ends_with('\n')) {
+        return lacks_exec || !may_call_exec(script);
     }
     // The remaining shells implicitly `exec` the last command, but Bash does not inside an `if` or a `case`.
     let ends_in_compound = shell == "bash" && matches!(script.split_whitespace().last(), Some("fi" | "esac"));
-    let is_in_file = !mentions_server(script) && runs_mounted_script(scene, container, script);
+    let is_in_file = !mentions_server(script) && runs_mounted_server_script(scene, container, script);
     lacks_exec
         && (ends_in_compound
             || is_in_file
-            || pipes_server(script)
-            || StartVariant::all(server).all(|variant| !variant.is_awaited()))
+            || pipes_server_output(script)
+            || StartVariant::list_for_container(server).all(|variant| !variant.runs_in_script_foreground()))
 }
 
 /// Returns true if a script ends by piping the server's output to another program, such as `tee`.
-fn pipes_server(script: &str) -> bool {
+fn pipes_server_output(script: &str) -> bool {
     let steps = outline(script).unwrap_or_default();
     let [.., server, reader] = steps.as_slice() else { return false };
     reader.link == Link::Pipe && server.words.iter().any(|word| mentions_server(word))
 }
 
 /// Returns true if an inline script calls `exec`, or runs other code that may do so, for example through `eval`.
-fn may_exec(script: &str) -> bool {
+fn may_call_exec(script: &str) -> bool {
     let Some(steps) = outline(script) else { return true };
     let mut programs = steps.iter().filter_map(|step| step.words.first());
     programs.any(|program| matches!(program.as_str(), "exec" | "eval" | "." | "source") || program.starts_with('$'))
 }
 
-fn runs_mounted_script<'a>(scene: &Scene<'a>, container: &'a Value, command: &str) -> bool {
-    let files = scene.mounted_files(container);
-    let mut named = files.iter().filter(|file| command.contains(&file.path) && !file.name().contains(".conf"));
-    named.any(|file| file.text().is_some_and(mentions_server))
+fn runs_mounted_server_script<'a>(scene: &Scene<'a>, container: &'a Value, command: &str) -> bool {
+    let files = scene.list_mounted_files(container);
+    let mut named = files.iter().filter(|file| command.contains(&file.path) && !file.file_name().contains(".conf"));
+    named.any(|file| file.contents().is_some_and(mentions_server))
 }
 
 /// Returns true if the image is known to be based on Debian or Ubuntu, whose `sh` is dash. Returns false for an image
 /// with only a digest.
-fn has_dash(image: &str) -> bool {
+fn image_uses_dash_as_sh(image: &str) -> bool {
     match split_image(image).1 {
         Some(tag) => tag.contains("debian") || (is_official_image(image) && !tag.contains("alpine")),
         None => is_official_image(image) && !image.contains('@'),
@@ -148,8 +153,9 @@ fn has_dash(image: &str) -> bool {
 }
 
 /// Returns true if a `trap` or a preStop hook may save the data, or if the server would not save on SIGTERM anyway.
-fn is_stopped_otherwise(scene: &Scene, server: &Container) -> bool {
-    StartVariant::all(server).any(|variant| variant.value("shutdown-on-sigterm") != Written::Unset)
-        || scene.scripts(Commands::Start).mentions("trap ")
-        || !scene.scripts(Commands::Stop).lack(&["shutdown", "save", "kill"])
+fn has_custom_shutdown_handling(scene: &Scene, server: &Container) -> bool {
+    StartVariant::list_for_container(server)
+        .any(|variant| variant.directive_value("shutdown-on-sigterm") != ConfiguredValue::Unset)
+        || scene.script_text(CommandScope::Start).contains_phrase("trap ")
+        || !scene.script_text(CommandScope::Stop).certainly_lacks_all(&["shutdown", "save", "kill"])
 }

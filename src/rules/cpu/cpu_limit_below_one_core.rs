@@ -3,23 +3,23 @@
 use std::fmt::Write as _;
 
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::lowers_minor_resources;
+use crate::rules::ruleset::should_rate_minor_cpu_and_memory_findings_low;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 const ONE_CORE: u64 = 1000;
 /// The largest memory size, in bytes, at which a server counts as small.
-const SMALL_BYTES: u64 = 512 << 20;
+const SMALL_SERVER_MAX_BYTES: u64 = 512 << 20;
 /// The CPU limit in millicores and the memory limit in Mi of Bitnami's resources presets nano, micro and small.
-const PRESETS: [(u64, u64); 3] = [(150, 192), (375, 384), (750, 768)];
+const BITNAMI_PRESET_LIMITS: [(u64, u64); 3] = [(150, 192), (375, 384), (750, 768)];
 
 rule! {
     /// The CPU limit of a server is below one core
@@ -70,8 +70,8 @@ impl SceneRule for CpuLimitBelowOneCore {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(limit) = scene.cpu(server).and_then(|cpu| cpu.limit) else { continue };
-            if limit.0 >= ONE_CORE || scene.most_threads(server).is_some() {
+            let Some(limit) = scene.effective_cpu_resources(server).and_then(|cpu| cpu.limit) else { continue };
+            if limit.0 >= ONE_CORE || scene.find_directive_with_most_threads(server).is_some() {
                 continue;
             }
             let mut message = format!(
@@ -81,32 +81,38 @@ impl SceneRule for CpuLimitBelowOneCore {
             let memory = server.memory.limit_bytes().unwrap_or_default() >> 20;
             // In Bitnami's presets the memory request is always below the limit, so equal values are the user's own.
             let is_set_by_user = server.memory.request.as_ref().is_some_and(|request| request.bytes >> 20 == memory);
-            if workload.flavour.name().starts_with("bitnami") && PRESETS.contains(&(limit.0, memory)) && !is_set_by_user
+            if workload.flavour.name().starts_with("bitnami")
+                && BITNAMI_PRESET_LIMITS.contains(&(limit.0, memory))
+                && !is_set_by_user
             {
                 let _ = write!(
                     message,
                     "; this and the memory limit {memory}Mi are the chart's resourcesPreset: your own resources are not set"
                 );
             }
-            let message = Message::in_container(&server.name, message);
+            let message = ViolationMessage::with_container_label(&server.name, message);
             let limit_pointer = server.at.join("resources/limits/cpu");
             let (at, fix) = match limit_pointer.find(scene.object()) {
-                Some(_) => (limit_pointer, Remedy::from(Step::CpuLimit(1))),
-                None => (server.at.clone(), Step::CpuLimit(1).note("this one is a LimitRange's or the Pod's").into()),
+                Some(_) => (limit_pointer, AdviceOption::from(AdviceStep::CpuLimit(1))),
+                None => (
+                    server.at.clone(),
+                    AdviceStep::CpuLimit(1).suggest_with_note("this one is a LimitRange's or the Pod's").into(),
+                ),
             };
-            let is_minor = limit.0 >= ONE_CORE / 2 || (lowers_minor_resources(scene.ruleset()) && is_small(server));
+            let is_minor = limit.0 >= ONE_CORE / 2
+                || (should_rate_minor_cpu_and_memory_findings_low(scene.ruleset()) && has_little_memory(server));
             let severity = if is_minor { Severity::Low } else { Severity::Medium };
-            let finding = Self::finding(workload, &server.name, workload.place(at), message).severity(severity);
-            findings.push(finding.gap(share(ONE_CORE - limit.0, ONE_CORE)).fix(fix));
+            let finding = Self::finding(workload, &server.name, workload.place(at), message).with_severity(severity);
+            findings.push(finding.with_gap_to_allowed_value(fraction_of(ONE_CORE - limit.0, ONE_CORE)).with_fix(fix));
         }
     }
 }
 
-fn is_small(server: &Container) -> bool {
+fn has_little_memory(server: &Container) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value()).map(|setting| setting.value);
     let request = server.memory.request.as_ref().map(|request| request.bytes);
     let size = [server.memory.limit_bytes(), maxmemory, request].into_iter().flatten().find(|bytes| *bytes > 0);
-    size.is_some_and(|bytes| bytes <= SMALL_BYTES)
+    size.is_some_and(|bytes| bytes <= SMALL_SERVER_MAX_BYTES)
 }
 
 #[cfg(test)]

@@ -4,23 +4,23 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::parameters::CpuParam;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::FactName;
 
 const DEFAULT_MINIMUM: Millicores = Millicores(250);
 /// The lowest CPU request that is enough for a small cache.
-const SMALL: Millicores = Millicores(50);
+const SMALL_CACHE_REQUEST: Millicores = Millicores(50);
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -86,7 +86,7 @@ impl SceneRule for CpuRequestLow {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, CpuParam(minimum)) = (scene.workload(), self.minimum);
         for server in workload.servers() {
-            let Some(cpu) = scene.cpu(server) else { continue };
+            let Some(cpu) = scene.effective_cpu_resources(server) else { continue };
             let request = cpu.request.unwrap_or(Millicores(0));
             if request >= minimum {
                 continue;
@@ -95,25 +95,30 @@ impl SceneRule for CpuRequestLow {
                 Millicores(0) => "has no CPU request".to_owned(),
                 _ => format!("requests {request} of CPU, less than {minimum}"),
             };
-            let message = Message::of_container(&server.name, format!("{fault}: on a busy node its clients wait"));
+            let message = ViolationMessage::with_container_as_subject(
+                &server.name,
+                format!("{fault}: on a busy node its clients wait"),
+            );
             let at = server.at.join("resources/requests/cpu");
             let low_limit = cpu.limit.filter(|limit| *limit < minimum);
-            let mut steps = vec![Step::CpuRequest(minimum.to_string())];
-            steps.extend(low_limit.map(|_| Step::CpuLimit(minimum.0.div_ceil(1000))));
+            let mut steps = vec![AdviceStep::CpuRequest(minimum.to_string())];
+            steps.extend(low_limit.map(|_| AdviceStep::CpuLimit(minimum.0.div_ceil(1000))));
             let mut suggestion = Suggestion::new(steps);
             // Leave the edit to the user if they wrote a CPU request, or if the server must first get a memory limit.
             suggestion.is_left_to_user = at.find(scene.object()).is_some() || server.memory.most_bytes().is_none();
-            let mut proposal = Proposal::from(suggestion);
+            let mut proposal = ProposedFix::from(suggestion);
             if low_limit.is_none() {
                 proposal.fix = Fix::unsafe_(&proposal.fix.description).replace(at.clone(), minimum.to_string());
             }
             let mut finding = Self::finding(workload, &server.name, workload.place(at), message);
-            if request >= SMALL && minimum <= DEFAULT_MINIMUM {
+            if request >= SMALL_CACHE_REQUEST && minimum <= DEFAULT_MINIMUM {
                 finding.severity = Severity::Info;
             }
             // If a LimitRange may give a default, the finding assumes that none does, and so never causes a denial.
             finding.fact = cpu.may_get_default.then_some(FactName::Memory);
-            findings.push(finding.gap(share(minimum.0 - request.0, minimum.0)).fix(proposal));
+            findings.push(
+                finding.with_gap_to_allowed_value(fraction_of(minimum.0 - request.0, minimum.0)).with_fix(proposal),
+            );
         }
     }
 }
@@ -150,10 +155,10 @@ mod tests {
 
     #[test]
     fn a_missing_request_is_assumed_if_limit_ranges_are_unknown() {
-        let rule = crate::rules::entry("cpu-request-low").unwrap().configure(None).unwrap();
+        let rule = crate::rules::entry("cpu-request-low").unwrap().build_configured_rule(None).unwrap();
         for (fragment, is_assumed) in [("{}", true), ("resources: {requests: {cpu: 10m}}", false)] {
-            let findings = Fixture::new(fragment).findings_among(&*rule, &Snapshot::new());
-            assert_eq!(findings[0].is_assumed(), is_assumed, "{fragment}");
+            let findings = Fixture::new(fragment).findings_with_inventory(&*rule, &Snapshot::new());
+            assert_eq!(findings[0].depends_on_assumed_fact(), is_assumed, "{fragment}");
         }
     }
 

@@ -1,15 +1,15 @@
 //! A Redis server with more threads than cores.
 
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Threads};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, ThreadDirective};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A server runs more threads than its CPU limit has cores
@@ -60,27 +60,30 @@ impl SceneRule for IoThreadsExceedCpu {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(Threads { directive, count, origin }) = scene.most_threads(server) else { continue };
-            let Some(limit) = scene.cpu(server).and_then(|cpu| cpu.limit) else { continue };
+            let Some(ThreadDirective { directive, count, origin }) = scene.find_directive_with_most_threads(server)
+            else {
+                continue;
+            };
+            let Some(limit) = scene.effective_cpu_resources(server).and_then(|cpu| cpu.limit) else { continue };
             let needed_millicores = count.saturating_mul(1000);
             if needed_millicores <= limit.0 {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "{directive} {count} exceeds the CPU limit {limit}: the threads use up the quota, and all clients wait"
                 ),
             );
             let fewer_threads = match limit.0 / 1000 {
-                0 => vec![Step::CpuLimit(1), Step::directive(directive, "1")],
-                cores => vec![Step::directive(directive, cores.to_string())],
+                0 => vec![AdviceStep::CpuLimit(1), AdviceStep::set_directive(directive, "1")],
+                cores => vec![AdviceStep::set_directive(directive, cores.to_string())],
             };
-            let fix = Proposal::by_hand(vec![Step::CpuLimit(count).into(), fewer_threads.into()]);
+            let fix = ProposedFix::manual_from_options(vec![AdviceStep::CpuLimit(count).into(), fewer_threads.into()]);
             findings.push(
                 Self::finding(workload, &server.name, origin, message)
-                    .gap(share(needed_millicores - limit.0, needed_millicores))
-                    .fix(fix),
+                    .with_gap_to_allowed_value(fraction_of(needed_millicores - limit.0, needed_millicores))
+                    .with_fix(fix),
             );
         }
     }

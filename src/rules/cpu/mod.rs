@@ -8,7 +8,7 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<cpu_request_low::CpuRequestLow>(),
-    Entry::with_scene::<cpu_limit_below_one_core::CpuLimitBelowOneCore>(),
-    Entry::with_scene::<io_threads_exceed_cpu::IoThreadsExceedCpu>(),
+    Entry::for_scene_rule::<cpu_request_low::CpuRequestLow>(),
+    Entry::for_scene_rule::<cpu_limit_below_one_core::CpuLimitBelowOneCore>(),
+    Entry::for_scene_rule::<io_threads_exceed_cpu::IoThreadsExceedCpu>(),
 ];

@@ -6,8 +6,8 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Dragonfly, Scene};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DragonflyServer, Scene};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly requires no password
@@ -60,26 +60,30 @@ rule! {
 impl SceneRule for DragonflyAuthMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in scene.dragonflies().iter().filter(|server| server.port("").is_some()) {
-            if !server.is_open() {
-                findings.extend(check_memcached(scene, server));
+        for server in
+            scene.list_dragonfly_servers().iter().filter(|server| server.port_reachable_by_other_pods("").is_some())
+        {
+            if !server.accepts_unauthenticated_clients() {
+                findings.extend(check_memcached_port_without_password(scene, server));
                 continue;
             }
             let name = &server.container.name;
-            let message = Message::of_container(
+            let message = ViolationMessage::with_container_as_subject(
                 name,
                 "requires no password: anyone who can connect can read and delete all data",
             );
             let finding = Self::finding(workload, name, workload.place(server.container.at.clone()), message);
             findings.push(
-                finding.fix(server.advise(server.keys.password)).risk("clients without the password are cut off"),
+                finding
+                    .with_fix(server.build_manual_fix(server.keys.password_advice))
+                    .with_risk_of_advice("clients without the password are cut off"),
             );
         }
     }
 }
 
-fn check_memcached(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
-    let port = server.open_memcached_port()?;
+fn check_memcached_port_without_password(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+    let port = server.unauthenticated_memcached_port()?;
     let name = &server.container.name;
     let at = server.flags.get("memcached_port").value()?.origin.clone();
     let text =
@@ -88,7 +92,11 @@ fn check_memcached(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
         scene.workload(),
         &format!("{name}/memcached"),
         at,
-        Message::of_container(name, text),
+        ViolationMessage::with_container_as_subject(name, text),
     );
-    Some(finding.fix(server.advise("remove the memcached port, or require client certificates")).since(Ruleset::V0_4))
+    Some(
+        finding
+            .with_fix(server.build_manual_fix("remove the memcached port, or require client certificates"))
+            .since_ruleset(Ruleset::V0_4),
+    )
 }

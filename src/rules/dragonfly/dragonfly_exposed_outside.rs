@@ -3,13 +3,13 @@
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
-use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_entrances};
+use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_port_exposures};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::OUTSIDE_CUT_OFF;
+use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Dragonfly, Scene};
+use crate::rules::scene::{DragonflyServer, Scene, Tristate};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -66,10 +66,10 @@ rule! {
 impl SceneRule for DragonflyExposedOutside {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let mut exposures = Vec::new();
-        for server in scene.dragonflies() {
-            add_exposures(&mut exposures, scene, &server, "");
-            add_exposures(&mut exposures, scene, &server, "admin_");
-            findings.extend(check_memcached(scene, &server));
+        for server in scene.list_dragonfly_servers() {
+            report_exposures_of_port(&mut exposures, scene, &server, "");
+            report_exposures_of_port(&mut exposures, scene, &server, "admin_");
+            findings.extend(check_memcached_port_exposed(scene, &server));
         }
         findings.extend(exposures.into_iter().rev().max_by_key(|finding| finding.severity));
     }
@@ -77,16 +77,22 @@ impl SceneRule for DragonflyExposedOutside {
 
 /// Adds a finding for each route from outside the cluster to one Dragonfly port that lacks a password or TLS.
 /// `port_flag_prefix` is `admin_` for the admin port, and empty for the main port.
-fn add_exposures(exposures: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly, port_flag_prefix: &str) {
-    let Some(port) = server.port(port_flag_prefix) else { return };
+fn report_exposures_of_port(
+    exposures: &mut Vec<Violation>,
+    scene: &Scene,
+    server: &DragonflyServer,
+    port_flag_prefix: &str,
+) {
+    let Some(port) = server.port_reachable_by_other_pods(port_flag_prefix) else { return };
     let is_admin = !port_flag_prefix.is_empty();
-    let is_open = server.is_open() || (is_admin && server.is_on("admin_nopass") == Answer::Yes);
-    let is_plain =
-        server.is_on("tls") == Answer::No || (is_admin && server.is_on("no_tls_on_admin_port") == Answer::Yes);
+    let is_open = server.accepts_unauthenticated_clients()
+        || (is_admin && server.is_flag_enabled("admin_nopass") == Tristate::Yes);
+    let is_plain = server.is_flag_enabled("tls") == Tristate::No
+        || (is_admin && server.is_flag_enabled("no_tls_on_admin_port") == Tristate::Yes);
     if !is_open && !is_plain {
         return;
     }
-    for entrance in find_entrances(scene, &scene.external_services(), server.container, port) {
+    for entrance in find_port_exposures(scene, &scene.list_externally_exposed_services(), server.container, port) {
         let in_clear = "without TLS: the password and the data travel in the clear";
         let (severity, weakness) = match (is_open, entrance.is_private) {
             (true, _) => (Severity::High, "without a password: anybody who finds it has full access"),
@@ -97,23 +103,25 @@ fn add_exposures(exposures: &mut Vec<Violation>, scene: &Scene, server: &Dragonf
         let advice = if is_admin {
             "keep the admin port inside the cluster".to_owned()
         } else {
-            format!("{}, or require a password and TLS", server.keys.inside)
+            format!("{}, or require a password and TLS", server.keys.internal_only_advice)
         };
         let finding = DragonflyExposedOutside::finding(scene.workload(), "exposure", entrance.place, message);
         // A missing password gets a larger gap, so that the ratchet sees an update that removes the password as worse.
-        found.push(
+        exposures.push(
             finding
-                .severity(severity)
-                .gap(if is_open { 1.0 } else { 0.0 })
-                .fix(server.advise(&advice))
-                .risk(OUTSIDE_CUT_OFF),
+                .with_severity(severity)
+                .with_gap_to_allowed_value(if is_open { 1.0 } else { 0.0 })
+                .with_fix(server.build_manual_fix(&advice))
+                .with_risk_of_advice(EXTERNAL_CLIENTS_CUT_OFF_RISK),
         );
     }
 }
 
-fn check_memcached(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
-    let port = server.open_memcached_port()?;
-    let entrance = find_entrances(scene, &scene.external_services(), server.container, port).into_iter().next()?;
+fn check_memcached_port_exposed(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+    let port = server.unauthenticated_memcached_port()?;
+    let entrance = find_port_exposures(scene, &scene.list_externally_exposed_services(), server.container, port)
+        .into_iter()
+        .next()?;
     let message = format!(
         "{} opens Dragonfly's memcached port {port} outside the cluster, and that port asks for no password",
         entrance.name
@@ -122,7 +130,9 @@ fn check_memcached(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
     let finding = DragonflyExposedOutside::finding(scene.workload(), &subject, entrance.place, message);
     Some(
         finding
-            .fix(server.advise(&format!("{}, or remove the memcached port", server.keys.inside)))
-            .since(Ruleset::V0_4),
+            .with_fix(
+                server.build_manual_fix(&format!("{}, or remove the memcached port", server.keys.internal_only_advice)),
+            )
+            .since_ruleset(Ruleset::V0_4),
     )
 }

@@ -7,9 +7,9 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Answer, Dragonfly, Scene};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DragonflyServer, Scene, Tristate};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly has no memory limit
@@ -62,7 +62,7 @@ rule! {
 impl SceneRule for DragonflyLimitMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in scene.dragonflies() {
+        for server in scene.list_dragonfly_servers() {
             let (name, memory) = (&server.container.name, &server.container.memory);
             let is_unknown = memory.malformed_limit().is_some()
                 || memory.default_unseen.is_some()
@@ -70,21 +70,25 @@ impl SceneRule for DragonflyLimitMissing {
             if memory.most_bytes().is_some_and(|limit| limit > 0) || is_unknown {
                 continue;
             }
-            let effect = match server.has("maxmemory") {
-                Answer::No => ", so Dragonfly may take 80% of the node's free memory",
-                Answer::Yes | Answer::Unknown => "",
+            let effect = match server.has_nonempty_flag("maxmemory") {
+                Tristate::No => ", so Dragonfly may take 80% of the node's free memory",
+                Tristate::Yes | Tristate::Unknown => "",
             };
-            let advice = match server.maxmemory() {
-                Some(maxmemory) => server.suggest(vec![Step::Memory(size::rounded_up(Dragonfly::limit_for(maxmemory.bytes))).into()]),
-                None => server.advise(&format!(
+            let advice = match server.effective_maxmemory() {
+                Some(maxmemory) => server.build_manual_advice(vec![AdviceStep::Memory(size::format_mi_rounded_up(DragonflyServer::memory_limit_for_maxmemory(maxmemory.bytes))).into()]),
+                None => server.build_manual_fix(&format!(
                     "set {0}.requests.memory and {0}.limits.memory to the data set and a quarter more, and at least 320Mi for \
                      each thread (`--proactor_threads` in {1})",
                     server.keys.resources, server.keys.args )).into(),
             };
             let at = workload.place(server.container.at.key("resources"));
-            let finding =
-                Self::finding(workload, name, at, Message::of_container(name, format!("has no memory limit{effect}")));
-            findings.push(finding.fix(advice).gap(1.0));
+            let finding = Self::finding(
+                workload,
+                name,
+                at,
+                ViolationMessage::with_container_as_subject(name, format!("has no memory limit{effect}")),
+            );
+            findings.push(finding.with_fix(advice).with_gap_to_allowed_value(1.0));
         }
     }
 }

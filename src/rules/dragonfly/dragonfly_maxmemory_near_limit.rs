@@ -2,17 +2,17 @@
 
 use super::dragonfly_limit_missing::DragonflyLimitMissing;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::{Remedy, Suggestion};
+use crate::rules::remedy::{AdviceOption, Suggestion};
 use crate::rules::rule::{Described, SceneRule};
-use crate::rules::scene::{Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly's maxmemory leaves no room below the memory limit
@@ -68,9 +68,9 @@ rule! {
 
 impl SceneRule for DragonflyMaxmemoryNearLimit {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for server in scene.dragonflies() {
+        for server in scene.list_dragonfly_servers() {
             let (name, memory) = (&server.container.name, &server.container.memory);
-            let Some(Maxmemory { bytes, flag: Some(at) }) = server.maxmemory() else { continue };
+            let Some(EffectiveMaxmemory { bytes, flag: Some(at) }) = server.effective_maxmemory() else { continue };
             let (Some(limit), Some(limit_text)) = (memory.most_bytes(), memory.limit_text()) else { continue };
             let max_safe_bytes = limit - limit / 10;
             if bytes <= max_safe_bytes || limit == 0 {
@@ -83,42 +83,55 @@ impl SceneRule for DragonflyMaxmemoryNearLimit {
             } else {
                 (Severity::Medium, "leaves no room below", "may be")
             };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 name,
                 format!(
                     "maxmemory {} {relation} the memory limit {limit_text}, so a full Dragonfly {outcome} OOMKilled",
-                    size::rounded_up(bytes)
+                    size::format_mi_rounded_up(bytes)
                 ),
             );
-            let finding = Self::finding(scene.workload(), name, at, message).severity(severity);
+            let finding = Self::finding(scene.workload(), name, at, message).with_severity(severity);
             findings.push(
                 finding
-                    .fix(server.suggest(advise(scene, &server, bytes, limit)))
-                    .gap(share(bytes - max_safe_bytes, bytes)),
+                    .with_fix(
+                        server
+                            .build_manual_advice(suggest_lower_maxmemory_or_higher_limit(scene, &server, bytes, limit)),
+                    )
+                    .with_gap_to_allowed_value(fraction_of(bytes - max_safe_bytes, bytes)),
             );
         }
     }
 }
 
-fn advise(scene: &Scene, server: &Dragonfly, maxmemory_bytes: u64, limit_bytes: u64) -> Vec<Remedy> {
-    let min_maxmemory = match scene.dragonfly_threads(server) {
-        Threads::Flag(count, _)
-        | Threads::FlagUnlessDefault(count, _)
-        | Threads::CpuLimit(count)
-        | Threads::CpuLimitOverFlag(count) => Some(count.saturating_mul(Dragonfly::THREAD_BYTES)),
-        Threads::Node | Threads::Unknown => None,
+fn suggest_lower_maxmemory_or_higher_limit(
+    scene: &Scene,
+    server: &DragonflyServer,
+    maxmemory_bytes: u64,
+    limit_bytes: u64,
+) -> Vec<AdviceOption> {
+    let min_maxmemory = match scene.count_dragonfly_threads(server) {
+        DragonflyThreadCount::Flag(count, _)
+        | DragonflyThreadCount::FlagUnlessDefault(count, _)
+        | DragonflyThreadCount::CpuLimit(count)
+        | DragonflyThreadCount::CpuLimitOverFlag(count) => Some(count.saturating_mul(DragonflyServer::THREAD_BYTES)),
+        DragonflyThreadCount::Node | DragonflyThreadCount::Unknown => None,
     };
     // Both suggestions set `--maxmemory` explicitly, because a variable may derive the flag from the memory limit.
     let new_maxmemory = maxmemory_bytes.max(min_maxmemory.unwrap_or(0));
     let steps = vec![
-        Step::Memory(size::rounded_up(new_maxmemory.saturating_add(new_maxmemory.div_ceil(9)))),
-        server.set_flag("maxmemory", &size::rounded_up(new_maxmemory)),
+        AdviceStep::Memory(size::format_mi_rounded_up(new_maxmemory.saturating_add(new_maxmemory.div_ceil(9)))),
+        server.step_to_set_flag("maxmemory", &size::format_mi_rounded_up(new_maxmemory)),
     ];
-    let ample_limit = size::rounded_up(Dragonfly::limit_for(new_maxmemory));
-    let raise = Suggestion::new(steps).note(format!("a limit of {ample_limit} leaves the room that Dragonfly expects"));
-    if min_maxmemory.is_none_or(|min_maxmemory| Dragonfly::limit_for(min_maxmemory) > limit_bytes) {
+    let ample_limit = size::format_mi_rounded_up(DragonflyServer::memory_limit_for_maxmemory(new_maxmemory));
+    let raise =
+        Suggestion::new(steps).with_note(format!("a limit of {ample_limit} leaves the room that Dragonfly expects"));
+    if min_maxmemory
+        .is_none_or(|min_maxmemory| DragonflyServer::memory_limit_for_maxmemory(min_maxmemory) > limit_bytes)
+    {
         return vec![raise.into()];
     }
-    let lower = server.set_flag("maxmemory", &format!("{}Mi", (limit_bytes / 5 * 4) >> 20)).note("80% of the limit");
+    let lower = server
+        .step_to_set_flag("maxmemory", &format!("{}Mi", (limit_bytes / 5 * 4) >> 20))
+        .suggest_with_note("80% of the limit");
     vec![lower.into(), raise.into()]
 }

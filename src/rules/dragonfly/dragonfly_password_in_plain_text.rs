@@ -6,10 +6,10 @@ use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::NEW_PASSWORD;
+use crate::rules::remark::NEW_PASSWORD_RISK;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Dragonfly, Scene};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DragonflyServer, Scene};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Fact;
 
 rule! {
@@ -54,35 +54,38 @@ rule! {
     }
 }
 
-const PASSWORDS: [&str; 3] = ["requirepass", "masterauth", "PASSWORD"];
+const PASSWORD_SETTINGS: [&str; 3] = ["requirepass", "masterauth", "PASSWORD"];
 
 impl SceneRule for DragonflyPasswordInPlainText {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for server in scene.dragonflies() {
-            let Some(at) = find_password(&server) else { continue };
+        for server in scene.list_dragonfly_servers() {
+            let Some(at) = find_plain_text_password(&server) else { continue };
             let name = &server.container.name;
-            let message = Message::of_container(
+            let message = ViolationMessage::with_container_as_subject(
                 name,
                 "gets a password in plain text: everybody who may view the namespace can read it",
             );
-            let fix = server.advise(&format!("remove it, choose a new one, and {}", server.keys.password));
-            findings.push(Self::finding(scene.workload(), name, at, message).fix(fix).risk(NEW_PASSWORD));
+            let fix =
+                server.build_manual_fix(&format!("remove it, choose a new one, and {}", server.keys.password_advice));
+            findings.push(
+                Self::finding(scene.workload(), name, at, message).with_fix(fix).with_risk_of_advice(NEW_PASSWORD_RISK),
+            );
         }
     }
 }
 
-fn find_password(server: &Dragonfly) -> Option<Place> {
+fn find_plain_text_password(server: &DragonflyServer) -> Option<Place> {
     for (name, value, at) in server.flags.written() {
-        if PASSWORDS.contains(&name) && value.is_some_and(is_password) {
+        if PASSWORD_SETTINGS.contains(&name) && value.is_some_and(is_literal_password) {
             return Some(at.clone());
         }
     }
-    PASSWORDS.iter().find_map(|name| match server.flags.variable(name) {
-        Fact::Set(variable) if is_password(&variable.value) => Some(variable.origin),
+    PASSWORD_SETTINGS.iter().find_map(|name| match server.flags.variable(name) {
+        Fact::Set(variable) if is_literal_password(&variable.value) => Some(variable.origin),
         Fact::Set(_) | Fact::Unset | Fact::Unknown(_) => None,
     })
 }
 
-fn is_password(value: &str) -> bool {
+fn is_literal_password(value: &str) -> bool {
     !value.is_empty() && !value.starts_with('$') && !is_password_placeholder(value.as_bytes())
 }

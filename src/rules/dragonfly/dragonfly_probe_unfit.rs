@@ -7,9 +7,9 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Dragonfly, Scene};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DragonflyServer, Scene};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly's probes are missing, or restart a healthy server
@@ -63,56 +63,74 @@ const TIMEOUT_SECONDS: i64 = 5;
 
 impl SceneRule for DragonflyProbeUnfit {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for server in scene.dragonflies() {
-            let (probes, prefix) = (&server.container.probes, server.keys.probes);
-            if let Some(port) = server.port("")
+        for server in scene.list_dragonfly_servers() {
+            let (probes, prefix) = (&server.container.probes, server.keys.probes_prefix);
+            if let Some(port) = server.port_reachable_by_other_pods("")
                 && probes.readiness.is_none()
             {
-                let message = Message::of_container(
+                let message = ViolationMessage::with_container_as_subject(
                     &server.container.name,
                     "has no readinessProbe: it gets clients before it can answer them",
                 );
-                let fix = server.advise(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
-                findings.push(new_finding(scene, &server, "readiness", &server.container.at, message).fix(fix));
+                let fix =
+                    server.build_manual_fix(&format!("add {prefix}readinessProbe with a tcpSocket on port {port}"));
+                findings.push(
+                    build_probe_finding(scene, &server, "readiness", &server.container.at, message).with_fix(fix),
+                );
             }
             let Some(probe) = probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
             if probe.timeout_seconds < TIMEOUT_SECONDS && probe.declared.get("tcpSocket").is_none() {
-                let message = Message::in_container(
+                let message = ViolationMessage::with_container_label(
                     &server.container.name,
                     format!(
                         "its livenessProbe times out after {} s, and can restart a busy server",
                         probe.timeout_seconds
                     ),
                 );
-                let fix = if server.keys.is_of_chart {
-                    server.advise(&format!("set {prefix}livenessProbe.timeoutSeconds to {TIMEOUT_SECONDS}")).into()
+                let fix = if server.keys.are_helm_values {
+                    server
+                        .build_manual_fix(&format!("set {prefix}livenessProbe.timeoutSeconds to {TIMEOUT_SECONDS}"))
+                        .into()
                 } else {
-                    server.suggest(vec![Step::field(probe.at.key("timeoutSeconds"), TIMEOUT_SECONDS).into()])
+                    server.build_manual_advice(vec![
+                        AdviceStep::set_workload_field(probe.at.key("timeoutSeconds"), TIMEOUT_SECONDS).into(),
+                    ])
                 };
-                findings.push(new_finding(scene, &server, "timeout", &probe.at, message).fix(fix));
+                findings.push(build_probe_finding(scene, &server, "timeout", &probe.at, message).with_fix(fix));
             }
             let command = words(&probe.declared, "/exec/command").join(" ");
-            if command.contains("PONG") && !command.contains("LOADING") && probes.startup.is_none() && has_claim(scene)
+            if command.contains("PONG")
+                && !command.contains("LOADING")
+                && probes.startup.is_none()
+                && has_persistent_volume_claim(scene)
             {
-                let message = Message::in_container(
+                let message = ViolationMessage::with_container_label(
                     &server.container.name,
                     "its livenessProbe demands PONG, and restarts a server that is still loading its snapshot",
                 );
-                let fix = server.advise(&format!("accept LOADING too, or add {prefix}startupProbe"));
+                let fix = server.build_manual_fix(&format!("accept LOADING too, or add {prefix}startupProbe"));
                 findings.push(
-                    new_finding(scene, &server, "loading", &probe.at, message).severity(Severity::Medium).fix(fix),
+                    build_probe_finding(scene, &server, "loading", &probe.at, message)
+                        .with_severity(Severity::Medium)
+                        .with_fix(fix),
                 );
             }
         }
     }
 }
 
-fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: &Pointer, message: Message) -> Violation {
+fn build_probe_finding(
+    scene: &Scene,
+    server: &DragonflyServer,
+    topic: &str,
+    at: &Pointer,
+    message: ViolationMessage,
+) -> Violation {
     let (workload, name) = (scene.workload(), &server.container.name);
     DragonflyProbeUnfit::finding(workload, &format!("{name}/{topic}"), workload.place(at.clone()), message)
 }
 
-fn has_claim(scene: &Scene) -> bool {
+fn has_persistent_volume_claim(scene: &Scene) -> bool {
     !list(scene.object(), "/spec/volumeClaimTemplates").is_empty()
         || list(scene.pod_spec(), "/volumes").iter().any(|volume| volume.get("persistentVolumeClaim").is_some())
 }

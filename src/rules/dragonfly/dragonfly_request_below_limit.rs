@@ -2,15 +2,15 @@
 
 use super::dragonfly_limit_missing::DragonflyLimitMissing;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly's memory request is below its limit
@@ -65,25 +65,28 @@ impl SceneRule for DragonflyRequestBelowLimit {
         if !workload.pod_memory.is_unset() {
             return;
         }
-        for server in scene.dragonflies() {
+        for server in scene.list_dragonfly_servers() {
             let (name, memory) = (&server.container.name, &server.container.memory);
             let (Some(limit), Some(limit_text)) = (memory.limit_bytes(), memory.limit_text()) else { continue };
             let (request, text, at) = match (&memory.request, memory.default_request) {
                 (Some(request), _) => (request.bytes, request.text.clone(), request.at.clone()),
                 (None, Some(bytes)) if memory.malformed.is_empty() && memory.limit.is_none() => {
-                    (bytes, size::quantity(bytes), server.container.at.key("resources"))
+                    (bytes, size::format_quantity(bytes), server.container.at.key("resources"))
                 }
                 (None, _) => continue,
             };
             if request >= limit {
                 continue;
             }
-            let message = Message::in_container(name, format!("memory request {text} is below the limit {limit_text}"));
+            let message = ViolationMessage::with_container_label(
+                name,
+                format!("memory request {text} is below the limit {limit_text}"),
+            );
             let request_at = server.container.at.join("resources/requests/memory");
-            let fix = server.suggest(vec![Step::field(request_at, limit_text).into()]);
-            let finding =
-                Self::finding(workload, name, workload.place(at), message).effect("a full node can evict its Pod");
-            findings.push(finding.fix(fix).gap(share(limit - request, limit)));
+            let fix = server.build_manual_advice(vec![AdviceStep::set_workload_field(request_at, limit_text).into()]);
+            let finding = Self::finding(workload, name, workload.place(at), message)
+                .with_consequence("a full node can evict its Pod");
+            findings.push(finding.with_fix(fix).with_gap_to_allowed_value(fraction_of(limit - request, limit)));
         }
     }
 }

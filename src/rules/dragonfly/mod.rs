@@ -13,12 +13,12 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<dragonfly_cannot_start::DragonflyCannotStart>(),
-    Entry::with_scene::<dragonfly_limit_missing::DragonflyLimitMissing>(),
-    Entry::with_scene::<dragonfly_request_below_limit::DragonflyRequestBelowLimit>(),
-    Entry::with_scene::<dragonfly_maxmemory_near_limit::DragonflyMaxmemoryNearLimit>(),
-    Entry::with_scene::<dragonfly_probe_unfit::DragonflyProbeUnfit>(),
-    Entry::with_scene::<dragonfly_auth_missing::DragonflyAuthMissing>(),
-    Entry::with_scene::<dragonfly_password_in_plain_text::DragonflyPasswordInPlainText>(),
-    Entry::with_scene::<dragonfly_exposed_outside::DragonflyExposedOutside>(),
+    Entry::for_scene_rule::<dragonfly_cannot_start::DragonflyCannotStart>(),
+    Entry::for_scene_rule::<dragonfly_limit_missing::DragonflyLimitMissing>(),
+    Entry::for_scene_rule::<dragonfly_request_below_limit::DragonflyRequestBelowLimit>(),
+    Entry::for_scene_rule::<dragonfly_maxmemory_near_limit::DragonflyMaxmemoryNearLimit>(),
+    Entry::for_scene_rule::<dragonfly_probe_unfit::DragonflyProbeUnfit>(),
+    Entry::for_scene_rule::<dragonfly_auth_missing::DragonflyAuthMissing>(),
+    Entry::for_scene_rule::<dragonfly_password_in_plain_text::DragonflyPasswordInPlainText>(),
+    Entry::for_scene_rule::<dragonfly_exposed_outside::DragonflyExposedOutside>(),
 ];

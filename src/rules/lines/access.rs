@@ -2,13 +2,15 @@
 
 use serde_json::{Value, json};
 
-use super::block::{Lines, is_editable, name_container, warn_of_restart};
-use super::login::{CLI_PASSWORD, find_password_source, name_secret};
-use super::parts::{list_ingress_rules, make_secret_command, refer_to_password};
+use super::block::{
+    AdviceSnippet, build_warning_if_restart_loses_keys, format_container_name, is_manifest_editable_by_user,
+};
+use super::login::{CLI_PASSWORD, choose_password_secret_name, find_password_value_from};
+use super::parts::{build_ingress_rules, build_password_secret_key_ref, format_create_password_secret_command};
 use crate::kubernetes::{ObjectRef, said, shell_word};
 use crate::rules::info::Door;
-use crate::rules::ruleset::denies_alone;
-use crate::rules::scene::{Scene, StartsAs, Variable};
+use crate::rules::ruleset::should_omit_warnings_from_denials;
+use crate::rules::scene::{EnvValue, Scene, StartupRole};
 use crate::shell::{base_name, is_server};
 use crate::workload::{Container, Topology, tag_numbers};
 
@@ -16,7 +18,7 @@ pub(super) const PASSWORD: &str = "REDIS_PASSWORD";
 
 /// Returns true if options reach the server through a shell, and not through the container's `args`.
 fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
-    let container = scene.container(redis);
+    let container = scene.container_json(redis);
     for word in said(container, "/command").chain(said(container, "/args")) {
         match base_name(&word) {
             "sh" | "bash" | "ash" | "dash" => return true,
@@ -31,43 +33,50 @@ fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
 
 /// Returns true if the request creates a workload whose password snippets can be shown in a denial. A plain replica is
 /// excluded, because admission can't read its master's workload.
-fn is_new_and_alone(scene: &Scene) -> bool {
+fn is_admission_create_of_independent_server(scene: &Scene) -> bool {
     let context = scene.context();
     context.door == Door::Admission
         && context.old.is_none()
-        && denies_alone(scene.ruleset())
-        && scene.operator_kind().is_none()
+        && should_omit_warnings_from_denials(scene.ruleset())
+        && scene.custom_resource_kind().is_none()
         && !scene.workload().servers().any(|server| scene.workload().is_plain_replica(server))
 }
 
 /// Returns the snippets that set a password on a server by command-line options, and pass it to the server's clients.
 /// The rollout of this change is not known to work under Sentinel.
-pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
-    let is_written_out = |name: &&str| matches!(scene.variable(scene.container(server), name), Variable::Text(_));
-    if !(is_editable(scene) || is_new_and_alone(scene)) || [PASSWORD, CLI_PASSWORD].iter().any(is_written_out) {
+pub(crate) fn build_password_snippets(scene: &Scene, server: &Container) -> Vec<AdviceSnippet> {
+    let is_written_out =
+        |name: &&str| matches!(scene.read_env_variable(scene.container_json(server), name), EnvValue::Text(_));
+    if !(is_manifest_editable_by_user(scene) || is_admission_create_of_independent_server(scene))
+        || [PASSWORD, CLI_PASSWORD].iter().any(is_written_out)
+    {
         return Vec::new();
     }
-    let mut lines = warn_of_restart(scene, server);
-    let master = match scene.starts_as() {
-        Some(StartsAs::Replica(host)) => scene.master_at(host),
+    let mut lines = build_warning_if_restart_loses_keys(scene, server);
+    let master = match scene.find_startup_role() {
+        Some(StartupRole::Replica(host)) => scene.find_master_workload_at_host(host),
         _ => None,
     };
-    let master_scene = master.as_ref().map(|master| scene.of(master));
+    let master_scene = master.as_ref().map(|master| scene.scene_for_peer_workload(master));
     let source = match &master_scene {
-        Some(master) => master.workload().servers().next().and_then(|server| find_password_source(master, server)),
-        None => find_password_source(scene, server),
+        Some(master) => master.workload().servers().next().and_then(|server| find_password_value_from(master, server)),
+        None => find_password_value_from(scene, server),
     };
-    let secret = name_secret(master_scene.as_ref().map_or(scene.workload(), |master| master.workload()));
+    let secret =
+        choose_password_secret_name(master_scene.as_ref().map_or(scene.workload(), |master| master.workload()));
     if source.is_none() && master.is_none() {
         let namespace = match scene.workload().object.namespace.as_str() {
             "" | "default" => String::new(),
             namespace => format!(" -n {}", shell_word(namespace)),
         };
-        lines.push(Lines::elsewhere("Run", make_secret_command(&shell_word(&secret)) + &namespace));
+        lines.push(AdviceSnippet::for_use_outside_manifest(
+            "Run",
+            format_create_password_secret_command(&shell_word(&secret)) + &namespace,
+        ));
     }
-    let source = source.unwrap_or_else(|| refer_to_password(&secret));
+    let source = source.unwrap_or_else(|| build_password_secret_key_ref(&secret));
 
-    let password = word_password(scene, server);
+    let password = password_variable_reference(scene, server);
     let mut options = vec!["--requirepass", password];
     if scene.workload().topology != Topology::Standalone {
         options.extend(["--masterauth", password]);
@@ -76,71 +85,87 @@ pub(crate) fn add_password(scene: &Scene, server: &Container) -> Vec<Lines> {
             options.extend(["--masteruser", "default"]);
         }
     }
-    lines.extend(add_options(scene, server, &source, &[PASSWORD, CLI_PASSWORD], &options));
-    lines.extend(scene.exporter().and_then(|exporter| add_variables(scene, exporter, &source, &[PASSWORD])));
-    lines.extend(scene.list_all_clients().iter().map(|client| give_client_password(&client.name, &source)));
+    lines.extend(build_snippets_adding_env_vars_and_server_options(
+        scene,
+        server,
+        &source,
+        &[PASSWORD, CLI_PASSWORD],
+        &options,
+    ));
+    lines.extend(
+        scene
+            .find_exporter_container()
+            .and_then(|exporter| build_missing_variables_snippet(scene, exporter, &source, &[PASSWORD])),
+    );
+    lines.extend(scene.list_all_clients().iter().map(|client| build_client_password_snippet(&client.name, &source)));
     lines
 }
 
-pub(crate) fn give_client_password(client: &ObjectRef, password_source: &Value) -> Lines {
+pub(crate) fn build_client_password_snippet(client: &ObjectRef, password_source: &Value) -> AdviceSnippet {
     let heading = format!(
         "Add to the container of {} {}, as its first variable, and change each URL to redis://default:$({PASSWORD})@HOST",
         client.kind, client.name
     );
-    Lines::elsewhere(&heading, json!({"env": [{"name": PASSWORD, "valueFrom": password_source}]}))
+    AdviceSnippet::for_use_outside_manifest(
+        &heading,
+        json!({"env": [{"name": PASSWORD, "valueFrom": password_source}]}),
+    )
 }
 
 /// Returns a reference to `REDIS_PASSWORD` for the server's options: in shell syntax if a script starts the server, and
 /// otherwise in the kubelet's `$(NAME)` syntax.
-pub(crate) fn word_password(scene: &Scene, redis: &Container) -> &'static str {
+pub(crate) fn password_variable_reference(scene: &Scene, redis: &Container) -> &'static str {
     if is_started_by_script(scene, redis) { "\"$REDIS_PASSWORD\"" } else { "$(REDIS_PASSWORD)" }
 }
 
-fn add_options(
+fn build_snippets_adding_env_vars_and_server_options(
     scene: &Scene,
     redis: &Container,
     password_source: &Value,
     variable_names: &[&str],
     options: &[&str],
-) -> Vec<Lines> {
-    let mut lines = Vec::from_iter(add_variables(scene, redis, password_source, variable_names));
+) -> Vec<AdviceSnippet> {
+    let mut lines = Vec::from_iter(build_missing_variables_snippet(scene, redis, password_source, variable_names));
     lines.push(if is_started_by_script(scene, redis) {
-        let heading =
-            format!("Append to the options of each start command in the script of {}", name_container(scene, redis));
-        Lines::new(heading, options.join(" "))
+        let heading = format!(
+            "Append to the options of each start command in the script of {}",
+            format_container_name(scene, redis)
+        );
+        AdviceSnippet::new(heading, options.join(" "))
     } else {
-        Lines::added_to(scene, redis, json!({"args": options}))
+        AdviceSnippet::appending_to_container_lists(scene, redis, json!({"args": options}))
     });
     lines
 }
 
 /// Returns a snippet that adds the missing password variables to the container; `None` if it has all of them.
-pub(super) fn add_variables(
+pub(super) fn build_missing_variables_snippet(
     scene: &Scene,
     container: &Container,
     password_source: &Value,
     variable_names: &[&str],
-) -> Option<Lines> {
-    let written = scene.container(container)["env"].as_array();
+) -> Option<AdviceSnippet> {
+    let written = scene.container_json(container)["env"].as_array();
     let mut variables = Vec::new();
     for name in variable_names {
         if !written.into_iter().flatten().any(|entry| entry["name"] == *name) {
             variables.push(json!({"name": name, "valueFrom": password_source}));
         }
     }
-    (!variables.is_empty()).then(|| Lines::added_to(scene, container, json!({"env": variables})))
+    (!variables.is_empty())
+        .then(|| AdviceSnippet::appending_to_container_lists(scene, container, json!({"env": variables})))
 }
 
 /// Returns a snippet with a NetworkPolicy that admits the server's namespace and those of the clients found in the
 /// files.
-pub(crate) fn add_network_policy(scene: &Scene) -> Vec<Lines> {
+pub(crate) fn build_network_policy_snippets(scene: &Scene) -> Vec<AdviceSnippet> {
     let object = &scene.workload().object;
     let selector = match scene.object().pointer("/spec/selector") {
-        Some(_) => scene.find_selector(scene.object()),
+        Some(_) => scene.selector_without_guessed_release_name(scene.object()),
         None => scene.pod_labels().filter(|labels| !labels.is_empty()).map(|labels| json!({"matchLabels": labels})),
     };
     let Some(selector) = selector else { return Vec::new() };
-    if !is_editable(scene) {
+    if !is_manifest_editable_by_user(scene) {
         return Vec::new();
     }
     let clients = scene.list_all_clients();
@@ -152,8 +177,8 @@ pub(crate) fn add_network_policy(scene: &Scene) -> Vec<Lines> {
         "" | "default" => json!({"name": object.name}),
         namespace => json!({"name": object.name, "namespace": namespace}),
     };
-    let spec = json!({"podSelector": selector, "ingress": list_ingress_rules(&namespaces)});
+    let spec = json!({"podSelector": selector, "ingress": build_ingress_rules(&namespaces)});
     let policy =
         json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec});
-    vec![Lines::create(policy)]
+    vec![AdviceSnippet::for_new_object(policy)]
 }

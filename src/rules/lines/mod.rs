@@ -10,10 +10,19 @@ mod login;
 mod parts;
 mod replication;
 
-pub(super) use self::access::{add_network_policy, add_password, give_client_password, word_password};
-pub(crate) use self::block::Lines;
-pub(super) use self::block::replace_by_values;
-pub(super) use self::exporter::{add_exporter, fit_exporter, give_exporter_password};
-pub(super) use self::login::{name_password_source, name_secret};
-pub(crate) use self::parts::{PASSWORD_KEY, list_ingress_rules, make_exporter, make_secret_command, refer_to_password};
-pub(super) use self::replication::{add_handover, keep_sentinel_identity, wait_for_sync};
+pub(super) use self::access::{
+    build_client_password_snippet, build_network_policy_snippets, build_password_snippets, password_variable_reference,
+};
+pub(crate) use self::block::AdviceSnippet;
+pub(super) use self::block::replace_manifest_snippets_with_helm_values;
+pub(super) use self::exporter::{
+    build_exporter_password_snippets, build_exporter_snippets, derive_exporter_resources_and_security_context,
+};
+pub(super) use self::login::{choose_password_secret_name, password_value_from_or_placeholder};
+pub(crate) use self::parts::{
+    PASSWORD_KEY, build_exporter_container, build_ingress_rules, build_password_secret_key_ref,
+    format_create_password_secret_command,
+};
+pub(super) use self::replication::{
+    build_pre_stop_failover_snippets, build_replica_readiness_probe_snippets, build_stable_sentinel_id_snippets,
+};

@@ -2,9 +2,9 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, percent};
+use crate::rules::live_check::{ServerProblem, check_running_servers, percent_of_whole};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -52,13 +52,13 @@ rule! {
     }
 }
 
-const MAX_PERCENT: u64 = 80;
+const MAX_PERCENT_OF_MAXCLIENTS: u64 = 80;
 
 impl ModelRule for LiveClientsSpike {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             if server.answers.is_out_of_connections() {
-                return Some(Wrong {
+                return Some(ServerProblem {
                     severity: Severity::High,
                     gap: 1.0,
                     message: "refuses new connections: maxclients is reached".to_owned(),
@@ -67,12 +67,12 @@ impl ModelRule for LiveClientsSpike {
             }
             let info = &server.answers.info;
             let (clients, max_clients) = (info.number("connected_clients")?, info.number("maxclients")?);
-            if max_clients == 0 || percent(clients, max_clients) <= MAX_PERCENT {
+            if max_clients == 0 || percent_of_whole(clients, max_clients) <= MAX_PERCENT_OF_MAXCLIENTS {
                 return None;
             }
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: Severity::Medium,
-                gap: share(clients, max_clients),
+                gap: fraction_of(clients, max_clients),
                 message: format!("{clients} clients are connected, and maxclients is {max_clients}"),
                 fix: format!("run `CLIENT LIST` on {} to find idle clients, and use a connection pool", server.name),
             })

@@ -4,7 +4,7 @@ use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
+use crate::rules::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -58,16 +58,19 @@ rule! {
 
 impl ModelRule for LiveClusterNotOk {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let cluster = &server.answers.cluster;
-            if server.answers.is_fresh() || cluster.text("cluster_state")? != "fail" || uncovered_slots(server)? > 0 {
+            if server.answers.is_fresh()
+                || cluster.text("cluster_state")? != "fail"
+                || count_uncovered_slots(server)? > 0
+            {
                 return None;
             }
             let cause = match cluster.number("cluster_slots_pfail").unwrap_or(0) {
                 0 => "although all slots have a master".to_owned(),
                 slots => format!("because it can't reach the masters of {slots} slots; other nodes may be healthy"),
             };
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: Severity::High,
                 gap: 1.0,
                 message: format!("answers CLUSTERDOWN {cause}"),

@@ -4,7 +4,9 @@ use crate::redis::{has_one_plain_value, is_start_only};
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, config_set, quote, shown};
+use crate::rules::live_check::{
+    ServerProblem, check_running_servers, format_config_set_advice, quote_for_redis_cli, sanitize_server_text,
+};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -57,64 +59,75 @@ rule! {
 }
 
 /// The directives that affect the data: setting one on a running server can make it fork or evict keys.
-const HOLDS_DATA: [&str; 4] = ["appendfsync", "appendonly", "maxmemory-policy", "save"];
+const DATA_DIRECTIVES: [&str; 4] = ["appendfsync", "appendonly", "maxmemory-policy", "save"];
 /// The port directives. Changing one on a running server cuts off its clients and peers.
-const PORTS: [&str; 2] = ["port", "tls-port"];
+const PORT_DIRECTIVES: [&str; 2] = ["port", "tls-port"];
 
 /// A directive whose value on the running server differs from its value in the configuration.
-struct Difference {
+struct DirectiveDifference {
     name: String,
-    written: String,
-    runs: String,
+    configured: String,
+    running: String,
 }
 
 impl ModelRule for LiveConfigDiffers {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
-            let mut differences = find_differences(workload, server);
+        check_running_servers::<Self>(findings, workload, |server| {
+            let mut differences = find_directives_differing_from_config(workload, server);
             // Directives that affect the data come first.
-            differences.sort_by_key(|difference| !holds_data(&difference.name));
+            differences.sort_by_key(|difference| !affects_stored_data(&difference.name));
             let descriptions: Vec<String> = differences
                 .iter()
-                .map(|Difference { name, written, runs }| {
-                    format!("{name} is {}, but the configuration sets {}", quote(shown(runs)), quote(shown(written)))
+                .map(|DirectiveDifference { name, configured: written, running: runs }| {
+                    format!(
+                        "{name} is {}, but the configuration sets {}",
+                        quote_for_redis_cli(sanitize_server_text(runs)),
+                        quote_for_redis_cli(sanitize_server_text(written))
+                    )
                 })
                 .collect();
             let first = differences.first()?;
-            let severity = if holds_data(&first.name) { Severity::Medium } else { Severity::Low };
+            let severity = if affects_stored_data(&first.name) { Severity::Medium } else { Severity::Low };
             let message = descriptions.join("; ");
-            Some(Wrong { severity, gap: 0.0, message, fix: describe_fix(server, &differences) })
+            Some(ServerProblem {
+                severity,
+                gap: 0.0,
+                message,
+                fix: format_advice_for_differences(server, &differences),
+            })
         });
     }
 }
 
 /// Returns the directives whose values on the running server differ from those in its configuration.
-fn find_differences(workload: &Workload, server: &LiveServer) -> Vec<Difference> {
+fn find_directives_differing_from_config(workload: &Workload, server: &LiveServer) -> Vec<DirectiveDifference> {
     let config = workload.container_of(server).and_then(|container| container.config.as_ref());
     let Some(config) = config.filter(|_| server.answers.config.iter().next().is_some()) else { return Vec::new() };
     let mut differences = Vec::new();
     for (name, written) in config.settings() {
         let Some(runs) = server.answers.config.text(&name) else { continue };
         if name != MAXMEMORY && has_one_plain_value(&name) && !runs.eq_ignore_ascii_case(&written) {
-            differences.push(Difference { runs: runs.to_owned(), name, written });
+            differences.push(DirectiveDifference { running: runs.to_owned(), name, configured: written });
         }
     }
     differences
 }
 
-fn holds_data(directive: &str) -> bool {
-    HOLDS_DATA.contains(&directive)
+fn affects_stored_data(directive: &str) -> bool {
+    DATA_DIRECTIVES.contains(&directive)
 }
 
 fn requires_restart(directive: &str) -> bool {
-    is_start_only(directive) || PORTS.contains(&directive)
+    is_start_only(directive) || PORT_DIRECTIVES.contains(&directive)
 }
 
 /// Returns the advice for the differences. It is a ready `CONFIG SET` command only if a single directive differs, and
 /// setting that directive is harmless and possible at run time.
-fn describe_fix(server: &LiveServer, differences: &[Difference]) -> String {
+fn format_advice_for_differences(server: &LiveServer, differences: &[DirectiveDifference]) -> String {
     match differences {
-        [difference] if is_settable(difference) => config_set(server, &difference.name, &difference.written),
+        [difference] if is_safe_to_set_at_runtime(difference) => {
+            format_config_set_advice(server, &difference.name, &difference.configured)
+        }
         _ if differences.iter().any(|difference| requires_restart(&difference.name)) => {
             "restart the Pod when it suits you: the change takes effect only at start".to_owned()
         }
@@ -123,8 +136,8 @@ fn describe_fix(server: &LiveServer, differences: &[Difference]) -> String {
     }
 }
 
-fn is_settable(difference: &Difference) -> bool {
-    !holds_data(&difference.name) && !requires_restart(&difference.name)
+fn is_safe_to_set_at_runtime(difference: &DirectiveDifference) -> bool {
+    !affects_stored_data(&difference.name) && !requires_restart(&difference.name)
 }
 
 #[cfg(test)]

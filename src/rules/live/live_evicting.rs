@@ -2,9 +2,11 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, make_room, percent, shown};
+use crate::rules::live_check::{
+    ServerProblem, advise_on_full_server, check_running_servers, percent_of_whole, sanitize_server_text,
+};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -54,33 +56,33 @@ rule! {
 }
 
 /// The percentage of maxmemory from which a server counts as full. A server that evicts stays just below 100%.
-const FULL: u64 = 90;
+const FULL_PERCENT: u64 = 90;
 
 impl ModelRule for LiveEvicting {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);
             let evicted = info.number("evicted_keys").filter(|evicted| *evicted > 0)?;
-            if maxmemory == 0 || percent(used, maxmemory) < FULL {
+            if maxmemory == 0 || percent_of_whole(used, maxmemory) < FULL_PERCENT {
                 return None;
             }
-            let policy = shown(info.text("maxmemory_policy")?);
-            Some(Wrong {
-                severity: if is_cache(info) { Severity::Low } else { Severity::Medium },
-                gap: share(used, maxmemory),
+            let policy = sanitize_server_text(info.text("maxmemory_policy")?);
+            Some(ServerProblem {
+                severity: if is_non_persistent_cache(info) { Severity::Low } else { Severity::Medium },
+                gap: fraction_of(used, maxmemory),
                 message: format!(
                     "has reached maxmemory {} and evicted {evicted} keys ({policy})",
-                    size::directive(maxmemory)
+                    size::format_redis_size(maxmemory)
                 ),
-                fix: make_room(context, workload, server),
+                fix: advise_on_full_server(context, workload, server),
             })
         });
     }
 }
 
 /// Returns true if `INFO` shows that the server may evict any key and does not persist its data.
-fn is_cache(info: &Fields) -> bool {
+fn is_non_persistent_cache(info: &Fields) -> bool {
     let evicts_any_key = info.text("maxmemory_policy").is_some_and(|policy| policy.starts_with("allkeys-"));
     evicts_any_key && info.number("aof_enabled") == Some(0) && info.number("rdb_saves").unwrap_or(0) == 0
 }

@@ -2,9 +2,9 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, config_set, percent};
+use crate::rules::live_check::{ServerProblem, check_running_servers, format_config_set_advice, percent_of_whole};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -56,35 +56,40 @@ rule! {
     }
 }
 
-const MAX_PERCENT: u64 = 150;
-const MIN_BYTES: u64 = 100 << 20;
+const MAX_RSS_PERCENT_OF_DATA: u64 = 150;
+const MIN_WASTED_BYTES: u64 = 100 << 20;
 /// The percentage of the memory limit from which a server's RSS counts as near the limit.
-const NEAR: u64 = 90;
+const NEAR_LIMIT_PERCENT: u64 = 90;
 
 impl ModelRule for LiveFragmented {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, rss) = (info.number("used_memory")?, info.number("used_memory_rss")?);
-            if percent(rss, used) <= MAX_PERCENT || rss.saturating_sub(used) < MIN_BYTES {
+            if percent_of_whole(rss, used) <= MAX_RSS_PERCENT_OF_DATA || rss.saturating_sub(used) < MIN_WASTED_BYTES {
                 return None;
             }
-            let is_near_limit = server.limit_bytes.is_some_and(|limit| percent(rss, limit) >= NEAR);
+            let is_near_limit =
+                server.limit_bytes.is_some_and(|limit| percent_of_whole(rss, limit) >= NEAR_LIMIT_PERCENT);
             let limit = match server.limit_bytes {
-                Some(limit) if is_near_limit => format!(", {}% of the memory limit", percent(rss, limit)),
+                Some(limit) if is_near_limit => format!(", {}% of the memory limit", percent_of_whole(rss, limit)),
                 _ => String::new(),
             };
             let is_defragmenting = info.number("active_defrag_running").is_some_and(|running| running > 0);
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: if is_near_limit { Severity::Medium } else { Severity::Low },
-                gap: share(rss - used, used),
-                message: format!("RSS is {} for {} of data{limit}", size::about(rss), size::about(used)),
+                gap: fraction_of(rss - used, used),
+                message: format!(
+                    "RSS is {} for {} of data{limit}",
+                    size::format_mb_rounded_up(rss),
+                    size::format_mb_rounded_up(used)
+                ),
                 fix: if is_defragmenting {
                     "wait: active defragmentation is running".to_owned()
                 } else if info.text("mem_allocator").is_some_and(|allocator| !allocator.starts_with("jemalloc")) {
                     "restart the Pod when it suits you: this build has no active defragmentation".to_owned()
                 } else {
-                    config_set(server, "activedefrag", "yes")
+                    format_config_set_advice(server, "activedefrag", "yes")
                 },
             })
         });

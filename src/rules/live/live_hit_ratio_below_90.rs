@@ -2,9 +2,9 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, percent};
+use crate::rules::live_check::{ServerProblem, check_running_servers, percent_of_whole};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -52,15 +52,15 @@ rule! {
 
 /// The number of key lookups below which the hit ratio is not meaningful.
 const MIN_LOOKUPS: u64 = 10_000;
-const LEAST_HITS: u64 = 90;
+const MIN_HIT_PERCENT: u64 = 90;
 
 impl ModelRule for LiveHitRatioBelow90 {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (hits, misses) = (info.number("keyspace_hits")?, info.number("keyspace_misses")?);
             let lookups = hits.saturating_add(misses);
-            if lookups < MIN_LOOKUPS || percent(hits, lookups) >= LEAST_HITS {
+            if lookups < MIN_LOOKUPS || percent_of_whole(hits, lookups) >= MIN_HIT_PERCENT {
                 return None;
             }
             let is_evicting = info.number("evicted_keys").is_some_and(|evicted| evicted > 0);
@@ -69,10 +69,10 @@ impl ModelRule for LiveHitRatioBelow90 {
             } else {
                 "check the TTLs, and which clients read keys that do not exist"
             };
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: Severity::Low,
-                gap: share(misses, lookups),
-                message: format!("the hit ratio is {}% over {lookups} lookups", percent(hits, lookups)),
+                gap: fraction_of(misses, lookups),
+                message: format!("the hit ratio is {}% over {lookups} lookups", percent_of_whole(hits, lookups)),
                 fix: fix.to_owned(),
             })
         });

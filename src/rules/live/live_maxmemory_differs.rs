@@ -3,17 +3,20 @@
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, outgrows_limit};
+use crate::rules::live_check::{
+    ServerProblem, check_running_servers, current_memory_limit, format_config_set_advice,
+    is_maxmemory_too_high_for_limit,
+};
 use crate::rules::maxmemory::existing::Existing;
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::scene::{Scene, keeps_nothing};
+use crate::rules::scene::{Scene, has_persistence_disabled};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, LiveServer, Topology, Workload};
 
@@ -71,28 +74,28 @@ rule! {
 
 impl ModelRule for LiveMaxmemoryDiffers {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
+        check_running_servers::<Self>(findings, workload, |server| check_running_maxmemory(context, workload, server));
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        check_running::<Self>(findings, workload, |server| {
-            let current_problem = check_server(scene.context(), workload, server);
+        check_running_servers::<Self>(findings, workload, |server| {
+            let current_problem = check_running_maxmemory(scene.context(), workload, server);
             if current_problem.as_ref().is_some_and(|problem| problem.severity == Severity::High) {
                 return current_problem;
             }
-            against_template(scene, server).or(current_problem)
+            check_data_against_template_limit(scene, server).or(current_problem)
         });
     }
 }
 
-fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> Option<Wrong> {
+fn check_running_maxmemory(context: &Context, workload: &Workload, server: &LiveServer) -> Option<ServerProblem> {
     let running_maxmemory = server.answers.info.number(MAXMEMORY)?;
     if workload.containers.is_empty() {
-        return (running_maxmemory == 0).then(report_unbounded);
+        return (running_maxmemory == 0).then(report_missing_maxmemory);
     }
     let container = workload.container_of(server)?;
-    let (limit, declared) = (current_limit(workload, server), read_declared_maxmemory(container));
+    let (limit, declared) = (current_memory_limit(workload, server), read_configured_maxmemory(container));
     let fitting = limit.map(|limit| context.maxmemory_for(workload, container, limit).unwrap_or(0));
     let resized_limit = server
         .limit_bytes
@@ -101,20 +104,21 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
         let loadable = context.maxmemory_for(workload, container, container.memory.limit_bytes()?);
         let resize =
             InPlaceResize { limit, derived_maxmemory: fitting, template_maxmemory: loadable.unwrap_or(fitting) };
-        return against_limit(server, running_maxmemory, declared, resize);
+        return check_maxmemory_after_resize(server, running_maxmemory, declared, resize);
     }
-    let exceeded_limit =
-        limit.filter(|limit| outgrows_limit(context, running_maxmemory, *limit)).map(Quantity::of_bytes);
+    let exceeded_limit = limit
+        .filter(|limit| is_maxmemory_too_high_for_limit(context, running_maxmemory, *limit))
+        .map(Quantity::of_bytes);
     let mut problem = match (declared, &exceeded_limit) {
-        (Some(declared), _) => against_declared(server, running_maxmemory, declared, fitting)?,
-        (None, Some(_)) => report_unfitting(server, running_maxmemory, fitting),
-        (None, None) => return (running_maxmemory == 0).then(report_unbounded),
+        (Some(declared), _) => compare_with_configured_maxmemory(server, running_maxmemory, declared, fitting)?,
+        (None, Some(_)) => report_maxmemory_exceeding_limit(server, running_maxmemory, fitting),
+        (None, None) => return (running_maxmemory == 0).then(report_missing_maxmemory),
     };
     let is_adopted = context.derivation.existing == Existing::AtRollout && declared == Some(0);
     if is_adopted && exceeded_limit.is_none() && fitting.is_some_and(|fitting| running_maxmemory <= fitting) {
         problem.fix = format!(
             "roll it out through the webhook, or add `{MAXMEMORY} {}` to the configuration; until then a restart loses it",
-            size::directive(running_maxmemory)
+            size::format_redis_size(running_maxmemory)
         );
     }
     if let Some(limit) = exceeded_limit {
@@ -127,42 +131,42 @@ fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> 
 
 /// Reports a server that was resized in place and may hold more data than the next Pod can load under the Pod
 /// template's memory limit.
-fn against_template(scene: &Scene, server: &LiveServer) -> Option<Wrong> {
+fn check_data_against_template_limit(scene: &Scene, server: &LiveServer) -> Option<ServerProblem> {
     let container = scene.workload().container_of(server)?;
     let template_limit = container.memory.limit_bytes()?;
     let limit = server.limit_bytes.filter(|limit| *limit > template_limit)?;
     let running_maxmemory = server.answers.info.number(MAXMEMORY)?;
-    let starts_empty = keeps_nothing(container) && scene.workload().topology == Topology::Standalone;
+    let starts_empty = has_persistence_disabled(container) && scene.workload().topology == Topology::Standalone;
     // A VerticalPodAutoscaler also sets the limit of the next Pod, so the template's limit does not apply.
-    if starts_empty || scene.memory_scaler(container).is_some() {
+    if starts_empty || scene.find_memory_autoscaler(container).is_some() {
         return None;
     }
     let used = server.answers.counted_memory().unwrap_or(0);
-    let (severity, amount) = if floor_of_use(used) > template_limit {
-        (Severity::High, format!("holds {}", size::about(used)))
-    } else if floor_of_use(running_maxmemory) > template_limit {
-        (Severity::Medium, format!("may grow to maxmemory {}", size::directive(running_maxmemory)))
+    let (severity, amount) = if memory_needed_without_fork(used) > template_limit {
+        (Severity::High, format!("holds {}", size::format_mb_rounded_up(used)))
+    } else if memory_needed_without_fork(running_maxmemory) > template_limit {
+        (Severity::Medium, format!("may grow to maxmemory {}", size::format_redis_size(running_maxmemory)))
     } else {
         return None;
     };
-    Some(Wrong {
+    Some(ServerProblem {
         severity,
-        gap: share(running_maxmemory.max(used), template_limit),
+        gap: fraction_of(running_maxmemory.max(used), template_limit),
         message: format!(
             "{amount} after a resize in place, which the next Pod can't load under the template's limit {}",
             Quantity::of_bytes(template_limit)
         ),
-        fix: advise_template(limit),
+        fix: advise_limit_in_pod_template(limit),
     })
 }
 
-fn advise_template(limit_bytes: u64) -> String {
+fn advise_limit_in_pod_template(limit_bytes: u64) -> String {
     format!("set the memory limit to {} in the Pod template, with a maxmemory for it", Quantity::of_bytes(limit_bytes))
 }
 
 /// Reports a server without maxmemory whose configuration is unknown.
-fn report_unbounded() -> Wrong {
-    Wrong {
+fn report_missing_maxmemory() -> ServerProblem {
+    ServerProblem {
         severity: Severity::High,
         gap: 1.0,
         message: "runs without maxmemory: its data may grow until it is OOMKilled".to_owned(),
@@ -171,21 +175,25 @@ fn report_unbounded() -> Wrong {
 }
 
 /// Reports a server whose configuration is unknown and whose running maxmemory does not fit its memory limit.
-fn report_unfitting(server: &LiveServer, running_maxmemory: u64, derived_maxmemory: Option<u64>) -> Wrong {
+fn report_maxmemory_exceeding_limit(
+    server: &LiveServer,
+    running_maxmemory: u64,
+    derived_maxmemory: Option<u64>,
+) -> ServerProblem {
     let derived_maxmemory = derived_maxmemory.filter(|derived_maxmemory| *derived_maxmemory > 0);
-    Wrong {
+    ServerProblem {
         severity: Severity::High,
         gap: 1.0,
-        message: format!("maxmemory is {}", size::directive(running_maxmemory)),
+        message: format!("maxmemory is {}", size::format_redis_size(running_maxmemory)),
         fix: derived_maxmemory.map_or_else(
             || "raise the memory limit".to_owned(),
-            |derived_maxmemory| advise_config_set(server, derived_maxmemory),
+            |derived_maxmemory| advise_setting_maxmemory(server, derived_maxmemory),
         ),
     }
 }
 
 /// Returns the maxmemory that the configuration sets, or 0 if it sets none; `None` if the value is unknown.
-fn read_declared_maxmemory(container: &Container) -> Option<u64> {
+fn read_configured_maxmemory(container: &Container) -> Option<u64> {
     match &container.config.as_ref()?.maxmemory {
         Fact::Set(setting) => Some(setting.value),
         Fact::Unset => Some(0),
@@ -195,27 +203,30 @@ fn read_declared_maxmemory(container: &Container) -> Option<u64> {
 
 /// Reports a running maxmemory that differs from the configured value. The advice never raises maxmemory above the
 /// value that is derived from the memory limit.
-fn against_declared(
+fn compare_with_configured_maxmemory(
     server: &LiveServer,
     running_maxmemory: u64,
     configured_maxmemory: u64,
     derived_maxmemory: Option<u64>,
-) -> Option<Wrong> {
+) -> Option<ServerProblem> {
     if running_maxmemory == configured_maxmemory {
         return None;
     }
     let (message, severity) = match (running_maxmemory, configured_maxmemory) {
         (0, _) => (
-            format!("runs without maxmemory, but the configuration sets {}", size::directive(configured_maxmemory)),
+            format!(
+                "runs without maxmemory, but the configuration sets {}",
+                size::format_redis_size(configured_maxmemory)
+            ),
             Severity::High,
         ),
         (_, 0) => (
-            format!("maxmemory is {}, but the configuration sets none", size::directive(running_maxmemory)),
+            format!("maxmemory is {}, but the configuration sets none", size::format_redis_size(running_maxmemory)),
             Severity::Medium,
         ),
         _ => {
             let [running_maxmemory, configured_maxmemory] =
-                [running_maxmemory, configured_maxmemory].map(size::directive);
+                [running_maxmemory, configured_maxmemory].map(size::format_redis_size);
             (
                 format!("maxmemory is {running_maxmemory}, but the configuration sets {configured_maxmemory}"),
                 Severity::Medium,
@@ -226,19 +237,19 @@ fn against_declared(
     let is_lowered = configured_maxmemory > 0 && (running_maxmemory == 0 || configured_maxmemory < running_maxmemory);
     let fix = match configured_maxmemory {
         _ if !is_lowered && derived_maxmemory.is_some_and(|derived_maxmemory| advised > derived_maxmemory) => {
-            format!("configure a {MAXMEMORY} that fits the memory limit: {} does not", size::directive(advised))
+            format!("configure a {MAXMEMORY} that fits the memory limit: {} does not", size::format_redis_size(advised))
         }
         0 => {
             format!(
                 "add `{MAXMEMORY} {}` to the configuration, or the next restart loses it",
-                size::directive(running_maxmemory)
+                size::format_redis_size(running_maxmemory)
             )
         }
-        _ => advise_config_set(server, configured_maxmemory),
+        _ => advise_setting_maxmemory(server, configured_maxmemory),
     };
-    Some(Wrong {
+    Some(ServerProblem {
         severity,
-        gap: share(running_maxmemory.abs_diff(configured_maxmemory), configured_maxmemory),
+        gap: fraction_of(running_maxmemory.abs_diff(configured_maxmemory), configured_maxmemory),
         message,
         fix,
     })
@@ -256,12 +267,12 @@ struct InPlaceResize {
 }
 
 /// Reports a maxmemory that does not match the memory limit after a resize in place.
-fn against_limit(
+fn check_maxmemory_after_resize(
     server: &LiveServer,
     running_maxmemory: u64,
     configured_maxmemory: Option<u64>,
     resize: InPlaceResize,
-) -> Option<Wrong> {
+) -> Option<ServerProblem> {
     let InPlaceResize { limit, derived_maxmemory, template_maxmemory } = resize;
     let is_above = running_maxmemory == 0 || running_maxmemory > derived_maxmemory;
     let is_stale = running_maxmemory < derived_maxmemory && configured_maxmemory == Some(running_maxmemory);
@@ -271,34 +282,34 @@ fn against_limit(
     let running_text = if running_maxmemory == 0 {
         "no maxmemory".to_owned()
     } else {
-        format!("maxmemory {}", size::directive(running_maxmemory))
+        format!("maxmemory {}", size::format_redis_size(running_maxmemory))
     };
-    let (limit_text, derived_text) = (Quantity::of_bytes(limit), size::directive(derived_maxmemory));
+    let (limit_text, derived_text) = (Quantity::of_bytes(limit), size::format_redis_size(derived_maxmemory));
     let message = format!(
         "runs with {running_text}, but the limit was resized in place to {limit_text}, which gives {derived_text}"
     );
     let severity = if is_above { Severity::High } else { Severity::Low };
-    Some(Wrong {
+    Some(ServerProblem {
         severity,
-        gap: share(running_maxmemory.abs_diff(derived_maxmemory), derived_maxmemory),
+        gap: fraction_of(running_maxmemory.abs_diff(derived_maxmemory), derived_maxmemory),
         message,
         fix: if is_above {
-            advise_config_set(server, derived_maxmemory.min(template_maxmemory))
+            advise_setting_maxmemory(server, derived_maxmemory.min(template_maxmemory))
         } else {
-            advise_template(limit)
+            advise_limit_in_pod_template(limit)
         },
     })
 }
 
 /// Returns the advice to set `maxmemory` on a running server. It includes the `CONFIG SET` command only if the server's
 /// data is known to fit.
-fn advise_config_set(server: &LiveServer, maxmemory: u64) -> String {
-    let text = size::directive(maxmemory);
+fn advise_setting_maxmemory(server: &LiveServer, maxmemory: u64) -> String {
+    let text = size::format_redis_size(maxmemory);
     match server.answers.counted_memory() {
-        Some(used) if used <= maxmemory => config_set(server, MAXMEMORY, &text),
+        Some(used) if used <= maxmemory => format_config_set_advice(server, MAXMEMORY, &text),
         Some(used) => format!(
             "raise the memory limit or delete keys first: the server holds {}, so `{MAXMEMORY} {text}` would evict keys or refuse writes",
-            size::about(used)
+            size::format_mb_rounded_up(used)
         ),
         None => format!("set `{MAXMEMORY} {text}` on {} once its data fit", server.name),
     }

@@ -3,9 +3,9 @@
 use crate::purpose::Purpose;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, make_room, percent};
+use crate::rules::live_check::{ServerProblem, advise_on_full_server, check_running_servers, percent_of_whole};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -57,30 +57,33 @@ rule! {
 }
 
 /// The highest share of maxmemory, in percent, that a server may use without a finding.
-const MAX_PERCENT: u64 = 80;
+const MAX_USED_PERCENT: u64 = 80;
 
 impl ModelRule for LiveMemoryAbove80 {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let is_queue = scene.deciding_purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
+        let is_queue = scene.purpose_unless_ruleset_too_old().is_some_and(|purpose| purpose.value == Purpose::Queue);
         let mut violations = Vec::new();
         self.check(scene.context(), &mut violations, scene.workload());
         findings.extend(violations.into_iter().map(|violation| violation.waived_if(is_queue)));
     }
 
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);
             let is_cache = info.text("maxmemory_policy")?.starts_with("allkeys-");
-            if is_cache || maxmemory == 0 || percent(used, maxmemory) <= MAX_PERCENT {
+            if is_cache || maxmemory == 0 || percent_of_whole(used, maxmemory) <= MAX_USED_PERCENT {
                 return None;
             }
-            let (used_text, maxmemory_text) = (size::about(used), size::directive(maxmemory));
-            Some(Wrong {
+            let (used_text, maxmemory_text) = (size::format_mb_rounded_up(used), size::format_redis_size(maxmemory));
+            Some(ServerProblem {
                 severity: Severity::Medium,
-                gap: share(used, maxmemory),
-                message: format!("uses {used_text}, {}% of maxmemory {maxmemory_text}", percent(used, maxmemory)),
-                fix: make_room(context, workload, server),
+                gap: fraction_of(used, maxmemory),
+                message: format!(
+                    "uses {used_text}, {}% of maxmemory {maxmemory_text}",
+                    percent_of_whole(used, maxmemory)
+                ),
+                fix: advise_on_full_server(context, workload, server),
             })
         });
     }

@@ -3,10 +3,12 @@
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, current_limit, outgrows_limit, percent};
+use crate::rules::live_check::{
+    ServerProblem, check_running_servers, current_memory_limit, is_maxmemory_too_high_for_limit, percent_of_whole,
+};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -75,42 +77,48 @@ const BOUNDED_PERCENT: u64 = 90;
 
 impl ModelRule for LiveMemoryNearLimit {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| check_server(context, workload, server));
+        check_running_servers::<Self>(findings, workload, |server| {
+            check_memory_use_against_limit(context, workload, server)
+        });
     }
 }
 
-fn check_server(context: &Context, workload: &Workload, server: &LiveServer) -> Option<Wrong> {
-    let (info, limit) = (&server.answers.info, current_limit(workload, server)?);
+fn check_memory_use_against_limit(
+    context: &Context,
+    workload: &Workload,
+    server: &LiveServer,
+) -> Option<ServerProblem> {
+    let (info, limit) = (&server.answers.info, current_memory_limit(workload, server)?);
     let (used, maxmemory) = (info.number("used_memory")?, info.number(MAXMEMORY)?);
     let rss = info.number("used_memory_rss").unwrap_or(0);
     let in_use = used.max(rss.saturating_sub(PROGRAM_BYTES));
-    let is_unbounded = maxmemory == 0 || outgrows_limit(context, maxmemory, limit);
+    let is_unbounded = maxmemory == 0 || is_maxmemory_too_high_for_limit(context, maxmemory, limit);
     let full_cache_bytes = maxmemory.saturating_add(maxmemory / 10);
     let is_healthy_cache = maxmemory <= context.derivation.ratio.of(limit)
         && used <= full_cache_bytes
         && rss <= full_cache_bytes.saturating_add(RSS_ALLOWANCE);
     let is_near = if is_unbounded {
-        percent(in_use, limit) > UNBOUNDED_PERCENT
+        percent_of_whole(in_use, limit) > UNBOUNDED_PERCENT
     } else {
-        percent(in_use, limit) >= BOUNDED_PERCENT && !is_healthy_cache
+        percent_of_whole(in_use, limit) >= BOUNDED_PERCENT && !is_healthy_cache
     };
     if !is_near {
         return None;
     }
     let cause = match maxmemory {
         0 => "has no maxmemory".to_owned(),
-        _ if is_unbounded => format!("its maxmemory {} does not fit the limit", size::directive(maxmemory)),
-        _ => format!("its maxmemory is {}", size::directive(maxmemory)),
+        _ if is_unbounded => format!("its maxmemory {} does not fit the limit", size::format_redis_size(maxmemory)),
+        _ => format!("its maxmemory is {}", size::format_redis_size(maxmemory)),
     };
     // The advised limit is one at which the memory now in use would be 80% of the derived maxmemory.
-    let sufficient_limit = size::quantity(context.derivation.limit_for(in_use.saturating_add(in_use / 4)));
-    Some(Wrong {
+    let sufficient_limit = size::format_quantity(context.derivation.limit_for(in_use.saturating_add(in_use / 4)));
+    Some(ServerProblem {
         severity: Severity::High,
-        gap: share(in_use, limit),
+        gap: fraction_of(in_use, limit),
         message: format!(
             "uses {}, {}% of the memory limit {}, and {cause}: it risks being OOMKilled",
-            size::rounded_up(in_use),
-            percent(in_use, limit),
+            size::format_mi_rounded_up(in_use),
+            percent_of_whole(in_use, limit),
             Quantity::of_bytes(limit)
         ),
         fix: if is_unbounded {

@@ -3,7 +3,7 @@
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, shown};
+use crate::rules::live_check::{ServerProblem, check_running_servers, sanitize_server_text};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -52,21 +52,27 @@ rule! {
 }
 
 /// The shortest pause that is reported, in milliseconds.
-const LONG: u64 = 1000;
+const LONG_PAUSE_MILLIS: u64 = 1000;
 
 impl ModelRule for LivePaused {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
-            let (event, longest) = longest_pause(server).filter(|(_, longest)| *longest >= LONG)?;
+        check_running_servers::<Self>(findings, workload, |server| {
+            let (event, longest) =
+                find_longest_latency_event(server).filter(|(_, longest)| *longest >= LONG_PAUSE_MILLIS)?;
             let fix = match event {
                 "fork" => "shard the data, or take snapshots on a replica only",
                 _ => "find the cause with `LATENCY DOCTOR` and `SLOWLOG GET`",
             };
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: Severity::Medium,
                 #[expect(clippy::cast_precision_loss, reason = "a pause of seconds")]
-                gap: longest as f64 / LONG as f64,
-                message: format!("was blocked for {}.{} s ({})", longest / 1000, longest % 1000 / 100, shown(event)),
+                gap: longest as f64 / LONG_PAUSE_MILLIS as f64,
+                message: format!(
+                    "was blocked for {}.{} s ({})",
+                    longest / 1000,
+                    longest % 1000 / 100,
+                    sanitize_server_text(event)
+                ),
                 fix: fix.to_owned(),
             })
         });
@@ -74,7 +80,7 @@ impl ModelRule for LivePaused {
 }
 
 /// Returns the name of the latency event that blocked the server longest, and its duration in milliseconds.
-fn longest_pause(server: &LiveServer) -> Option<(&str, u64)> {
+fn find_longest_latency_event(server: &LiveServer) -> Option<(&str, u64)> {
     let fork = server.answers.info.number("latest_fork_usec").map(|microseconds| ("fork", microseconds / 1000));
     let events = server.answers.pauses.iter().filter_map(|(event, longest)| Some((event, longest.parse().ok()?)));
     events.chain(fork).max_by_key(|(_, longest)| *longest)

@@ -2,11 +2,13 @@
 
 use crate::purpose::{KnownPurpose, Purpose};
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, config_set, current_limit, percent};
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::live_check::{
+    ServerProblem, check_running_servers, current_memory_limit, format_config_set_advice, percent_of_whole,
+};
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -71,43 +73,46 @@ impl SceneRule for LiveQueueFilling {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let Some(purpose) = scene.purpose().filter(|purpose| purpose.value == Purpose::Queue) else { return };
         let mut filling = Vec::new();
-        check_running::<Self>(&mut filling, scene.workload(), |server| check_server(scene.workload(), server, purpose));
-        findings.extend(filling.into_iter().map(|violation| violation.resting_on(purpose)));
+        check_running_servers::<Self>(&mut filling, scene.workload(), |server| {
+            check_queue_memory_use(scene.workload(), server, purpose)
+        });
+        findings.extend(filling.into_iter().map(|violation| violation.depending_on_purpose(purpose)));
     }
 }
 
-fn check_server(workload: &Workload, server: &LiveServer, purpose: &KnownPurpose) -> Option<Wrong> {
+fn check_queue_memory_use(workload: &Workload, server: &LiveServer, purpose: &KnownPurpose) -> Option<ServerProblem> {
     let used = server.answers.counted_memory()?;
     let maxmemory = server.answers.info.number(MAXMEMORY)?;
-    let used_percent = percent(used, maxmemory);
+    let used_percent = percent_of_whole(used, maxmemory);
     if maxmemory == 0 || used_percent <= FILLING_PERCENT {
         return None;
     }
     let evicts = server.answers.info.text("maxmemory_policy")?.starts_with("allkeys-");
     let harm = if evicts { "it drops jobs" } else { "its workers stop too" };
     let is_full = used_percent >= FULL_PERCENT;
-    Some(Wrong {
+    Some(ServerProblem {
         severity: if is_full { Severity::High } else { Severity::Medium },
-        gap: share(used, maxmemory),
+        gap: fraction_of(used, maxmemory),
         message: format!(
             "{} uses {used_percent}% of maxmemory {}; when it is full, {harm}",
             purpose.name_server(),
-            size::directive(maxmemory)
+            size::format_redis_size(maxmemory)
         ),
         fix: if is_full {
-            describe_way_out(workload, server, used.max(maxmemory))
+            advise_on_full_queue(workload, server, used.max(maxmemory))
         } else {
             "add workers, or pause the producers".to_owned()
         },
     })
 }
 
-fn describe_way_out(workload: &Workload, server: &LiveServer, full_bytes: u64) -> String {
+fn advise_on_full_queue(workload: &Workload, server: &LiveServer, full_bytes: u64) -> String {
     const MIB: u64 = 1 << 20;
     let raised_maxmemory = full_bytes.saturating_add((full_bytes / 10).max(MIB)) / MIB * MIB;
-    if current_limit(workload, server).is_some_and(|limit| floor_of_use(raised_maxmemory) > limit) {
+    if current_memory_limit(workload, server).is_some_and(|limit| memory_needed_without_fork(raised_maxmemory) > limit)
+    {
         return "pause the producers, and raise the memory limit and then maxmemory by a tenth".to_owned();
     }
-    let raise = config_set(server, MAXMEMORY, &size::directive(raised_maxmemory));
+    let raise = format_config_set_advice(server, MAXMEMORY, &size::format_redis_size(raised_maxmemory));
     format!("pause the producers, {raise}, and set it back once the queue has drained")
 }

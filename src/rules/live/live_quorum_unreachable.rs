@@ -2,9 +2,9 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, quote, shown};
+use crate::rules::live_check::{ServerProblem, check_running_servers, quote_for_redis_cli, sanitize_server_text};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -54,42 +54,44 @@ rule! {
 
 impl ModelRule for LiveQuorumUnreachable {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             if server.answers.is_fresh() {
                 return None;
             }
             let masters = server.answers.masters.iter();
-            let mut without_quorum = masters.filter(|master| is_lost(master.text("ckquorum")));
+            let mut without_quorum = masters.filter(|master| is_quorum_lost(master.text("ckquorum")));
             let master = without_quorum.next()?;
             let known = master.number("num-other-sentinels")?.saturating_add(1);
-            let usable = master.text("ckquorum").and_then(parse_usable_count).unwrap_or(0);
+            let usable = master.text("ckquorum").and_then(parse_usable_sentinel_count).unwrap_or(0);
             let other_count = without_quorum.count();
             let others = if other_count == 0 {
                 String::new()
             } else {
                 format!("; {other_count} other masters are affected too")
             };
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: Severity::High,
-                gap: share(known.saturating_sub(usable), known),
+                gap: fraction_of(known.saturating_sub(usable), known),
                 message: format!(
                     "a failover is impossible: {usable} of {known} Sentinels are reachable, and the quorum is {}{others}",
                     master.number("quorum")?
                 ),
                 fix: format!(
                     "bring the missing Sentinels back; if they are gone for good, run `SENTINEL RESET {}` on the others, 30 s apart",
-                    quote(master.text("name").filter(|name| shown(name) == *name).unwrap_or("*"))
+                    quote_for_redis_cli(
+                        master.text("name").filter(|name| sanitize_server_text(name) == *name).unwrap_or("*")
+                    )
                 ),
             })
         });
     }
 }
 
-fn is_lost(ckquorum_reply: Option<&str>) -> bool {
+fn is_quorum_lost(ckquorum_reply: Option<&str>) -> bool {
     ckquorum_reply.is_some_and(|ckquorum_reply| ckquorum_reply.starts_with("NOQUORUM"))
 }
 
 /// Parses the number of usable Sentinels from a reply such as `NOQUORUM 1 usable Sentinels. …`.
-fn parse_usable_count(ckquorum_reply: &str) -> Option<u64> {
+fn parse_usable_sentinel_count(ckquorum_reply: &str) -> Option<u64> {
     ckquorum_reply.split(' ').nth(1)?.parse().ok()
 }

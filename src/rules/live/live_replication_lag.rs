@@ -2,9 +2,9 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running};
+use crate::rules::live_check::{ServerProblem, check_running_servers};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -61,17 +61,17 @@ const MAX_DOWN_SECONDS: u64 = 10;
 
 impl ModelRule for LiveReplicationLag {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             if server.answers.is_fresh() {
                 return None;
             }
-            lost_master(workload, &server.answers).or_else(|| slow_replica(&server.answers))
+            report_master_link_down(workload, &server.answers).or_else(|| report_most_lagging_replica(&server.answers))
         });
     }
 }
 
 /// Reports a replica whose master does not answer.
-fn lost_master(workload: &Workload, answers: &Answers) -> Option<Wrong> {
+fn report_master_link_down(workload: &Workload, answers: &Answers) -> Option<ServerProblem> {
     if !answers.is_link_down() {
         return None;
     }
@@ -84,16 +84,16 @@ fn lost_master(workload: &Workload, answers: &Answers) -> Option<Wrong> {
     };
     let fix =
         "read the replica's log; the usual causes are a wrong master address, a wrong `masterauth` or a NetworkPolicy";
-    Some(Wrong { severity: Severity::High, gap: 1.0, message, fix: fix.to_owned() })
+    Some(ServerProblem { severity: Severity::High, gap: 1.0, message, fix: fix.to_owned() })
 }
 
 /// Reports the replica that lags furthest behind this master.
-fn slow_replica(answers: &Answers) -> Option<Wrong> {
+fn report_most_lagging_replica(answers: &Answers) -> Option<ServerProblem> {
     let replica = answers.lagging_replicas().into_iter().max_by_key(|replica| (replica.bytes, replica.seconds))?;
-    let behind = size::about(replica.bytes);
-    Some(Wrong {
+    let behind = size::format_mb_rounded_up(replica.bytes);
+    Some(ServerProblem {
         severity: Severity::Medium,
-        gap: share(replica.bytes, answers.info.number("repl_backlog_size")?),
+        gap: fraction_of(replica.bytes, answers.info.number("repl_backlog_size")?),
         message: if replica.is_silent() {
             format!("a replica has not answered for {} seconds and is {behind} behind", replica.seconds)
         } else {

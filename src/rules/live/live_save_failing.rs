@@ -4,7 +4,7 @@ use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running};
+use crate::rules::live_check::{ServerProblem, check_running_servers};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -57,7 +57,7 @@ rule! {
 }
 
 /// The status fields of `INFO persistence`, each with the operation that it reports on.
-const STATES: [(&str, &str); 3] = [
+const SAVE_STATUS_FIELDS: [(&str, &str); 3] = [
     ("rdb_last_bgsave_status", "the last snapshot"),
     ("aof_last_write_status", "the last write to the append-only file"),
     ("aof_last_bgrewrite_status", "the last rewrite of the append-only file"),
@@ -66,9 +66,9 @@ const MINUTE: u64 = 60;
 
 impl ModelRule for LiveSaveFailing {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let failed: Vec<&str> = STATES
+            let failed: Vec<&str> = SAVE_STATUS_FIELDS
                 .iter()
                 .filter(|(field, _)| info.text(field) == Some("err"))
                 .map(|(_, operation)| *operation)
@@ -76,10 +76,10 @@ impl ModelRule for LiveSaveFailing {
             if failed.is_empty() {
                 return None;
             }
-            Some(Wrong {
+            Some(ServerProblem {
                 severity: Severity::High,
                 gap: 1.0,
-                message: format!("{} failed{}", failed.join(" and "), describe_unsaved(info)),
+                message: format!("{} failed{}", failed.join(" and "), describe_unsaved_changes(info)),
                 fix: format!(
                     "read the log of {}: the volume may be full or not writable, or the fork may lack memory",
                     server.name
@@ -91,7 +91,7 @@ impl ModelRule for LiveSaveFailing {
 
 /// Describes the changes that no snapshot contains yet, timed by the server's own clock; empty if there are none or
 /// their number is unknown.
-fn describe_unsaved(info: &Fields) -> String {
+fn describe_unsaved_changes(info: &Fields) -> String {
     let changes = info.number("rdb_changes_since_last_save").filter(|changes| *changes > 0);
     let clocks = info.number("server_time_usec").zip(info.number("rdb_last_save_time"));
     let Some((changes, (now, saved))) = changes.zip(clocks) else { return String::new() };

@@ -2,10 +2,10 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{Wrong, check_running, uncovered_slots};
+use crate::rules::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
@@ -59,18 +59,21 @@ rule! {
 }
 
 /// The maximum number of slot ranges that a message lists.
-const MAX_NAMED: usize = 4;
+const MAX_LISTED_RANGES: usize = 4;
 
 impl ModelRule for LiveSlotsUncovered {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running::<Self>(findings, workload, |server| {
+        check_running_servers::<Self>(findings, workload, |server| {
             let all = u64::from(SLOTS);
-            let missing = uncovered_slots(server).filter(|missing| *missing > 0 && !server.answers.is_fresh())?;
-            Some(Wrong {
+            let missing = count_uncovered_slots(server).filter(|missing| *missing > 0 && !server.answers.is_fresh())?;
+            Some(ServerProblem {
                 severity: Severity::High,
-                gap: share(missing, all),
-                message: format!("{missing} of {all} slots have no working master{}", describe_slots(server)),
-                fix: advise(workload, server),
+                gap: fraction_of(missing, all),
+                message: format!(
+                    "{missing} of {all} slots have no working master{}",
+                    format_uncovered_slot_ranges(server)
+                ),
+                fix: advise_on_uncovered_slots(workload, server),
             })
         });
     }
@@ -78,7 +81,7 @@ impl ModelRule for LiveSlotsUncovered {
 
 /// Returns the advice for uncovered slots. It has no command that can lose data, because one node's view of the Cluster
 /// may be stale.
-fn advise(workload: &Workload, server: &LiveServer) -> String {
+fn advise_on_uncovered_slots(workload: &Workload, server: &LiveServer) -> String {
     let (cluster, name) = (&server.answers.cluster, &server.name);
     if cluster.number("cluster_slots_fail").is_some_and(|failed| failed > 0) {
         return format!("bring back the master that `CLUSTER NODES` on {name} marks `fail`, or one of its replicas");
@@ -93,7 +96,7 @@ fn advise(workload: &Workload, server: &LiveServer) -> String {
 }
 
 /// Lists the first slot ranges that no online master serves, in parentheses; empty if the ranges are unknown.
-fn describe_slots(server: &LiveServer) -> String {
+fn format_uncovered_slot_ranges(server: &LiveServer) -> String {
     let Some(served) = &server.answers.served_slots else { return String::new() };
     let mut served = served.clone();
     served.sort_by_key(|range| *range.start());
@@ -107,8 +110,8 @@ fn describe_slots(server: &LiveServer) -> String {
     if next < SLOTS {
         missing.push(format!("{next}-{}", SLOTS - 1));
     }
-    if missing.len() > MAX_NAMED {
-        missing.truncate(MAX_NAMED);
+    if missing.len() > MAX_LISTED_RANGES {
+        missing.truncate(MAX_LISTED_RANGES);
         missing.push("…".to_owned());
     }
     if missing.is_empty() { String::new() } else { format!(" ({})", missing.join(", ")) }

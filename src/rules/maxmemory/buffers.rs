@@ -8,12 +8,12 @@ const DEFAULT_REPLICA: u64 = 256 * MIB;
 const DEFAULT_SUBSCRIBER: u64 = 32 * MIB;
 /// The measured size of the replies that a server buffered for [`PIPELINING_CLIENTS`] clients, each of which requested
 /// 1 MB at once.
-const PIPELINE_REPLIES: u64 = 26 * MIB;
-const PIPELINES: u64 = 50;
+const PIPELINE_REPLY_BYTES: u64 = 26 * MIB;
+const PIPELINING_CLIENTS: u64 = 50;
 
 /// The maximum size of a client output buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Bound {
+pub(crate) enum BufferBound {
     Bytes(u64),
     Unlimited,
     Unknown,
@@ -21,26 +21,27 @@ pub(crate) enum Bound {
 
 /// The maximum size of the output buffer for each class of clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Buffers {
+pub(crate) struct OutputBufferLimits {
     /// The limit of the one buffer that all replicas share.
-    pub(crate) replica: Bound,
+    pub(crate) replica: BufferBound,
     /// The limit for each Pub/Sub subscriber.
-    pub(crate) subscriber: Bound,
+    pub(crate) subscriber: BufferBound,
     /// The limit for all ordinary clients together during a burst of pipelined requests.
-    pub(crate) pipelines: Bound,
+    pub(crate) pipelines: BufferBound,
 }
 
-impl Buffers {
+impl OutputBufferLimits {
     /// The limits under the default configuration of redis-server.
     pub(crate) const DEFAULT: Self = Self {
-        replica: Bound::Bytes(DEFAULT_REPLICA),
-        subscriber: Bound::Bytes(DEFAULT_SUBSCRIBER),
-        pipelines: Bound::Bytes(PIPELINE_REPLIES),
+        replica: BufferBound::Bytes(DEFAULT_REPLICA),
+        subscriber: BufferBound::Bytes(DEFAULT_SUBSCRIBER),
+        pipelines: BufferBound::Bytes(PIPELINE_REPLY_BYTES),
     };
-    const UNKNOWN: Self = Self { replica: Bound::Unknown, subscriber: Bound::Unknown, pipelines: Bound::Unknown };
+    const UNKNOWN: Self =
+        Self { replica: BufferBound::Unknown, subscriber: BufferBound::Unknown, pipelines: BufferBound::Unknown };
 
     /// Reads the hard limits of `client-output-buffer-limit`, and `maxmemory-clients`, which exempts replicas.
-    pub(crate) fn of(config: Option<&Config>) -> Self {
+    pub(crate) fn from_config(config: Option<&Config>) -> Self {
         let Some(config) = config else { return Self::UNKNOWN };
         let mut buffers = match config.directive("client-output-buffer-limit") {
             Fact::Set(setting) => Self::parse(&setting.value),
@@ -48,8 +49,8 @@ impl Buffers {
             Fact::Unknown(_) => return Self::UNKNOWN,
         };
         let all_clients = read_maxmemory_clients(config);
-        buffers.subscriber = buffers.subscriber.within(all_clients);
-        buffers.pipelines = buffers.pipelines.within(all_clients);
+        buffers.subscriber = buffers.subscriber.capped_by(all_clients);
+        buffers.pipelines = buffers.pipelines.capped_by(all_clients);
         buffers
     }
 
@@ -60,12 +61,13 @@ impl Buffers {
         let words: Vec<&str> = client_output_buffer_limit.split_whitespace().collect();
         for limits in words.chunks(4) {
             let [class, hard, ..] = limits else { continue };
-            let bound = Bound::parse(hard);
+            let bound = BufferBound::parse(hard);
             match (*class, bound) {
                 ("slave" | "replica", _) => buffers.replica = bound,
                 ("pubsub", _) => buffers.subscriber = bound,
-                ("normal", Bound::Bytes(per_client)) => {
-                    buffers.pipelines = Bound::Bytes(per_client.saturating_mul(PIPELINES).min(PIPELINE_REPLIES));
+                ("normal", BufferBound::Bytes(per_client)) => {
+                    buffers.pipelines =
+                        BufferBound::Bytes(per_client.saturating_mul(PIPELINING_CLIENTS).min(PIPELINE_REPLY_BYTES));
                 }
                 _ => {}
             }
@@ -75,20 +77,23 @@ impl Buffers {
 
     /// Returns the size of the replica buffer for the estimate of peak memory. The default applies if the buffer is
     /// unlimited or its limit is unknown.
-    pub(crate) fn replica_bytes(self) -> u64 {
+    pub(crate) fn replica_buffer_bytes(self) -> u64 {
         self.replica.bytes().unwrap_or(DEFAULT_REPLICA)
     }
 
     /// Returns the size of client buffers for the estimate of peak memory: that of one subscriber or of a burst of
     /// pipelines, whichever is larger.
-    pub(crate) fn client_bytes(self) -> u64 {
-        self.subscriber.bytes().unwrap_or(DEFAULT_SUBSCRIBER).max(self.pipelines.bytes().unwrap_or(PIPELINE_REPLIES))
+    pub(crate) fn largest_client_buffer_bytes(self) -> u64 {
+        self.subscriber
+            .bytes()
+            .unwrap_or(DEFAULT_SUBSCRIBER)
+            .max(self.pipelines.bytes().unwrap_or(PIPELINE_REPLY_BYTES))
     }
 }
 
-impl Bound {
+impl BufferBound {
     fn parse(text: &str) -> Self {
-        match size::of_directive(text) {
+        match size::parse_redis_size(text) {
             Some(0) => Self::Unlimited,
             Some(bytes) => Self::Bytes(bytes),
             None => Self::Unknown,
@@ -99,7 +104,7 @@ impl Bound {
         if let Self::Bytes(bytes) = self { Some(bytes) } else { None }
     }
 
-    fn within(self, other: Self) -> Self {
+    fn capped_by(self, other: Self) -> Self {
         match (self, other) {
             (Self::Bytes(first), Self::Bytes(second)) => Self::Bytes(first.min(second)),
             (Self::Unlimited, bound) | (bound, Self::Unlimited) => bound,
@@ -109,16 +114,16 @@ impl Bound {
 }
 
 /// Reads `maxmemory-clients`, whose value is a size or a percentage of maxmemory.
-fn read_maxmemory_clients(config: &Config) -> Bound {
+fn read_maxmemory_clients(config: &Config) -> BufferBound {
     let value = match config.directive("maxmemory-clients") {
         Fact::Set(setting) => setting.value,
-        Fact::Unset => return Bound::Unlimited,
-        Fact::Unknown(_) => return Bound::Unknown,
+        Fact::Unset => return BufferBound::Unlimited,
+        Fact::Unknown(_) => return BufferBound::Unknown,
     };
-    let Some(percent) = value.strip_suffix('%') else { return Bound::parse(&value) };
+    let Some(percent) = value.strip_suffix('%') else { return BufferBound::parse(&value) };
     match (percent.parse::<u64>(), config.maxmemory.value()) {
-        (Ok(0), _) => Bound::Unlimited,
-        (Ok(percent), Some(maxmemory)) => Bound::Bytes((maxmemory.value / 100).saturating_mul(percent)),
-        _ => Bound::Unknown,
+        (Ok(0), _) => BufferBound::Unlimited,
+        (Ok(percent), Some(maxmemory)) => BufferBound::Bytes((maxmemory.value / 100).saturating_mul(percent)),
+        _ => BufferBound::Unknown,
     }
 }

@@ -1,11 +1,11 @@
 //! The derivation of maxmemory from a container's memory limit.
 
 use super::existing::Existing;
-use super::headroom::{Demand, Writes, floor_of_use};
+use super::headroom::{Demand, Writes, memory_needed_without_fork};
 use super::ratio::Ratio;
-use super::resilient::{Forks, SMALLEST_LIMIT};
+use super::resilient::{ForkBehavior, SMALLEST_LIMIT};
 use super::size;
-use crate::rules::remark::{Remark, word_reasons};
+use crate::rules::remark::{ViolationRemark, format_reasons_and_costs};
 use crate::workload::{Container, Workload};
 
 /// A policy's settings for deriving maxmemory from the memory limit.
@@ -35,7 +35,7 @@ impl Derivation {
     /// would be unlimited. Under `derive: resilient` the result also leaves enough memory for a fork.
     #[must_use]
     pub fn maxmemory(&self, limit_bytes: u64) -> Option<u64> {
-        self.maxmemory_if(Forks::Maybe, limit_bytes)
+        self.derive_maxmemory_from_limit(ForkBehavior::Maybe, limit_bytes)
     }
 
     /// Returns true under `derive: resilient`.
@@ -44,15 +44,16 @@ impl Derivation {
     }
 
     /// Turns `derive: resilient` on or off.
-    pub(crate) fn resilient(mut self, is_resilient: bool) -> Self {
+    pub(crate) fn with_resilient_mode(mut self, is_resilient: bool) -> Self {
         self.ratio.is_resilient = is_resilient;
         self
     }
 
     /// Returns the maxmemory for a memory limit, like [`Derivation::maxmemory`], but for the given fork behaviour.
-    pub(crate) fn maxmemory_if(&self, forks: Forks, limit_bytes: u64) -> Option<u64> {
+    pub(crate) fn derive_maxmemory_from_limit(&self, forks: ForkBehavior, limit_bytes: u64) -> Option<u64> {
         let share = self.ratio.of(limit_bytes) / MIB * MIB;
-        let derived = if self.is_resilient() { share.min(forks.maxmemory(limit_bytes)) } else { share };
+        let derived =
+            if self.is_resilient() { share.min(forks.largest_maxmemory_for_limit(limit_bytes)) } else { share };
         (limit_bytes >= SMALLEST_LIMIT && derived > 0).then_some(derived)
     }
 
@@ -60,7 +61,7 @@ impl Derivation {
     /// headroom` until the server's estimated peak fits.
     #[must_use]
     pub fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
-        let derived = self.maxmemory_if(Forks::of(workload, server), limit_bytes)?;
+        let derived = self.derive_maxmemory_from_limit(ForkBehavior::for_server(workload, server), limit_bytes)?;
         let Some(writes) = self.headroom else { return Some(derived) };
         let fitting = Demand::of(workload, server, writes).maxmemory(limit_bytes, self.ratio);
         (fitting > 0).then(|| fitting.min(derived))
@@ -70,24 +71,28 @@ impl Derivation {
     /// maxmemory + 12 MiB, and a fork under `derive: resilient`). The result is in bytes, rounded up to a whole MiB.
     #[must_use]
     pub fn limit_for(&self, maxmemory: u64) -> u64 {
-        self.limit_if(Forks::Maybe, maxmemory)
+        self.smallest_limit_for_maxmemory(ForkBehavior::Maybe, maxmemory)
     }
 
     /// Returns the smallest memory limit under which `server` may keep `maxmemory`.
-    pub(crate) fn smallest_limit(&self, workload: &Workload, server: &Container, maxmemory: u64) -> u64 {
+    pub(crate) fn smallest_limit_for_server(&self, workload: &Workload, server: &Container, maxmemory: u64) -> u64 {
         // A derived maxmemory is rounded down to a whole MiB, so round up here to get at least `maxmemory` back.
         let maxmemory = if self.is_resilient() { maxmemory.div_ceil(MIB).saturating_mul(MIB) } else { maxmemory };
-        self.limit_if(Forks::of(workload, server), maxmemory)
+        self.smallest_limit_for_maxmemory(ForkBehavior::for_server(workload, server), maxmemory)
     }
 
     /// Describes the memory limit that a server needs, relative to the size of its data.
-    pub(crate) fn describe_limit(&self) -> &'static str {
+    pub(crate) fn describe_recommended_limit(&self) -> &'static str {
         if self.is_resilient() { "2.2 times your data" } else { "a third more than your data" }
     }
 
-    fn limit_if(&self, forks: Forks, maxmemory: u64) -> u64 {
-        let peak = if self.is_resilient() { forks.limit_for(maxmemory) } else { floor_of_use(maxmemory).into() };
-        let bytes = self.ratio.smallest_whole(maxmemory).max(peak);
+    fn smallest_limit_for_maxmemory(&self, forks: ForkBehavior, maxmemory: u64) -> u64 {
+        let peak = if self.is_resilient() {
+            forks.smallest_limit_for_maxmemory(maxmemory)
+        } else {
+            memory_needed_without_fork(maxmemory).into()
+        };
+        let bytes = self.ratio.smallest_limit_for_maxmemory(maxmemory).max(peak);
         u64::try_from(bytes.div_ceil(u128::from(MIB)) * u128::from(MIB)).unwrap_or(u64::MAX)
     }
 
@@ -102,7 +107,7 @@ impl Derivation {
     /// in bytes and as text.
     #[must_use]
     pub fn example_for(&self, limit_bytes: u64, limit_text: &str) -> String {
-        let maxmemory = self.maxmemory(limit_bytes).map_or_else(|| "a share of it".to_owned(), size::directive);
+        let maxmemory = self.maxmemory(limit_bytes).map_or_else(|| "a share of it".to_owned(), size::format_redis_size);
         format!("with a limit of {limit_text} maxmemory becomes {maxmemory}")
     }
 
@@ -113,7 +118,7 @@ impl Derivation {
         let (method, ratio) =
             name_in_mark.split_once(':').filter(|(method, _)| ["ratio", RESILIENT].contains(method))?;
         let ratio = Ratio::try_from(ratio.parse::<f64>().ok()?).ok()?;
-        Some(Self { ratio, ..Self::default() }.resilient(method == RESILIENT))
+        Some(Self { ratio, ..Self::default() }.with_resilient_mode(method == RESILIENT))
     }
 
     /// Returns the derivation as the mark stores it: `ratio:0.75`, `resilient:0.75`, or `headroom:0.75` followed by the
@@ -123,7 +128,9 @@ impl Derivation {
         match self.headroom {
             None if self.is_resilient() => format!("{RESILIENT}:{}", self.ratio),
             None => format!("ratio:{}", self.ratio),
-            Some(writes) => format!("headroom:{}:{}:{}", self.ratio, writes.per_second, writes.seconds_in_mark()),
+            Some(writes) => {
+                format!("headroom:{}:{}:{}", self.ratio, writes.per_second, writes.snapshot_seconds_for_mark())
+            }
         }
     }
 
@@ -131,22 +138,24 @@ impl Derivation {
     /// manifest spells it.
     #[must_use]
     pub fn sum(&self, workload: &Workload, server: &Container, maxmemory: u64, limit_text: &str) -> String {
-        word_reasons(&self.explain(workload, server, maxmemory, limit_text))
+        format_reasons_and_costs(&self.explain_derived_maxmemory(workload, server, maxmemory, limit_text))
     }
 
     /// Returns the remarks that explain how `maxmemory` follows from the memory limit.
-    pub(crate) fn explain(
+    pub(crate) fn explain_derived_maxmemory(
         &self,
         workload: &Workload,
         server: &Container,
         maxmemory: u64,
         limit_text: &str,
-    ) -> Vec<Remark> {
+    ) -> Vec<ViolationRemark> {
         let demand = Demand::of(workload, server, self.headroom.unwrap_or(Writes::ASSUMED));
         let (peak, limit_bytes) = (demand.peak(maxmemory), server.memory.limit_bytes().unwrap_or(u64::MAX));
         let origin = match self.headroom {
             None if self.is_resilient() => {
-                match [Forks::Maybe, Forks::Never].map(|forks| maxmemory <= forks.maxmemory(limit_bytes)) {
+                match [ForkBehavior::Maybe, ForkBehavior::Never]
+                    .map(|forks| maxmemory <= forks.largest_maxmemory_for_limit(limit_bytes))
+                {
                     [true, _] => format!("leaves room for a fork and buffers in the limit {limit_text}"),
                     [false, true] => format!("it never saves, so the limit {limit_text} needs no room for snapshots"),
                     [false, false] => "it had as much before".to_owned(),
@@ -154,12 +163,12 @@ impl Derivation {
             }
             None => format!("{} of the limit {limit_text}", self.ratio),
             Some(_) if peak > limit_bytes => {
-                format!("alone it leaves a peak of {}, above the limit {limit_text}", size::rounded_up(peak))
+                format!("alone it leaves a peak of {}, above the limit {limit_text}", size::format_mi_rounded_up(peak))
             }
-            Some(_) => format!("a peak of {} within the limit {limit_text}", size::rounded_up(peak)),
+            Some(_) => format!("a peak of {} within the limit {limit_text}", size::format_mi_rounded_up(peak)),
         };
-        let mut remarks = vec![Remark::Reason(origin)];
-        remarks.extend(demand.borne_rate(maxmemory, limit_bytes).map(Remark::WriteRate));
+        let mut remarks = vec![ViolationRemark::Reason(origin)];
+        remarks.extend(demand.max_safe_write_rate(maxmemory, limit_bytes).map(ViolationRemark::WriteRate));
         remarks
     }
 }

@@ -7,24 +7,24 @@
 
 use std::fmt;
 
-use super::buffers::Buffers;
-use super::disk::Speed;
+use super::buffers::OutputBufferLimits;
+use super::disk::SaveLoadSpeed;
 use super::ratio::Ratio;
 use crate::workload::{Container, Fields, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
 /// The memory that a server without data uses.
-const EMPTY: u64 = 12 * MIB;
+const EMPTY_SERVER_BYTES: u64 = 12 * MIB;
 /// The bytes that each of the first writes during a fork copies. Later writes copy less, because they hit more and more
 /// pages that are already copied.
-const PER_WRITE: u128 = 10 * 1024;
+const COPIED_BYTES_PER_WRITE: u128 = 10 * 1024;
 /// The minimum copy-on-write memory of a fork: a burst of 6,000 writes of 6 KiB, which even an idle server may get.
-const LEAST_FORK: u64 = 6000 * 6 * 1024;
+const MIN_FORK_BYTES: u64 = 6000 * 6 * 1024;
 /// The maxmemory, in percent of the memory limit, that is safe even if a fork has to copy the whole data set.
-const SAFE_PERCENT: u64 = 45;
+const SAFE_MAXMEMORY_PERCENT: u64 = 45;
 /// The highest write rate that Plimsoll reports as safe. At 50,000 writes per second, a full sync killed a server that
 /// had enough memory for a whole copy of its data.
-const HIGHEST_STATED_RATE: u64 = 40_000;
+const HIGHEST_REPORTED_WRITE_RATE: u64 = 40_000;
 
 /// The write load that a policy expects while a snapshot runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Writes {
 
     /// Returns the snapshot duration to store in the mark. An unspecified duration becomes the default, as in the marks
     /// that are already stored.
-    pub(crate) fn seconds_in_mark(self) -> u32 {
+    pub(crate) fn snapshot_seconds_for_mark(self) -> u32 {
         if self.snapshot_seconds == 0 { Self::default().snapshot_seconds } else { self.snapshot_seconds }
     }
 }
@@ -57,11 +57,11 @@ impl Writes {
 pub struct Demand {
     /// The write load during a snapshot; `None` if the server never forks.
     snapshots: Option<Writes>,
-    speed: Speed,
+    speed: SaveLoadSpeed,
     /// The safety factor by which the estimated duration of a snapshot is multiplied.
     reserve: u64,
     feeds_replicas: bool,
-    buffers: Buffers,
+    buffers: OutputBufferLimits,
 }
 
 /// The memory that a server uses at its peak in addition to its data set, in bytes.
@@ -79,7 +79,7 @@ pub struct Peak {
 /// The writes per second above which a snapshot takes a full server over its memory limit. `Display` writes a whole
 /// clause for a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct BorneRate(pub(crate) u64);
+pub(crate) struct SafeWriteRate(pub(crate) u64);
 
 impl Demand {
     /// Returns the memory demand of `server` under a write load. For an unknown setting, the worse case is assumed.
@@ -88,32 +88,36 @@ impl Demand {
         let config = server.config.as_ref();
         let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
         let demand = if workload.topology != Topology::Standalone || config.is_some_and(|config| config.is_followed) {
-            Self::replicated(writes)
+            Self::for_replicated_server(writes)
         } else {
-            Self::standalone(persists.then_some(writes))
+            Self::for_standalone_server(persists.then_some(writes))
         };
-        Self { speed: Speed::under(config.and_then(|config| config.cpu_limit)), buffers: Buffers::of(config), ..demand }
+        Self {
+            speed: SaveLoadSpeed::under_cpu_limit(config.and_then(|config| config.cpu_limit)),
+            buffers: OutputBufferLimits::from_config(config),
+            ..demand
+        }
     }
 
     /// Returns the memory demand of a server without replicas. `snapshot_writes` is the write load during a snapshot,
     /// or `None` if the server makes no snapshots.
-    pub(crate) fn standalone(snapshot_writes: Option<Writes>) -> Self {
+    pub(crate) fn for_standalone_server(snapshot_writes: Option<Writes>) -> Self {
         Self {
             snapshots: snapshot_writes,
-            speed: Speed::FULL,
+            speed: SaveLoadSpeed::FULL,
             reserve: 1,
             feeds_replicas: false,
-            buffers: Buffers::DEFAULT,
+            buffers: OutputBufferLimits::DEFAULT,
         }
     }
 
     /// Returns the memory demand of a server that may have replicas. Their first sync forks, even if `save` is off.
-    pub(crate) fn replicated(writes: Writes) -> Self {
-        Self { feeds_replicas: true, ..Self::standalone(Some(writes)) }
+    pub(crate) fn for_replicated_server(writes: Writes) -> Self {
+        Self { feeds_replicas: true, ..Self::for_standalone_server(Some(writes)) }
     }
 
     /// Returns this demand with the safety margin for recommending sizes: a snapshot may take twice the estimated time.
-    pub(crate) fn with_reserve(self) -> Self {
+    pub(crate) fn with_safety_margin(self) -> Self {
         Self { reserve: 2, ..self }
     }
 
@@ -121,19 +125,19 @@ impl Demand {
         self.feeds_replicas
     }
 
-    pub(crate) fn buffers(&self) -> Buffers {
+    pub(crate) fn output_buffer_limits(&self) -> OutputBufferLimits {
         self.buffers
     }
 
-    pub(crate) fn speed(&self) -> Speed {
+    pub(crate) fn save_load_speed(&self) -> SaveLoadSpeed {
         self.speed
     }
 
     /// Returns the smallest memory limit, rounded up to a whole MiB, that fits the peak with a safety margin and keeps
     /// `maxmemory` within `ratio`.
-    pub(crate) fn limit_for(&self, maxmemory: u64, ratio: Ratio) -> u64 {
-        let by_ratio = u64::try_from(ratio.smallest_whole(maxmemory)).unwrap_or(u64::MAX);
-        self.with_reserve().peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
+    pub(crate) fn smallest_limit_for_maxmemory(&self, maxmemory: u64, ratio: Ratio) -> u64 {
+        let by_ratio = u64::try_from(ratio.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(u64::MAX);
+        self.with_safety_margin().peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
     }
 
     /// Returns the estimated peak memory use of a server with this `maxmemory`, in bytes.
@@ -146,12 +150,12 @@ impl Demand {
     /// Returns the amounts by which a server's peak memory use exceeds `maxmemory`: overhead, fork and output buffer.
     #[must_use]
     pub fn parts(&self, maxmemory: u64) -> Peak {
-        let fork = self.copied(maxmemory);
+        let fork = self.copy_on_write_bytes(maxmemory);
         // A full sync needs the fork and the replica's buffer at once. A slow client counts as a separate event, so its
         // buffer is not added to them.
-        let replica = if self.feeds_replicas { self.buffers.replica_bytes() } else { 0 };
-        let replica_buffer = replica.max(self.buffers.client_bytes().saturating_sub(fork));
-        Peak { overhead: floor_of_use(maxmemory) - maxmemory, fork, replica_buffer }
+        let replica = if self.feeds_replicas { self.buffers.replica_buffer_bytes() } else { 0 };
+        let replica_buffer = replica.max(self.buffers.largest_client_buffer_bytes().saturating_sub(fork));
+        Peak { overhead: memory_needed_without_fork(maxmemory) - maxmemory, fork, replica_buffer }
     }
 
     /// Returns the largest maxmemory whose peak fits `limit` with a safety margin, rounded down to a whole MiB. The
@@ -159,10 +163,10 @@ impl Demand {
     #[must_use]
     pub fn maxmemory(&self, limit: u64, ratio: Ratio) -> u64 {
         let mut high = ratio.of(limit) / MIB;
-        let mut low = (take_fraction(limit, SAFE_PERCENT, 100) / MIB).min(high);
+        let mut low = (multiply_by_fraction(limit, SAFE_MAXMEMORY_PERCENT, 100) / MIB).min(high);
         while low < high {
             let middle = low + (high - low).div_ceil(2);
-            if self.with_reserve().peak(middle * MIB) <= limit {
+            if self.with_safety_margin().peak(middle * MIB) <= limit {
                 low = middle;
             } else {
                 high = middle - 1;
@@ -173,66 +177,72 @@ impl Demand {
 
     /// Returns the duration of a full server's snapshot in seconds: the policy's value, or else an estimate.
     pub(crate) fn snapshot_seconds(&self, maxmemory: u64) -> u64 {
-        self.given_seconds().unwrap_or_else(|| self.speed.seconds_for(maxmemory.saturating_mul(self.reserve)))
+        self.configured_snapshot_seconds()
+            .unwrap_or_else(|| self.speed.seconds_to_save_or_load(maxmemory.saturating_mul(self.reserve)))
     }
 
     /// Returns the highest write rate at which a snapshot fits `limit`, rounded down to two significant digits; `None`
     /// if the server never forks.
-    pub(crate) fn borne_rate(&self, maxmemory: u64, limit: u64) -> Option<BorneRate> {
+    pub(crate) fn max_safe_write_rate(&self, maxmemory: u64, limit: u64) -> Option<SafeWriteRate> {
         self.snapshots?;
         // A full server usually takes 1.04 x maxmemory. The estimate of the peak uses the upper bound, 1.1, instead.
         let (data, spare) = (maxmemory, limit.saturating_sub(maxmemory).saturating_sub(maxmemory / 25));
         if spare >= data {
-            return Some(BorneRate(u64::MAX));
+            return Some(SafeWriteRate(u64::MAX));
         }
         // This solves the formula of `copy_on_write_bytes` for the bytes that the writes touch.
         let touched = u128::from(data) * u128::from(spare) / u128::from(data - spare);
-        let rate = match self.given_seconds() {
-            Some(seconds) => touched / (PER_WRITE * u128::from(seconds)),
-            None => touched.saturating_mul(self.speed.bytes_per_second().into()) / (PER_WRITE * u128::from(data)),
+        let rate = match self.configured_snapshot_seconds() {
+            Some(seconds) => touched / (COPIED_BYTES_PER_WRITE * u128::from(seconds)),
+            None => {
+                touched.saturating_mul(self.speed.bytes_per_second().into())
+                    / (COPIED_BYTES_PER_WRITE * u128::from(data))
+            }
         };
         let rate = u64::try_from(rate).unwrap_or(u64::MAX);
         let step = 10_u64.pow(rate.checked_ilog10().unwrap_or(0).saturating_sub(1));
-        Some(BorneRate(rate / step * step))
+        Some(SafeWriteRate(rate / step * step))
     }
 
-    fn given_seconds(&self) -> Option<u64> {
+    fn configured_snapshot_seconds(&self) -> Option<u64> {
         self.snapshots.map(|writes| u64::from(writes.snapshot_seconds)).filter(|seconds| *seconds > 0)
     }
 
     /// Returns the bytes that copy-on-write takes during a fork. The result approaches `maxmemory` as the writes grow.
-    fn copied(&self, maxmemory: u64) -> u64 {
+    fn copy_on_write_bytes(&self, maxmemory: u64) -> u64 {
         let Some(writes) = self.snapshots else { return 0 };
-        let (data, each_second) = (u128::from(maxmemory), u128::from(writes.per_second) * PER_WRITE);
-        let touched = match self.given_seconds() {
+        let (data, each_second) = (u128::from(maxmemory), u128::from(writes.per_second) * COPIED_BYTES_PER_WRITE);
+        let touched = match self.configured_snapshot_seconds() {
             Some(seconds) => each_second * u128::from(seconds),
             None => each_second * data * u128::from(self.reserve) / u128::from(self.speed.bytes_per_second()),
         };
         let touched = touched.min(u128::from(u64::MAX));
         let copied = u64::try_from(data * touched / (data + touched).max(1)).unwrap_or(maxmemory);
-        copied.max(LEAST_FORK).min(maxmemory)
+        copied.max(MIN_FORK_BYTES).min(maxmemory)
     }
 }
 
-impl BorneRate {
+impl SafeWriteRate {
     /// Returns the writes per second to show to users, capped at [`HIGHEST_REPORTED_WRITE_RATE`].
-    pub(crate) fn stated(self) -> u64 {
-        self.0.min(HIGHEST_STATED_RATE)
+    pub(crate) fn capped_for_reporting(self) -> u64 {
+        self.0.min(HIGHEST_REPORTED_WRITE_RATE)
     }
 }
 
-impl BorneRate {
+impl SafeWriteRate {
     /// Returns true if the rate is low enough for a busy server to reach.
-    pub(crate) fn is_risk(self) -> bool {
-        self.0 < HIGHEST_STATED_RATE
+    pub(crate) fn is_low_enough_to_risk_oom(self) -> bool {
+        self.0 < HIGHEST_REPORTED_WRITE_RATE
     }
 }
 
-impl fmt::Display for BorneRate {
+impl fmt::Display for SafeWriteRate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             0 => formatter.write_str("a save risks an OOM kill at any write rate"),
-            HIGHEST_STATED_RATE.. => write!(formatter, "a snapshot fits even at {HIGHEST_STATED_RATE} writes/s"),
+            HIGHEST_REPORTED_WRITE_RATE.. => {
+                write!(formatter, "a snapshot fits even at {HIGHEST_REPORTED_WRITE_RATE} writes/s")
+            }
             rate => write!(formatter, "a save risks an OOM kill above about {rate} writes/s"),
         }
     }
@@ -247,17 +257,17 @@ pub(crate) fn measure_write_rate(info: &Fields) -> Option<u64> {
 }
 
 /// Returns the bytes that a full server needs without any fork: 1.1 x maxmemory + 12 MiB.
-pub(crate) fn floor_of_use(maxmemory: u64) -> u64 {
-    maxmemory.saturating_add(maxmemory / 10).saturating_add(EMPTY)
+pub(crate) fn memory_needed_without_fork(maxmemory: u64) -> u64 {
+    maxmemory.saturating_add(maxmemory / 10).saturating_add(EMPTY_SERVER_BYTES)
 }
 
 /// Returns the size of the largest data set whose [`memory_needed_without_fork`] fits `limit`. The size is rounded down
 /// to a whole MiB, and is at least 1 MiB.
-pub(crate) fn most_data_under(limit: u64) -> u64 {
-    (take_fraction(limit.saturating_sub(EMPTY), 10, 11) / MIB).max(1) * MIB
+pub(crate) fn max_data_bytes_under_limit(limit: u64) -> u64 {
+    (multiply_by_fraction(limit.saturating_sub(EMPTY_SERVER_BYTES), 10, 11) / MIB).max(1) * MIB
 }
 
-fn take_fraction(whole: u64, numerator: u64, denominator: u64) -> u64 {
+fn multiply_by_fraction(whole: u64, numerator: u64, denominator: u64) -> u64 {
     let part = u128::from(whole) * u128::from(numerator) / u128::from(denominator);
     u64::try_from(part).unwrap_or(u64::MAX)
 }
@@ -265,14 +275,15 @@ fn take_fraction(whole: u64, numerator: u64, denominator: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::maxmemory::buffers::Bound;
+    use crate::rules::maxmemory::buffers::BufferBound;
 
     const M: u64 = 256 * MIB;
 
     /// Returns the memory demand of a server that gets `writes` writes during one snapshot.
     fn demand(writes: u32, replica_buffer: u64) -> Demand {
-        let demand = Demand::standalone((writes > 0).then_some(Writes { per_second: writes, snapshot_seconds: 1 }));
-        let buffers = Buffers { replica: Bound::Bytes(replica_buffer), ..Buffers::DEFAULT };
+        let demand =
+            Demand::for_standalone_server((writes > 0).then_some(Writes { per_second: writes, snapshot_seconds: 1 }));
+        let buffers = OutputBufferLimits { replica: BufferBound::Bytes(replica_buffer), ..OutputBufferLimits::DEFAULT };
         Demand { feeds_replicas: replica_buffer > 0, buffers, ..demand }
     }
 
@@ -313,10 +324,11 @@ mod tests {
         let runs: Vec<Run> = include_str!("../../../tests/data/survival.tsv").lines().filter_map(Run::parse).collect();
         let mut compared = 0;
         for run in &runs {
-            let borne = Demand::standalone(Some(Writes::ASSUMED)).borne_rate(run.maxmemory * MIB, run.limit * MIB);
-            let stated = borne.unwrap().stated();
+            let borne = Demand::for_standalone_server(Some(Writes::ASSUMED))
+                .max_safe_write_rate(run.maxmemory * MIB, run.limit * MIB);
+            let stated = borne.unwrap().capped_for_reporting();
             assert!(!run.is_killed || stated < run.rate, "{stated}: {run:?}");
-            if stated == HIGHEST_STATED_RATE {
+            if stated == HIGHEST_REPORTED_WRITE_RATE {
                 continue; // The reported rate is capped, so the real one may be higher.
             }
             if !run.is_killed {
@@ -339,14 +351,14 @@ mod tests {
 
     #[test]
     fn the_rate_falls_with_the_cpu_limit_and_a_longer_snapshot_but_not_with_the_size() {
-        let usual = Demand::standalone(Some(Writes::ASSUMED));
-        let rate = |demand: Demand, limit: u64| demand.borne_rate(limit / 4 * 3, limit).unwrap().0;
+        let usual = Demand::for_standalone_server(Some(Writes::ASSUMED));
+        let rate = |demand: Demand, limit: u64| demand.max_safe_write_rate(limit / 4 * 3, limit).unwrap().0;
         assert_eq!([64 * MIB, M, 256 * M].map(|limit| rate(usual, limit)), [4000; 3]);
-        assert_eq!(rate(Demand { speed: Speed::under(Some(100)), ..usual }, M), 400);
-        assert_eq!(rate(Demand::standalone(Some(Writes::default())), M), 270);
-        assert_eq!(Demand::standalone(None).borne_rate(M, 2 * M), None);
-        assert_eq!(usual.borne_rate(M, 3 * M).unwrap().to_string(), "a snapshot fits even at 40000 writes/s");
-        assert_eq!(usual.borne_rate(M, M / 2), Some(BorneRate(0)));
+        assert_eq!(rate(Demand { speed: SaveLoadSpeed::under_cpu_limit(Some(100)), ..usual }, M), 400);
+        assert_eq!(rate(Demand::for_standalone_server(Some(Writes::default())), M), 270);
+        assert_eq!(Demand::for_standalone_server(None).max_safe_write_rate(M, 2 * M), None);
+        assert_eq!(usual.max_safe_write_rate(M, 3 * M).unwrap().to_string(), "a snapshot fits even at 40000 writes/s");
+        assert_eq!(usual.max_safe_write_rate(M, M / 2), Some(SafeWriteRate(0)));
     }
 
     /// Each case has the number of writes during the fork, and the measured peak in percent of maxmemory.
@@ -373,10 +385,11 @@ mod tests {
 
     #[test]
     fn absurd_values_do_not_overflow() {
-        assert_eq!(floor_of_use(u64::MAX), u64::MAX);
-        let busy = Demand::replicated(Writes { per_second: u32::MAX, snapshot_seconds: 0 }).with_reserve();
+        assert_eq!(memory_needed_without_fork(u64::MAX), u64::MAX);
+        let busy =
+            Demand::for_replicated_server(Writes { per_second: u32::MAX, snapshot_seconds: 0 }).with_safety_margin();
         assert_eq!(busy.peak(u64::MAX), u64::MAX);
-        assert_eq!(busy.borne_rate(u64::MAX / 4 * 3, u64::MAX), Some(BorneRate(4000)));
+        assert_eq!(busy.max_safe_write_rate(u64::MAX / 4 * 3, u64::MAX), Some(SafeWriteRate(4000)));
     }
 
     #[test]
@@ -392,7 +405,7 @@ mod tests {
             for (writes, buffer) in [(0, 0), (6000, 0), (60_000, 0), (10_000_000, 0), (6000, 32 * MIB)] {
                 let demand = demand(writes, buffer);
                 let maxmemory = demand.maxmemory(limit, whole_limit);
-                let least = take_fraction(limit, SAFE_PERCENT, 100) / MIB * MIB;
+                let least = multiply_by_fraction(limit, SAFE_MAXMEMORY_PERCENT, 100) / MIB * MIB;
                 if maxmemory > least {
                     assert!(demand.peak(maxmemory) <= limit, "{limit} {writes} {buffer}: {maxmemory}");
                 }
@@ -406,7 +419,7 @@ mod tests {
         let limit = 1024 * MIB;
         let ratio = Ratio::GUIDE;
         assert_eq!(demand(0, 0).maxmemory(limit, ratio), 768 * MIB);
-        assert_eq!(Demand::replicated(Writes::ASSUMED).maxmemory(limit, ratio), 655 * MIB);
+        assert_eq!(Demand::for_replicated_server(Writes::ASSUMED).maxmemory(limit, ratio), 655 * MIB);
         assert_eq!(demand(6000, 512 * MIB).maxmemory(limit, ratio), 460 * MIB, "45% and no less");
         assert_eq!(demand(0, 0).maxmemory(limit, Ratio::try_from(0.3).unwrap()), 307 * MIB);
         assert_eq!(demand(u32::MAX, 0).maxmemory(u64::MAX, ratio) % MIB, 0);

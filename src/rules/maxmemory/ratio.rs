@@ -31,7 +31,7 @@ impl Ratio {
     }
 
     /// Returns the smallest memory limit, in bytes, of which `maxmemory` takes at most this ratio.
-    pub(crate) fn smallest_whole(self, maxmemory: u64) -> u128 {
+    pub(crate) fn smallest_limit_for_maxmemory(self, maxmemory: u64) -> u128 {
         let exact = u128::from(maxmemory) * u128::from(Self::ONE);
         exact.div_ceil(u128::from(self.millionths))
     }

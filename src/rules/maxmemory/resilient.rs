@@ -10,11 +10,11 @@ use crate::workload::{Container, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
 /// The memory that a server without data uses.
-const EMPTY: u64 = 12 * MIB;
+const EMPTY_SERVER_BYTES: u64 = 12 * MIB;
 /// The peak of a server that forks, in percent of maxmemory: writes may make it copy every page.
-const PEAK_WITH_FORK: u64 = 210;
+const PEAK_PERCENT_WITH_FORK: u64 = 210;
 /// The peak of a server that never forks, in percent of maxmemory. It covers fragmentation and client buffers.
-const PEAK_WITHOUT_FORK: u64 = 160;
+const PEAK_PERCENT_WITHOUT_FORK: u64 = 160;
 /// The replica buffer is the memory limit divided by this number. With a smaller buffer, a full sync under writes
 /// starts over, and the repeated forks kill the master.
 const REPLICA_DIVISOR: u64 = 4;
@@ -27,15 +27,15 @@ pub(super) const SMALLEST_LIMIT: u64 = 32 * MIB;
 
 /// Distinguishes servers that may fork (for a snapshot, an AOF rewrite or a replica's sync) from those that never do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Forks {
+pub(crate) enum ForkBehavior {
     Maybe,
     Never,
 }
 
-impl Forks {
+impl ForkBehavior {
     /// Determines from the model if `server` may fork. At admission the model does not show replicas in other
     /// workloads.
-    pub(crate) fn of(workload: &Workload, server: &Container) -> Self {
+    pub(crate) fn for_server(workload: &Workload, server: &Container) -> Self {
         let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
         let never = workload.topology == Topology::Standalone && persistence == Some(&Persistence::None);
         let is_followed = server.config.as_ref().is_some_and(|config| config.is_followed);
@@ -43,44 +43,47 @@ impl Forks {
     }
 
     /// Returns the largest maxmemory whose peak fits a limit, in whole MiB.
-    pub(crate) fn maxmemory(self, limit: u64) -> u64 {
-        limit.saturating_sub(EMPTY).saturating_mul(100) / self.peak_percent() / MIB * MIB
+    pub(crate) fn largest_maxmemory_for_limit(self, limit: u64) -> u64 {
+        limit.saturating_sub(EMPTY_SERVER_BYTES).saturating_mul(100) / self.peak_percent_of_maxmemory() / MIB * MIB
     }
 
     /// Returns the smallest memory limit that fits the peak of a server with this `maxmemory`.
-    pub(crate) fn limit_for(self, maxmemory: u64) -> u128 {
-        (u128::from(maxmemory) * u128::from(self.peak_percent())).div_ceil(100) + u128::from(EMPTY)
+    pub(crate) fn smallest_limit_for_maxmemory(self, maxmemory: u64) -> u128 {
+        (u128::from(maxmemory) * u128::from(self.peak_percent_of_maxmemory())).div_ceil(100)
+            + u128::from(EMPTY_SERVER_BYTES)
     }
 
-    fn peak_percent(self) -> u64 {
+    fn peak_percent_of_maxmemory(self) -> u64 {
         match self {
-            Self::Maybe => PEAK_WITH_FORK,
-            Self::Never => PEAK_WITHOUT_FORK,
+            Self::Maybe => PEAK_PERCENT_WITH_FORK,
+            Self::Never => PEAK_PERCENT_WITHOUT_FORK,
         }
     }
 }
 
 /// Returns true if a server's maxmemory leaves enough of its memory limit for a replica's whole output buffer.
-pub(crate) fn has_room_for_buffers(server: &Container) -> bool {
+pub(crate) fn has_spare_memory_for_output_buffers(server: &Container) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     let sizes = maxmemory.zip(server.memory.limit_bytes());
-    sizes.is_some_and(|(maxmemory, limit)| (1..=Forks::Never.maxmemory(limit)).contains(&maxmemory.value))
+    sizes.is_some_and(|(maxmemory, limit)| {
+        (1..=ForkBehavior::Never.largest_maxmemory_for_limit(limit)).contains(&maxmemory.value)
+    })
 }
 
 /// The output buffer of a class of clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Buffer {
+pub(crate) enum OutputBufferClass {
     Replica,
     Subscriber,
 }
 
-impl Buffer {
+impl OutputBufferClass {
     /// Finds the buffer that a directive limits.
-    pub(crate) fn of_directive(directive_name: &str) -> Option<Self> {
-        [Self::Replica, Self::Subscriber].into_iter().find(|buffer| buffer.directive() == directive_name)
+    pub(crate) fn from_directive_name(directive_name: &str) -> Option<Self> {
+        [Self::Replica, Self::Subscriber].into_iter().find(|buffer| buffer.directive_name() == directive_name)
     }
 
-    pub(crate) fn directive(self) -> &'static str {
+    pub(crate) fn directive_name(self) -> &'static str {
         match self {
             Self::Replica => REPLICA_BUFFER,
             Self::Subscriber => SUBSCRIBER_BUFFER,
@@ -89,39 +92,41 @@ impl Buffer {
 
     /// Returns the value for this class in `client-output-buffer-limit` under a memory limit. A subscriber never gets
     /// more than redis-server's default.
-    pub(crate) fn value(self, memory_limit: u64) -> String {
-        self.value_within(memory_limit, u64::MAX)
+    pub(crate) fn format_directive_value(self, memory_limit: u64) -> String {
+        self.format_capped_directive_value(memory_limit, u64::MAX)
     }
 
     /// Returns the value for this class in `client-output-buffer-limit`, with a hard limit of at most `max_hard_limit`
     /// bytes.
-    pub(crate) fn value_within(self, memory_limit: u64, max_hard_limit: u64) -> String {
-        let hard = (memory_limit.max(SMALLEST_LIMIT) / self.divisor()).min(max_hard_limit.max(MIB)) / MIB * MIB;
+    pub(crate) fn format_capped_directive_value(self, memory_limit: u64, max_hard_limit: u64) -> String {
+        let hard =
+            (memory_limit.max(SMALLEST_LIMIT) / self.memory_limit_divisor()).min(max_hard_limit.max(MIB)) / MIB * MIB;
         match self {
             // A replica gets no soft limit, which would abort a long sync before the hard limit is reached.
-            Self::Replica => format!("{} 0 0", size::directive(hard)),
+            Self::Replica => format!("{} 0 0", size::format_redis_size(hard)),
             Self::Subscriber => {
                 let hard = hard.min(DEFAULT_SUBSCRIBER_BYTES);
-                format!("{} {} 60", size::directive(hard), size::directive(hard / 4))
+                format!("{} {} 60", size::format_redis_size(hard), size::format_redis_size(hard / 4))
             }
         }
     }
 
     /// Returns true if Plimsoll limits this buffer on a server with this memory limit.
-    pub(crate) fn is_sized_under(self, memory_limit: u64) -> bool {
+    pub(crate) fn needs_directive_under_limit(self, memory_limit: u64) -> bool {
         memory_limit >= SMALLEST_LIMIT
-            && (self == Self::Replica || memory_limit / self.divisor() < DEFAULT_SUBSCRIBER_BYTES)
+            && (self == Self::Replica || memory_limit / self.memory_limit_divisor() < DEFAULT_SUBSCRIBER_BYTES)
     }
 
     /// Returns the buffer's directive value for `server`, and its derivation for the mark; `None` if the server's
     /// memory limit does not call for the directive.
-    pub(crate) fn derive(self, server: &Container) -> Option<(String, Derived)> {
-        let limit = server.memory.limit_bytes().filter(|limit| self.is_sized_under(*limit))?;
-        let derived = Derived { limit: server.memory.limit_text()?, by: format!("share:1/{}", self.divisor()) };
-        Some((self.value(limit), derived))
+    pub(crate) fn derive_directive_value(self, server: &Container) -> Option<(String, Derived)> {
+        let limit = server.memory.limit_bytes().filter(|limit| self.needs_directive_under_limit(*limit))?;
+        let derived =
+            Derived { limit: server.memory.limit_text()?, by: format!("share:1/{}", self.memory_limit_divisor()) };
+        Some((self.format_directive_value(limit), derived))
     }
 
-    pub(crate) fn divisor(self) -> u64 {
+    pub(crate) fn memory_limit_divisor(self) -> u64 {
         match self {
             Self::Replica => REPLICA_DIVISOR,
             Self::Subscriber => SUBSCRIBER_DIVISOR,
@@ -135,20 +140,23 @@ mod tests {
 
     #[test]
     fn the_smallest_limit_for_a_maxmemory_derives_that_maxmemory() {
-        for forks in [Forks::Maybe, Forks::Never] {
+        for forks in [ForkBehavior::Maybe, ForkBehavior::Never] {
             for maxmemory in [9, 24, 100, 481, 65_536].map(|size| size * MIB) {
-                let limit = u64::try_from(forks.limit_for(maxmemory)).unwrap();
-                assert_eq!(forks.maxmemory(limit), maxmemory);
-                assert!(forks.maxmemory(limit - MIB) < maxmemory);
+                let limit = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap();
+                assert_eq!(forks.largest_maxmemory_for_limit(limit), maxmemory);
+                assert!(forks.largest_maxmemory_for_limit(limit - MIB) < maxmemory);
             }
-            assert_eq!(forks.maxmemory(0), 0);
-            assert!(forks.maxmemory(u64::MAX) > 0);
+            assert_eq!(forks.largest_maxmemory_for_limit(0), 0);
+            assert!(forks.largest_maxmemory_for_limit(u64::MAX) > 0);
         }
     }
 
     #[test]
     fn a_subscriber_gets_at_most_the_default() {
-        assert!(Buffer::Subscriber.is_sized_under(319 * MIB) && !Buffer::Subscriber.is_sized_under(320 * MIB));
-        assert_eq!(Buffer::Subscriber.value(1024 * MIB), "32mb 8mb 60");
+        assert!(
+            OutputBufferClass::Subscriber.needs_directive_under_limit(319 * MIB)
+                && !OutputBufferClass::Subscriber.needs_directive_under_limit(320 * MIB)
+        );
+        assert_eq!(OutputBufferClass::Subscriber.format_directive_value(1024 * MIB), "32mb 8mb 60");
     }
 }

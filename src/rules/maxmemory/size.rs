@@ -9,33 +9,33 @@ const MIB: u64 = 1 << 20;
 pub(crate) const MAXMEMORY: &str = "maxmemory";
 
 /// Formats `bytes` as an exact Kubernetes quantity: in `Mi` if that is a whole number, or else in bytes.
-pub(crate) fn quantity(bytes: u64) -> String {
+pub(crate) fn format_quantity(bytes: u64) -> String {
     if bytes > 0 && bytes.is_multiple_of(MIB) { format!("{}Mi", bytes / MIB) } else { bytes.to_string() }
 }
 
 /// Formats `bytes` as a Kubernetes quantity in `Mi`, rounded up.
-pub(crate) fn rounded_up(bytes: u64) -> String {
+pub(crate) fn format_mi_rounded_up(bytes: u64) -> String {
     format!("{}Mi", bytes.div_ceil(MIB))
 }
 
 /// Formats `bytes` in Redis's unit `mb`, rounded up.
-pub(crate) fn about(bytes: u64) -> String {
+pub(crate) fn format_mb_rounded_up(bytes: u64) -> String {
     format!("{}mb", bytes.div_ceil(MIB))
 }
 
 /// Formats `bytes` as an exact size for redis.conf: in `mb` or else `kb` if that is a whole number, or else in bytes.
-pub(crate) fn directive(bytes: u64) -> String {
+pub(crate) fn format_redis_size(bytes: u64) -> String {
     Bytes(bytes).to_string()
 }
 
 /// Formats a server's maxmemory as its configuration spells it, for messages.
-pub(crate) fn as_written(server: &Container, bytes: u64) -> String {
+pub(crate) fn format_maxmemory_as_configured(server: &Container, bytes: u64) -> String {
     let written = server.config.as_ref().and_then(|config| config.maxmemory_as_written(bytes));
-    written.map_or_else(|| directive(bytes), str::to_owned)
+    written.map_or_else(|| format_redis_size(bytes), str::to_owned)
 }
 
 /// Parses a size in redis.conf notation, such as `768mb`, into bytes; `None` if redis-server would refuse it.
-pub(crate) fn of_directive(text: &str) -> Option<u64> {
+pub(crate) fn parse_redis_size(text: &str) -> Option<u64> {
     Bytes::parse(text.as_bytes()).ok().map(|bytes| bytes.0)
 }
 
@@ -43,12 +43,12 @@ pub(crate) fn of_directive(text: &str) -> Option<u64> {
 mod tests {
     #[test]
     fn writes_whole_mebibytes_or_bytes() {
-        assert_eq!(super::quantity(1 << 30), "1024Mi");
-        assert_eq!(super::quantity(1000), "1000");
-        assert_eq!(super::rounded_up(1_500_000_000), "1431Mi");
-        assert_eq!(super::directive(0), "0");
-        assert_eq!(super::directive(3 << 20), "3mb");
-        assert_eq!(super::of_directive("3mb"), Some(3 << 20));
-        assert_eq!(super::of_directive("3Mi"), None);
+        assert_eq!(super::format_quantity(1 << 30), "1024Mi");
+        assert_eq!(super::format_quantity(1000), "1000");
+        assert_eq!(super::format_mi_rounded_up(1_500_000_000), "1431Mi");
+        assert_eq!(super::format_redis_size(0), "0");
+        assert_eq!(super::format_redis_size(3 << 20), "3mb");
+        assert_eq!(super::parse_redis_size("3mb"), Some(3 << 20));
+        assert_eq!(super::parse_redis_size("3Mi"), None);
     }
 }

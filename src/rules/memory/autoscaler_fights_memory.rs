@@ -6,13 +6,13 @@ use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 /// The smallest number of Sentinels that can still fail over after losing one.
@@ -85,43 +85,47 @@ rule! {
 
 impl SceneRule for AutoscalerFightsMemory {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        findings.extend(scene.workload().servers().filter_map(|server| check_memory(scene, server)));
-        findings.extend(check_sentinels(scene));
+        findings
+            .extend(scene.workload().servers().filter_map(|server| check_vertical_autoscaler_minimum(scene, server)));
+        findings.extend(check_autoscaler_keeps_enough_sentinels(scene));
     }
 }
 
-fn check_memory(scene: &Scene, server: &Container) -> Option<Violation> {
-    let scaler = scene.memory_scaler(server)?;
+fn check_vertical_autoscaler_minimum(scene: &Scene, server: &Container) -> Option<Violation> {
+    let scaler = scene.find_memory_autoscaler(server)?;
     let context = scene.context();
     let maxmemory = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let request = server.memory.request.as_ref().map(|request| request.bytes).or(server.memory.limit_bytes());
     let needed = maxmemory.map(|bytes| context.derivation.limit_for(bytes)).into_iter().chain(request).min();
-    let floor_clause = match scaler.floor {
+    let floor_clause = match scaler.min_request_bytes {
         None => "without a floor".to_owned(),
-        Some(floor) if maxmemory.is_some() && Some(floor) < needed => format!("to {}", size::rounded_up(floor)),
+        Some(floor) if maxmemory.is_some() && Some(floor) < needed => {
+            format!("to {}", size::format_mi_rounded_up(floor))
+        }
         Some(_) => return None,
     };
-    let (amount, outcome) = if scaler.moves_limit { ("limit", "killed") } else { ("request", "evicted") };
-    let maxmemory_clause =
-        maxmemory.map_or(String::new(), |bytes| format!(", while maxmemory stays {}", size::as_written(server, bytes)));
+    let (amount, outcome) = if scaler.scales_limit { ("limit", "killed") } else { ("request", "evicted") };
+    let maxmemory_clause = maxmemory.map_or(String::new(), |bytes| {
+        format!(", while maxmemory stays {}", size::format_maxmemory_as_configured(server, bytes))
+    });
     let autoscaler = ObjectRef::of(scaler.autoscaler);
-    let message = Message::in_container(
+    let message = ViolationMessage::with_container_label(
         &server.name,
         format!(
             "VerticalPodAutoscaler {} may lower its memory {amount} {floor_clause}{maxmemory_clause}: it may be {outcome} as it fills",
             autoscaler.name
         ),
     );
-    let floor = needed.map_or_else(|| "what a full server needs".to_owned(), size::rounded_up);
+    let floor = needed.map_or_else(|| "what a full server needs".to_owned(), size::format_mi_rounded_up);
     let fix = format!("set `controlledResources: [cpu]` for the container, or minAllowed.memory to {floor}");
     let place = Place::new(autoscaler, Pointer::new("/spec/targetRef"));
-    Some(AutoscalerFightsMemory::finding(scene.workload(), &server.name, place, message).fix(Fix::display(&fix)))
+    Some(AutoscalerFightsMemory::finding(scene.workload(), &server.name, place, message).with_fix(Fix::display(&fix)))
 }
 
-fn check_sentinels(scene: &Scene) -> Option<Violation> {
+fn check_autoscaler_keeps_enough_sentinels(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
-    let (autoscaler, fewest_pods) = scene.horizontal_autoscaler()?;
+    let (autoscaler, fewest_pods) = scene.find_hpa_with_min_replicas()?;
     let (own_sentinels, all_sentinels) = (sentinels.count?, sentinels.known()?);
     let in_each_pod = own_sentinels.checked_div(*workload.replicas.value()?)?;
     let fewest_sentinels =
@@ -134,14 +138,17 @@ fn check_sentinels(scene: &Scene) -> Option<Violation> {
         "HorizontalPodAutoscaler {} may scale the Sentinels down to {fewest_sentinels}: after the loss of one, no failover is possible",
         autoscaler.name
     );
-    let raise_minimum = Step::field_of(
+    let raise_minimum = AdviceStep::set_field_of_object(
         &autoscaler,
         Pointer::new("/spec/minReplicas"),
         fewest_pods + ENOUGH_SENTINELS - fewest_sentinels,
     );
-    let fix = Proposal::by_hand(vec![raise_minimum.into(), Remedy::decision("remove the autoscaler")]);
+    let fix = ProposedFix::manual_from_options(vec![
+        raise_minimum.into(),
+        AdviceOption::from_decision_text("remove the autoscaler"),
+    ]);
     let place = Place::new(autoscaler, Pointer::new("/spec/scaleTargetRef"));
-    Some(AutoscalerFightsMemory::finding(workload, "replicas", place, message).fix(fix))
+    Some(AutoscalerFightsMemory::finding(workload, "replicas", place, message).with_fix(fix))
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
-use crate::rules::weak_points::FullServer;
+use crate::rules::weak_points::ServerAtMaxmemory;
 
 rule! {
     /// One slow reader or a snapshot can get a full server killed
@@ -78,11 +78,15 @@ impl SceneRule for BurstExceedsHeadroom {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(full) = FullServer::of(scene, server).filter(|full| !full.fails_its_policy()) else { continue };
+            let Some(full) =
+                ServerAtMaxmemory::for_container(scene, server).filter(|full| !full.is_limit_too_low_for_policy_load())
+            else {
+                continue;
+            };
             let at = server.memory.limit_written().map_or(&server.at, |limit| &limit.at);
-            findings.extend(
-                full.describe(|message| Self::finding(workload, &server.name, workload.place(at.clone()), message)),
-            );
+            findings.extend(full.report_worst_oom_scenario(|message| {
+                Self::finding(workload, &server.name, workload.place(at.clone()), message)
+            }));
         }
     }
 }

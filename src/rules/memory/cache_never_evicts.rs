@@ -6,11 +6,11 @@ use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A cache has no eviction policy
@@ -69,16 +69,16 @@ impl SceneRule for CacheNeverEvicts {
                 continue;
             }
             let text = format!("{} has no maxmemory-policy, and refuses writes when it is full", purpose.name_server());
-            let mut advice = scene.add_eviction(server, purpose.value.eviction_policy());
+            let mut advice = scene.advise_eviction_policy(server, purpose.value.eviction_policy());
             if let Some(risk) = purpose.eviction_risk
                 && !scene.context().owned.contains(&server.name, MAXMEMORY_POLICY)
             {
                 advice.fix = advice.fix.at_most_unsafe();
-                advice = advice.remark(Remark::Caveat(risk.to_owned()));
+                advice = advice.with_remark(ViolationRemark::Caveat(risk.to_owned()));
             }
-            let message = Message::in_container(&server.name, text);
+            let message = ViolationMessage::with_container_label(&server.name, text);
             let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings.push(violation.fix(advice).resting_on(purpose));
+            findings.push(violation.with_fix(advice).depending_on_purpose(purpose));
         }
     }
 }

@@ -1,23 +1,23 @@
 //! The rule for a configuration that redis-server refuses.
 
 use crate::redis::{BUS_PROTECTION, Server};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Strongest};
-use crate::rules::input::Input;
+use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{BusProtection, Scene, StartVariant};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{BusProtectionCause, Scene, StartVariant};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Workload};
 
 /// The marker in a finding's subject for directives whose combination keeps the server from starting.
-const CONFLICT: &str = "/conflict/";
+const CONFLICT_MARKER: &str = "/conflict/";
 const CORRECT_LINE: &str = "correct the line, or redis-server exits and the Pod crash-loops";
 
 rule! {
@@ -82,9 +82,9 @@ rule! {
         at_config_map: Strongest::Deny,
     }
     RuleTraits {
-        explains: &[Fault::ConfigRefused],
+        explains: &[OutageCause::ConfigRefused],
         harm: Some(Harm::FailedStart),
-        input: Some(Input::Configuration),
+        input: Some(RequiredRuleInput::Configuration),
         in_values: Some(advise_on_helm_values),
         is_essential: true,
     }
@@ -104,10 +104,13 @@ impl ModelRule for ConfigNotAccepted {
                 }
                 reported.push(directive);
                 let subject = format!("{}/{directive}", redis.name);
-                let message = Message::in_container(&redis.name, format!("redis-server refuses {}", problem.message));
+                let message = ViolationMessage::with_container_label(
+                    &redis.name,
+                    format!("redis-server refuses {}", problem.message),
+                );
                 let fix = Fix::display(CORRECT_LINE);
                 let finding = Self::finding(workload, &subject, problem.place.clone(), message);
-                findings.push(finding.quoting(problem.quoted()).fix(fix));
+                findings.push(finding.with_quoted_text_to_redact(problem.quoted()).with_fix(fix));
             }
         }
     }
@@ -115,13 +118,15 @@ impl ModelRule for ConfigNotAccepted {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         self.check(scene.context(), findings, scene.workload());
         for redis in scene.workload().redis_containers() {
-            findings.extend(report_misspelt(scene.workload(), redis));
+            findings.extend(report_misspelt_directives(scene.workload(), redis));
         }
         // An operator adds directives that its resource does not show.
-        if scene.operator_kind().is_none() {
+        if scene.custom_resource_kind().is_none() {
             for redis in scene.workload().redis_containers() {
-                findings.extend(report_conflict(scene, redis).or_else(|| report_missing_variable(scene, redis)));
-                findings.extend(report_refused_bus(scene, redis));
+                findings.extend(
+                    report_conflicting_directives(scene, redis).or_else(|| report_missing_tls_variable(scene, redis)),
+                );
+                findings.extend(report_cluster_bus_without_tls(scene, redis));
             }
         }
     }
@@ -129,7 +134,7 @@ impl ModelRule for ConfigNotAccepted {
 
 /// Reports directive names that look like typos of real ones. No known release accepts such a name, so the version
 /// behind the image's tag does not matter.
-fn report_misspelt(workload: &Workload, redis: &Container) -> Vec<Violation> {
+fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Violation> {
     let mut findings: Vec<Violation> = Vec::new();
     let Some(config) = &redis.config else { return findings };
     for problem in &config.problems {
@@ -138,34 +143,42 @@ fn report_misspelt(workload: &Workload, redis: &Container) -> Vec<Violation> {
         if findings.iter().any(|finding| finding.subject == subject) {
             continue;
         }
-        let message = Message::in_container(
+        let message = ViolationMessage::with_container_label(
             &redis.name,
             format!("redis-server refuses {name}: not a directive (did you mean `{meant}`?)"),
         );
         let finding = ConfigNotAccepted::finding(workload, &subject, problem.place.clone(), message);
-        findings.push(finding.since(Ruleset::V0_6).quoting(problem.quoted()).fix(Fix::display(CORRECT_LINE)));
+        findings.push(
+            finding
+                .since_ruleset(Ruleset::V0_6)
+                .with_quoted_text_to_redact(problem.quoted())
+                .with_fix(Fix::display(CORRECT_LINE)),
+        );
     }
     findings
 }
 
-fn report_missing_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
-    let (workload, name) = (scene.workload(), scene.missing_tls_variable(redis)?);
-    let message = Message::in_container(
+fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
+    let (workload, name) = (scene.workload(), scene.find_missing_bitnami_tls_variable(redis)?);
+    let message = ViolationMessage::with_container_label(
         &redis.name,
         format!("Bitnami's entrypoint exits: TLS is enabled, but *_{name} is not set"),
     );
-    let subject = format!("{}{CONFLICT}tls-port", redis.name);
+    let subject = format!("{}{CONFLICT_MARKER}tls-port", redis.name);
     let finding = ConfigNotAccepted::finding(workload, &subject, workload.place(redis.at.join("env")), message);
-    Some(finding.since(Ruleset::V0_3).fix(Fix::display("set the variable to the path of the mounted file")))
+    Some(
+        finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display("set the variable to the path of the mounted file")),
+    )
 }
 
 /// Reports conflicting directives if every execution path that starts the server has a conflict, and no script may
 /// correct it or start another server.
-fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_conflicting_directives(scene: &Scene, redis: &Container) -> Option<Violation> {
     let mut first = None;
-    for variant in StartVariant::all(redis) {
-        let conflict = variant.conflict()?;
-        if variant.is_scripted_by_image(scene.container(redis)) || !(variant.is_main_process() || variant.is_awaited())
+    for variant in StartVariant::list_for_container(redis) {
+        let conflict = variant.find_fatal_directive_conflict()?;
+        if variant.is_started_by_image_script(scene.container_json(redis))
+            || !(variant.is_main_process() || variant.runs_in_script_foreground())
         {
             return None;
         }
@@ -176,27 +189,27 @@ fn report_conflict(scene: &Scene, redis: &Container) -> Option<Violation> {
     let is_in_doubt = conflict.may_be_lifted && Server::of_image(&redis.image).may_be_newer();
     let doubt = if is_in_doubt { ", unless a newer release allows it" } else { "" };
     let sentence = format!("redis-server exits at its start: {directive} {}{doubt}", conflict.reason);
-    let message = Message::in_container(&redis.name, sentence);
-    let subject = format!("{}{CONFLICT}{directive}", redis.name);
-    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, variant.place(conflict.line), message);
-    let finding = finding.since(Ruleset::V0_3).fix(Fix::display(conflict.remedy));
-    Some(if is_in_doubt { as_warning(finding) } else { finding })
+    let message = ViolationMessage::with_container_label(&redis.name, sentence);
+    let subject = format!("{}{CONFLICT_MARKER}{directive}", redis.name);
+    let finding = ConfigNotAccepted::finding(scene.workload(), &subject, variant.place_of_line(conflict.line), message);
+    let finding = finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display(conflict.remedy));
+    Some(if is_in_doubt { downgrade_to_warning(finding) } else { finding })
 }
 
 /// Reports a Cluster node whose Redis release refuses to start because the Cluster bus has no TLS.
-fn report_refused_bus(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_cluster_bus_without_tls(scene: &Scene, redis: &Container) -> Option<Violation> {
     const WITH_TLS: &str = "set `tls-cluster yes` with certificates, which cuts a node off until all nodes have it";
-    let bus = scene.find_refused_bus(redis)?;
+    let bus = scene.find_cluster_bus_start_failure(redis)?;
     let sentence = match bus.cause {
-        BusProtection::Written => {
+        BusProtectionCause::Written => {
             "redis-server exits at its start in a Cluster with a protected bus port and no tls-cluster"
         }
-        BusProtection::ByDefault => "Redis 8.12 and later do not start in a Cluster without tls-cluster",
-        BusProtection::PerhapsByDefault => {
+        BusProtectionCause::ByDefault => "Redis 8.12 and later do not start in a Cluster without tls-cluster",
+        BusProtectionCause::PerhapsByDefault => {
             "the image can be Redis 8.12 or later, which does not start in a Cluster without tls-cluster"
         }
     };
-    let is_in_doubt = bus.cause == BusProtection::PerhapsByDefault;
+    let is_in_doubt = bus.cause == BusProtectionCause::PerhapsByDefault;
     let waiver = format!("set `{BUS_PROTECTION} no` if only trusted Pods can reach the bus port");
     let advice = if is_in_doubt {
         format!(
@@ -205,27 +218,29 @@ fn report_refused_bus(scene: &Scene, redis: &Container) -> Option<Violation> {
     } else {
         format!("{waiver}; or {WITH_TLS}")
     };
-    let subject = format!("{}{CONFLICT}cluster-enabled", redis.name);
-    let message = Message::in_container(&redis.name, sentence);
+    let subject = format!("{}{CONFLICT_MARKER}cluster-enabled", redis.name);
+    let message = ViolationMessage::with_container_label(&redis.name, sentence);
     let finding = ConfigNotAccepted::finding(scene.workload(), &subject, bus.place, message)
-        .since(Ruleset::V0_7)
-        .fix(Fix::display(&advice));
-    Some(if is_in_doubt { as_warning(finding) } else { finding })
+        .since_ruleset(Ruleset::V0_7)
+        .with_fix(Fix::display(&advice));
+    Some(if is_in_doubt { downgrade_to_warning(finding) } else { finding })
 }
 
 /// Lowers a finding to medium and exempts it from denial, because it applies only to some of the releases that the
 /// image may contain.
-fn as_warning(mut finding: Violation) -> Violation {
+fn downgrade_to_warning(mut finding: Violation) -> Violation {
     finding.is_never_denied = true;
-    finding.severity(Severity::Medium)
+    finding.with_severity(Severity::Medium)
 }
 
 /// Returns advice that names the Helm value which contains the refused line.
-fn advise_on_helm_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let problems = &chart.container.config.as_ref()?.problems;
     let problem = problems.iter().find(|problem| problem.place == chart.finding.at);
     let directive = problem.and_then(|problem| problem.directive.as_deref());
-    Some(chart.point_to(&chart.source_of(&chart.finding.at)?.holder(directive.unwrap_or_default())))
+    Some(chart.note_referring_to_key(
+        &chart.find_helm_key_of_directive_at(&chart.finding.at)?.holder(directive.unwrap_or_default()),
+    ))
 }
 
 #[cfg(test)]
@@ -235,7 +250,7 @@ mod tests {
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
     fn finding_severities(fragment: &str) -> Vec<Severity> {
-        let rule = crate::rules::entry("config-not-accepted").unwrap().configure(None).unwrap();
+        let rule = crate::rules::entry("config-not-accepted").unwrap().build_configured_rule(None).unwrap();
         Fixture::new(fragment).findings(&*rule).iter().map(|finding| finding.severity).collect()
     }
 

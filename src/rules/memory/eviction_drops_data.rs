@@ -2,16 +2,16 @@
 
 use crate::purpose::Purpose;
 use crate::rules::cost::MAXMEMORY_POLICY;
-use crate::rules::existing_data::is_unbounded;
+use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, evicting_policy};
+use crate::rules::scene::{Scene, find_evicting_maxmemory_policy};
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A queue or store evicts keys
@@ -68,7 +68,7 @@ impl SceneRule for EvictionDropsData {
         let Some(purpose) = scene.purpose().filter(|purpose| purpose.keeps_keys()) else { return };
         let workload = scene.workload();
         for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
-            let Some(policy) = evicting_policy(server) else { continue };
+            let Some(policy) = find_evicting_maxmemory_policy(server) else { continue };
             let lost = match purpose.value {
                 _ if policy.value.starts_with("volatile-") => "keys that expire, such as locks,",
                 Purpose::Queue => "jobs",
@@ -81,16 +81,18 @@ impl SceneRule for EvictionDropsData {
                     workload,
                     &server.name,
                     policy.origin.clone(),
-                    Message::in_container(&server.name, sentence),
+                    ViolationMessage::with_container_label(&server.name, sentence),
                 );
-                findings.push(violation.severity(Severity::Info).resting_on(purpose));
+                findings.push(violation.with_severity(Severity::Info).depending_on_purpose(purpose));
                 continue;
             }
-            let when = if is_unbounded(server) { "once it has a maxmemory" } else { "when it is full" };
-            let message =
-                Message::in_container(&server.name, format!("{} evicts {lost} {when}", purpose.name_server()));
+            let when = if has_no_maxmemory(server) { "once it has a maxmemory" } else { "when it is full" };
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                format!("{} evicts {lost} {when}", purpose.name_server()),
+            );
             let context = scene.context();
-            let mut suggestion = Proposal::directive(
+            let mut suggestion = ProposedFix::for_setting_directive(
                 context,
                 server,
                 MAXMEMORY_POLICY,
@@ -103,7 +105,7 @@ impl SceneRule for EvictionDropsData {
                 suggestion = Fix::display(advice).into();
             }
             let violation = Self::finding(workload, &server.name, policy.origin.clone(), message);
-            findings.push(violation.fix(suggestion).resting_on(purpose));
+            findings.push(violation.with_fix(suggestion).depending_on_purpose(purpose));
         }
     }
 }

@@ -7,21 +7,21 @@ use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::{Applicability, Severity};
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
-use crate::rules::weak_points::FullServer;
+use crate::rules::violation::{Violation, ViolationMessage};
+use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::Container;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -95,64 +95,85 @@ rule! {
 impl SceneRule for ForkHeadroomThin {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let severity = match scene.writes() {
+        let severity = match scene.expected_writes() {
             None => Severity::Info,
             Some(_) if self.critical => Severity::High,
             Some(_) => Severity::Medium,
         };
         for server in workload.servers() {
             let Some(setting) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { continue };
-            let Some(full) = FullServer::of(scene, server) else { continue };
-            let is_thin = scene.writes().is_none() && full.lacks_room_to_fork() && full.weak_points().is_empty();
-            if !is_thin && !full.fails_its_policy() {
+            let Some(full) = ServerAtMaxmemory::for_container(scene, server) else { continue };
+            let is_thin = scene.expected_writes().is_none()
+                && full.lacks_memory_to_fork()
+                && full.list_oom_scenarios().is_empty();
+            if !is_thin && !full.is_limit_too_low_for_policy_load() {
                 continue;
             }
-            let FullServer { demand, maxmemory, limit, .. } = full;
-            let new_finding =
-                |message| Self::finding(workload, &server.name, setting.origin.clone(), message).severity(severity);
-            let advice = make_room(scene, server, demand, maxmemory, limit);
-            let mut finding = match full.describe(new_finding) {
-                Some(fatal) if advice.fix.applicability == Applicability::Display => fatal,
-                Some(fatal) => fatal.fix(advice),
-                None => new_finding(describe_sum(server, &full, scene.writes())).fix(advice),
+            let ServerAtMaxmemory { demand, maxmemory, limit, .. } = full;
+            let new_finding = |message| {
+                Self::finding(workload, &server.name, setting.origin.clone(), message).with_severity(severity)
             };
-            finding.rests_on_replicas = true;
-            findings.push(finding.gap(share(demand.peak(maxmemory).saturating_sub(limit), limit)));
+            let advice = advise_higher_limit_or_lower_maxmemory(scene, server, demand, maxmemory, limit);
+            let mut finding = match full.report_worst_oom_scenario(new_finding) {
+                Some(fatal) if advice.fix.applicability == Applicability::Display => fatal,
+                Some(fatal) => fatal.with_fix(advice),
+                None => {
+                    new_finding(describe_peak_memory_breakdown(server, &full, scene.expected_writes())).with_fix(advice)
+                }
+            };
+            finding.is_worse_because_of_replicas = true;
+            findings.push(
+                finding.with_gap_to_allowed_value(fraction_of(demand.peak(maxmemory).saturating_sub(limit), limit)),
+            );
         }
     }
 }
 
-fn describe_sum(server: &Container, full: &FullServer, writes: Option<Writes>) -> Message {
+fn describe_peak_memory_breakdown(
+    server: &Container,
+    full: &ServerAtMaxmemory,
+    writes: Option<Writes>,
+) -> ViolationMessage {
     let (demand, parts) = (full.demand, full.demand.parts(full.maxmemory));
     let mut terms = vec![
-        format!("maxmemory {}", size::as_written(server, full.maxmemory)),
-        format!("{} of overhead", size::rounded_up(parts.overhead)),
+        format!("maxmemory {}", size::format_maxmemory_as_configured(server, full.maxmemory)),
+        format!("{} of overhead", size::format_mi_rounded_up(parts.overhead)),
     ];
     if parts.fork > 0 {
         let (rate, seconds) = (writes.unwrap_or(Writes::ASSUMED).per_second, demand.snapshot_seconds(full.maxmemory));
-        terms.push(format!("{} for a snapshot ({rate} writes/s for {seconds} s)", size::rounded_up(parts.fork)));
+        terms.push(format!(
+            "{} for a snapshot ({rate} writes/s for {seconds} s)",
+            size::format_mi_rounded_up(parts.fork)
+        ));
     }
     if parts.replica_buffer > 0 {
         let reader = if demand.feeds_replicas() { "replica" } else { "subscriber" };
-        terms.push(format!("{} for a slow {reader}", size::rounded_up(parts.replica_buffer)));
+        terms.push(format!("{} for a slow {reader}", size::format_mi_rounded_up(parts.replica_buffer)));
     }
     let note =
         if writes.is_none() { "; its maxmemory suffices while writes are light and readers keep up" } else { "" };
-    Message::in_container(
+    ViolationMessage::with_container_label(
         &server.name,
         format!(
             "its peak may reach {}, above the memory limit {}: {}{note}",
-            size::rounded_up(demand.peak(full.maxmemory)),
+            size::format_mi_rounded_up(demand.peak(full.maxmemory)),
             server.memory.limit_text().unwrap_or_default(),
             terms.join(" + ")
         ),
     )
 }
 
-fn make_room(scene: &Scene, server: &Container, demand: Demand, maxmemory: u64, limit: u64) -> Proposal {
+fn advise_higher_limit_or_lower_maxmemory(
+    scene: &Scene,
+    server: &Container,
+    demand: Demand,
+    maxmemory: u64,
+    limit: u64,
+) -> ProposedFix {
     let context = scene.context();
-    let sufficient_limit = size::quantity(demand.limit_for(maxmemory, context.derivation.ratio));
-    let raise = Remedy::from(Step::RaiseLimit(sufficient_limit));
+    let sufficient_limit =
+        size::format_quantity(demand.smallest_limit_for_maxmemory(maxmemory, context.derivation.ratio));
+    let raise = AdviceOption::from(AdviceStep::RaiseLimit(sufficient_limit));
     let lower_maxmemory = demand.maxmemory(limit, context.derivation.ratio);
     if lower_maxmemory == 0 || demand.peak(lower_maxmemory) > limit {
         return raise.into();
@@ -161,11 +182,12 @@ fn make_room(scene: &Scene, server: &Container, demand: Demand, maxmemory: u64, 
     let is_derived = context.maxmemory_for(scene.workload(), server, limit) == Some(lower_maxmemory);
     match server.memory.limit_text() {
         Some(text) if is_derived && context.derivation.headroom.is_some() => {
-            let value = DirectiveValue::from(size::directive(lower_maxmemory)).derived(text, context.derivation.name());
-            Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new())
-                .offering(vec![Step::LowerMaxmemory(lower_maxmemory).into(), raise])
+            let value =
+                DirectiveValue::from(size::format_redis_size(lower_maxmemory)).derived(text, context.derivation.name());
+            ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new())
+                .with_advice_options(vec![AdviceStep::LowerMaxmemory(lower_maxmemory).into(), raise])
         }
-        _ => Proposal::by_hand(vec![raise, Step::LowerMaxmemory(lower_maxmemory).into()]),
+        _ => ProposedFix::manual_from_options(vec![raise, AdviceStep::LowerMaxmemory(lower_maxmemory).into()]),
     }
 }
 

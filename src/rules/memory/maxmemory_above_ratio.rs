@@ -4,22 +4,25 @@ use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{AtResize, FixSafety, Stage, Strongest};
-use crate::rules::input::Input;
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::input::RequiredRuleInput;
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::{admits_up_to_ratio, judges_by_resilient_line, lowers_allowed_maxmemory};
+use crate::rules::ruleset::{
+    should_admit_maxmemory_within_limit_ratio, should_check_maxmemory_against_resilient_threshold,
+    should_rate_allowed_maxmemory_finding_low,
+};
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation, WhenLoaded};
+use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Container, FactName, Workload};
 
 rule! {
@@ -69,7 +72,7 @@ rule! {
     RuleTraits {
         settings: Some(SettingGroup::MaxmemoryValue),
         harm: Some(Harm::OomKill),
-        input: Some(Input::Fact(FactName::MaxmemoryBytes)),
+        input: Some(RequiredRuleInput::Fact(FactName::MaxmemoryBytes)),
         follows_resources: true,
         is_essential: true,
         replaces: &[MaxmemoryMissing::INFO.id],
@@ -78,18 +81,21 @@ rule! {
 
 impl ModelRule for MaxmemoryAboveRatio {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        Self::find(context, findings, workload, Line::Ratio);
+        Self::report_maxmemory_above_threshold(context, findings, workload, MaxmemoryThreshold::Ratio);
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let is_resilient = scene.context().derivation.is_resilient() && judges_by_resilient_line(scene.ruleset());
-        let threshold = match (is_resilient, admits_up_to_ratio(scene.ruleset())) {
-            (false, _) => Line::Ratio,
-            (true, false) => Line::Resilient,
-            (true, true) if lowers_allowed_maxmemory(scene.ruleset()) => Line::ResilientAdvised(Severity::Low),
-            (true, true) => Line::ResilientAdvised(Severity::Medium),
+        let is_resilient = scene.context().derivation.is_resilient()
+            && should_check_maxmemory_against_resilient_threshold(scene.ruleset());
+        let threshold = match (is_resilient, should_admit_maxmemory_within_limit_ratio(scene.ruleset())) {
+            (false, _) => MaxmemoryThreshold::Ratio,
+            (true, false) => MaxmemoryThreshold::Resilient,
+            (true, true) if should_rate_allowed_maxmemory_finding_low(scene.ruleset()) => {
+                MaxmemoryThreshold::ResilientAdvised(Severity::Low)
+            }
+            (true, true) => MaxmemoryThreshold::ResilientAdvised(Severity::Medium),
         };
-        Self::find(scene.context(), findings, scene.workload(), threshold);
+        Self::report_maxmemory_above_threshold(scene.context(), findings, scene.workload(), threshold);
     }
 }
 
@@ -98,7 +104,7 @@ const KILLED_UNDER_LOAD: &str = "a full server can be OOMKilled under heavy writ
 
 /// The method that determines the highest maxmemory which passes the rule.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Line {
+enum MaxmemoryThreshold {
     Ratio,
     Resilient,
     /// The maxmemory of `derive: resilient` is advised, but only the ratio is enforced. A maxmemory between the two
@@ -107,7 +113,12 @@ enum Line {
 }
 
 impl MaxmemoryAboveRatio {
-    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, threshold: Line) {
+    fn report_maxmemory_above_threshold(
+        context: &Context,
+        findings: &mut Vec<Violation>,
+        workload: &Workload,
+        threshold: MaxmemoryThreshold,
+    ) {
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let limits = server.memory.most_bytes().zip(server.memory.limit_text());
@@ -117,7 +128,7 @@ impl MaxmemoryAboveRatio {
             let by_ratio = context.derivation.ratio.of(limit);
             // Plimsoll never lowers an owned maxmemory while the memory limit stays the same.
             let is_owned = context.owned.contains(&server.name, size::MAXMEMORY);
-            let is_stricter = threshold != Line::Ratio && !is_owned;
+            let is_stricter = threshold != MaxmemoryThreshold::Ratio && !is_owned;
             let resilient = if is_stricter { context.derivation.maxmemory_for(workload, server, limit) } else { None };
             let allowed = resilient.unwrap_or(by_ratio);
             let maxmemory = setting.value;
@@ -125,38 +136,39 @@ impl MaxmemoryAboveRatio {
                 continue;
             }
             let limit_owner = if is_limited_by_pod_level_limit(server) { " of the Pod" } else { "" };
-            let is_advised = matches!(threshold, Line::ResilientAdvised(_));
+            let is_advised = matches!(threshold, MaxmemoryThreshold::ResilientAdvised(_));
             let is_allowed = is_advised && maxmemory <= by_ratio;
             let fault = match resilient {
                 Some(bytes) if is_advised => format!(
                     "{} for the limit {text}{limit_owner}: the profile advises {}, and allows {}",
                     if is_allowed { "more than advised" } else { "too high" },
-                    size::directive(bytes),
-                    size::directive(by_ratio)
+                    size::format_redis_size(bytes),
+                    size::format_redis_size(by_ratio)
                 ),
                 Some(bytes) => format!(
                     "too high for the limit {text}{limit_owner}: resilient allows {}, production 75%",
-                    size::directive(bytes)
+                    size::format_redis_size(bytes)
                 ),
                 None => format!("above {} of the memory limit {text}{limit_owner}", context.derivation.ratio),
             };
-            let maxmemory_text = size::as_written(server, maxmemory);
-            let message = Message::in_container(&server.name, format!("maxmemory {maxmemory_text} is {fault}"));
+            let maxmemory_text = size::format_maxmemory_as_configured(server, maxmemory);
+            let message =
+                ViolationMessage::with_container_label(&server.name, format!("maxmemory {maxmemory_text} is {fault}"));
             let (severity, effect) = match threshold {
-                _ if floor_of_use(maxmemory) > limit => (Severity::High, KILLED),
-                Line::ResilientAdvised(severity) if is_allowed => (severity, KILLED_UNDER_LOAD),
+                _ if memory_needed_without_fork(maxmemory) > limit => (Severity::High, KILLED),
+                MaxmemoryThreshold::ResilientAdvised(severity) if is_allowed => (severity, KILLED_UNDER_LOAD),
                 _ => (Severity::Medium, KILLED),
             };
             let mut finding = Self::finding(workload, &server.name, setting.origin.clone(), message)
-                .effect(effect)
-                .severity(severity)
-                .gap(share(maxmemory - allowed, allowed))
-                .fix(lower_maxmemory(context, workload, server, maxmemory));
-            finding.when_loaded = (maxmemory >= limit).then_some(WhenLoaded::OutgrowsLimit);
-            finding.rests_on_replicas = maxmemory <= by_ratio;
+                .with_consequence(effect)
+                .with_severity(severity)
+                .with_gap_to_allowed_value(fraction_of(maxmemory - allowed, allowed))
+                .with_fix(advise_lower_maxmemory(context, workload, server, maxmemory));
+            finding.when_loaded = (maxmemory >= limit).then_some(ConfigLoadEffect::OutgrowsLimit);
+            finding.is_worse_because_of_replicas = maxmemory <= by_ratio;
             finding.is_never_denied = is_allowed;
             if let Some(limit) = server.memory.limit_written() {
-                finding = finding.related(workload.place(limit.at.clone()), "the limit");
+                finding = finding.with_related_place(workload.place(limit.at.clone()), "the limit");
             }
             findings.push(finding);
         }
@@ -169,31 +181,35 @@ fn is_limited_by_pod_level_limit(server: &Container) -> bool {
     written.is_some() && written == pod
 }
 
-fn lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Proposal {
-    let sufficient_limit = size::quantity(context.derivation.smallest_limit(workload, server, maxmemory));
+fn advise_lower_maxmemory(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> ProposedFix {
+    let sufficient_limit =
+        size::format_quantity(context.derivation.smallest_limit_for_server(workload, server, maxmemory));
     let limit = server.memory.limit_bytes().zip(server.memory.limit_text());
     let derived =
         limit.and_then(|(limit, text)| Some((context.derivation.maxmemory_for(workload, server, limit)?, text)));
     let Some((bytes, limit)) = derived else {
-        return Step::RaiseLimit(sufficient_limit).into();
+        return AdviceStep::RaiseLimit(sufficient_limit).into();
     };
-    let lower = size::directive(bytes);
-    if context.is_running_pod(workload) {
+    let lower = size::format_redis_size(bytes);
+    if context.is_update_of_existing_pod(workload) {
         // The webhook cannot see the effect of `CONFIG SET`, so that command is not advised if the resize would be
         // denied.
-        let advice = if Some(floor_of_use(maxmemory)) > server.memory.most_bytes() {
+        let advice = if Some(memory_needed_without_fork(maxmemory)) > server.memory.most_bytes() {
             format!("resize to {sufficient_limit} or more, or first roll out `maxmemory {lower}` in the Pod template")
         } else {
             format!("resize to {sufficient_limit} or more, or run `CONFIG SET maxmemory {lower}` if its data fits")
         };
-        return Remedy::decision(advice).into();
+        return AdviceOption::from_decision_text(advice).into();
     }
     let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
-    let mut suggestion = Proposal::directive(context, server, size::MAXMEMORY, value, Vec::new());
+    let mut suggestion = ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new());
     if !context.derivation.override_ {
         suggestion.fix = suggestion.fix.at_most_unsafe();
     }
-    suggestion.offering(vec![Step::LowerMaxmemory(bytes).into(), Step::RaiseLimit(sufficient_limit).into()])
+    suggestion.with_advice_options(vec![
+        AdviceStep::LowerMaxmemory(bytes).into(),
+        AdviceStep::RaiseLimit(sufficient_limit).into(),
+    ])
 }
 
 #[cfg(test)]

@@ -1,21 +1,21 @@
 //! The rule for a maxmemory that leaves most of the memory limit unused.
 
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Storage;
 
 /// A write load so heavy that a fork copies the whole data set.
-const HEAVIEST: Writes = Writes { per_second: u32::MAX, snapshot_seconds: 1 };
+const HEAVIEST_WRITE_LOAD: Writes = Writes { per_second: u32::MAX, snapshot_seconds: 1 };
 
 rule! {
     /// maxmemory leaves most of the memory limit unused
@@ -74,30 +74,33 @@ impl SceneRule for MaxmemoryFarBelowLimit {
                 continue;
             }
             let derived = derivation.maxmemory_for(workload, server, limit).filter(|derived| maxmemory < *derived);
-            let Some((derived, heaviest)) = derived.zip(scene.demand(server, HEAVIEST)) else { continue };
+            let Some((derived, heaviest)) = derived.zip(scene.estimate_memory_overhead(server, HEAVIEST_WRITE_LOAD))
+            else {
+                continue;
+            };
             if heaviest.peak(maxmemory) > limit / 10 * 9 {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "maxmemory {} is {}% of the memory limit {}: much of the limit is never used",
-                    size::as_written(server, maxmemory),
+                    size::format_maxmemory_as_configured(server, maxmemory),
                     u128::from(maxmemory) * 100 / u128::from(limit),
                     server.memory.limit_text().unwrap_or_default()
                 ),
             );
-            let demand = Demand::of(workload, server, scene.writes().unwrap_or(Writes::ASSUMED));
-            let higher_maxmemory = size::directive(derived.min(demand.maxmemory(limit, derivation.ratio)));
+            let demand = Demand::of(workload, server, scene.expected_writes().unwrap_or(Writes::ASSUMED));
+            let higher_maxmemory = size::format_redis_size(derived.min(demand.maxmemory(limit, derivation.ratio)));
             let lower_limit = demand
-                .limit_for(maxmemory, derivation.ratio)
-                .max(derivation.smallest_limit(workload, server, maxmemory));
-            let fix = Proposal::by_hand(vec![
-                Step::directive(size::MAXMEMORY, higher_maxmemory).into(),
-                Step::Memory(size::quantity(lower_limit)).into(),
+                .smallest_limit_for_maxmemory(maxmemory, derivation.ratio)
+                .max(derivation.smallest_limit_for_server(workload, server, maxmemory));
+            let fix = ProposedFix::manual_from_options(vec![
+                AdviceStep::set_directive(size::MAXMEMORY, higher_maxmemory).into(),
+                AdviceStep::Memory(size::format_quantity(lower_limit)).into(),
             ]);
             let finding = Self::finding(workload, &server.name, setting.origin.clone(), message);
-            findings.push(finding.gap(share(derived - maxmemory, derived)).fix(fix));
+            findings.push(finding.with_gap_to_allowed_value(fraction_of(derived - maxmemory, derived)).with_fix(fix));
         }
     }
 }

@@ -2,17 +2,17 @@
 
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{AtResize, Doors, FixSafety, Stage, Strongest};
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
 use crate::rules::rule::ModelRule;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Workload};
 
 rule! {
@@ -77,8 +77,14 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
         let Some(old) = context.old else { return };
         for server in workload.servers() {
             let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };
-            let (Some(limit), Some(limit_before)) = (read_limit(server), read_limit(before)) else { continue };
-            let (Some(maxmemory), Some(maxmemory_before)) = (find_maxmemory(server), find_maxmemory(before)) else {
+            let (Some(limit), Some(limit_before)) =
+                (read_memory_limit_bytes_and_text(server), read_memory_limit_bytes_and_text(before))
+            else {
+                continue;
+            };
+            let (Some(maxmemory), Some(maxmemory_before)) =
+                (find_maxmemory_and_place(server), find_maxmemory_and_place(before))
+            else {
                 continue;
             };
             if limit.0 == limit_before.0 || maxmemory.0 != maxmemory_before.0 {
@@ -92,53 +98,58 @@ impl ModelRule for MaxmemoryFixedWhileLimitChanges {
             // ConfigMap, which may just have changed. So the message claims "stays" only for a value in the workload
             // itself.
             let verb = if maxmemory_before.1.object == old.object { "stays" } else { "is" };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "the memory limit changes from {} to {}, maxmemory {verb} {}",
                     limit_before.1,
                     limit.1,
-                    size::as_written(server, maxmemory.0)
+                    size::format_maxmemory_as_configured(server, maxmemory.0)
                 ),
             );
-            let fix = if context.is_running_pod(workload) {
-                Fix::display(&advise_at_resize(maxmemory.0, derived, limit.0)).into()
+            let fix = if context.is_update_of_existing_pod(workload) {
+                Fix::display(&advise_maxmemory_for_in_place_resize(maxmemory.0, derived, limit.0)).into()
             } else {
-                let value = size::directive(derived);
+                let value = size::format_redis_size(derived);
                 Fix::display(&format!("set maxmemory to {value} with it"))
-                    .taking(Step::directive(size::MAXMEMORY, value))
+                    .with_step(AdviceStep::set_directive(size::MAXMEMORY, value))
             };
-            let gap = share(limit.0.abs_diff(limit_before.0), limit_before.0);
-            findings.push(Self::finding(workload, &server.name, maxmemory.1, message).fix(fix).gap(gap));
+            let gap = fraction_of(limit.0.abs_diff(limit_before.0), limit_before.0);
+            findings.push(
+                Self::finding(workload, &server.name, maxmemory.1, message)
+                    .with_fix(fix)
+                    .with_gap_to_allowed_value(gap),
+            );
         }
     }
 
-    fn describe_in_resource(&self, fix: &ResourceFix) -> Option<String> {
-        let server = fix.container()?;
+    fn describe_fix_for_custom_resource(&self, fix: &ResourceFix) -> Option<String> {
+        let server = fix.find_container_of_finding()?;
         let derived = fix.context.derivation.maxmemory_for(fix.workload, server, server.memory.limit_bytes()?)?;
-        fix.is_early.then(|| format!("set maxmemory to {} when all Pods have the new limit", size::directive(derived)))
+        fix.is_maxmemory_applied_before_limit
+            .then(|| format!("set maxmemory to {} when all Pods have the new limit", size::format_redis_size(derived)))
     }
 }
 
 /// Returns the advice for a running Pod that is resized in place. Its replacement gets the Pod template's limit, and
 /// must be able to load the data under that limit.
-fn advise_at_resize(maxmemory: u64, derived_maxmemory: u64, new_limit: u64) -> String {
+fn advise_maxmemory_for_in_place_resize(maxmemory: u64, derived_maxmemory: u64, new_limit: u64) -> String {
     if derived_maxmemory > maxmemory {
         return "to hold more data, raise the limit in the Pod template: the next Pod gets that limit, and must load the data".to_owned();
     }
-    let derived_maxmemory = size::directive(derived_maxmemory);
-    if floor_of_use(maxmemory) > new_limit {
+    let derived_maxmemory = size::format_redis_size(derived_maxmemory);
+    if memory_needed_without_fork(maxmemory) > new_limit {
         return format!("first roll out `maxmemory {derived_maxmemory}` in the Pod template");
     }
     format!("if its data fits, run `CONFIG SET maxmemory {derived_maxmemory}`, again after each restart")
 }
 
 /// Returns the server's memory limit in bytes and as the manifest spells it.
-fn read_limit(server: &Container) -> Option<(u64, String)> {
+fn read_memory_limit_bytes_and_text(server: &Container) -> Option<(u64, String)> {
     server.memory.limit_bytes().zip(server.memory.limit_text())
 }
 
-fn find_maxmemory(server: &Container) -> Option<(u64, crate::kubernetes::Place)> {
+fn find_maxmemory_and_place(server: &Container) -> Option<(u64, crate::kubernetes::Place)> {
     let setting = server.config.as_ref()?.maxmemory.value()?;
     (setting.value > 0).then(|| (setting.value, setting.origin.clone()))
 }

@@ -1,25 +1,25 @@
 //! The rule for a Redis server without maxmemory.
 
 use super::memory_limit_missing::MemoryLimitMissing;
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
-use crate::rules::input::Input;
-use crate::rules::live_check::measure_limit;
+use crate::rules::input::RequiredRuleInput;
+use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation, WhenLoaded};
+use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Workload, Wrong};
 
 rule! {
@@ -74,7 +74,7 @@ rule! {
     RuleTraits {
         settings: Some(SettingGroup::MaxmemoryDirective),
         harm: Some(Harm::OomKill),
-        input: Some(Input::Fact(FactName::MaxmemoryBytes)),
+        input: Some(RequiredRuleInput::Fact(FactName::MaxmemoryBytes)),
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
         in_values: Some(advise_on_helm_values),
         follows_resources: true,
@@ -84,20 +84,25 @@ rule! {
 
 impl ModelRule for MaxmemoryMissing {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        Self::find(context, findings, workload, false);
+        Self::report_servers_without_maxmemory(context, findings, workload, false);
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // The webhook sees no other workloads, so a name such as `cart-master` is taken as evidence of replicas.
-        let has_external_replicas = scene.context().derivation.is_resilient() && scene.is_named_as_part();
-        Self::find(scene.context(), findings, scene.workload(), has_external_replicas);
+        let has_external_replicas = scene.context().derivation.is_resilient() && scene.has_role_or_shard_in_name();
+        Self::report_servers_without_maxmemory(scene.context(), findings, scene.workload(), has_external_replicas);
     }
 }
 
 impl MaxmemoryMissing {
     /// Reports each server without maxmemory. If `has_external_replicas` is true, the fix leaves memory for the forks
     /// that sync replicas in another workload.
-    fn find(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, has_external_replicas: bool) {
+    fn report_servers_without_maxmemory(
+        context: &Context,
+        findings: &mut Vec<Violation>,
+        workload: &Workload,
+        has_external_replicas: bool,
+    ) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
@@ -108,16 +113,19 @@ impl MaxmemoryMissing {
             };
             let is_zero = !config.maxmemory.is_unset();
             let zero = if is_zero { " (0 is unlimited)" } else { "" };
-            let message = match describe_outdated(context, server) {
+            let message = match describe_outdated_owned_maxmemory(context, server) {
                 Some(outdated) if !is_zero => outdated,
-                _ => Message::of_container(&server.name, format!("runs a Redis server without maxmemory{zero}")),
+                _ => ViolationMessage::with_container_as_subject(
+                    &server.name,
+                    format!("runs a Redis server without maxmemory{zero}"),
+                ),
             };
-            let fix = derive(context, workload, server, has_external_replicas);
+            let fix = suggest_derived_maxmemory(context, workload, server, has_external_replicas);
             let mut finding = Self::finding(workload, &server.name, place, message)
-                .effect("it can be OOMKilled as its data grows")
-                .fix(fix)
-                .gap(1.0);
-            finding.when_loaded = is_zero.then_some(WhenLoaded::OutgrowsLimit);
+                .with_consequence("it can be OOMKilled as its data grows")
+                .with_fix(fix)
+                .with_gap_to_allowed_value(1.0);
+            finding.when_loaded = is_zero.then_some(ConfigLoadEffect::OutgrowsLimit);
             findings.push(finding);
         }
     }
@@ -125,15 +133,22 @@ impl MaxmemoryMissing {
 
 /// Returns the message for an owned maxmemory that was derived from an earlier memory limit. A rollout removes that
 /// value in order to derive it again.
-fn describe_outdated(context: &Context, server: &Container) -> Option<Message> {
+fn describe_outdated_owned_maxmemory(context: &Context, server: &Container) -> Option<ViolationMessage> {
     let owned = context.owned.maxmemory(&server.name)?;
     let is_outdated =
         context.owned.contains(&server.name, size::MAXMEMORY) && server.memory.limit_bytes()? != owned.limit_bytes;
-    let (maxmemory, limit) = (size::directive(owned.bytes), size::quantity(owned.limit_bytes));
-    is_outdated.then(|| Message::in_container(&server.name, format!("maxmemory {maxmemory} was for the limit {limit}")))
+    let (maxmemory, limit) = (size::format_redis_size(owned.bytes), size::format_quantity(owned.limit_bytes));
+    is_outdated.then(|| {
+        ViolationMessage::with_container_label(&server.name, format!("maxmemory {maxmemory} was for the limit {limit}"))
+    })
 }
 
-fn derive(context: &Context, workload: &Workload, server: &Container, has_external_replicas: bool) -> Proposal {
+fn suggest_derived_maxmemory(
+    context: &Context,
+    workload: &Workload,
+    server: &Container,
+    has_external_replicas: bool,
+) -> ProposedFix {
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
         let request =
             server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
@@ -141,34 +156,37 @@ fn derive(context: &Context, workload: &Workload, server: &Container, has_extern
             || context.derivation.example(),
             |request| context.derivation.example_for(request.bytes, &request.text),
         );
-        let example = match measure_limit(context, workload, &server.name) {
+        let example = match estimate_limit_from_used_memory(context, workload, &server.name) {
             Some(needed) if request.is_none_or(|request| request.bytes < needed.bytes) => {
                 format!(
                     "{}, and {}",
                     needed.reason,
-                    context.derivation.example_for(needed.bytes, &size::quantity(needed.bytes))
+                    context.derivation.example_for(needed.bytes, &size::format_quantity(needed.bytes))
                 )
             }
             _ => example,
         };
-        return first_step(workload, server, &example).into();
+        return advise_fixing_memory_limit_first(workload, server, &example).into();
     };
     let bytes = if has_external_replicas {
-        context.derivation.maxmemory(limit).map(|bytes| context.not_below_owned(&server.name, limit, bytes))
+        context
+            .derivation
+            .maxmemory(limit)
+            .map(|bytes| context.raise_derived_maxmemory_to_owned_value(&server.name, limit, bytes))
     } else {
         context.maxmemory_for(workload, server, limit)
     };
     let Some(bytes) = bytes else {
         let explanation = format!(": {text} leaves no room for a data set, {}", context.derivation.example());
-        return Decision::MendLimit { verb: "raise", explanation }.into();
+        return Decision::ChangeLimit { verb: "raise", explanation }.into();
     };
-    let reasons = context.derivation.explain(workload, server, bytes, &text);
-    let value = DirectiveValue::from(size::directive(bytes)).derived(text, context.derivation.name());
-    Proposal::directive(context, server, size::MAXMEMORY, value, reasons)
+    let reasons = context.derivation.explain_derived_maxmemory(workload, server, bytes, &text);
+    let value = DirectiveValue::from(size::format_redis_size(bytes)).derived(text, context.derivation.name());
+    ProposedFix::for_setting_directive(context, server, size::MAXMEMORY, value, reasons)
 }
 
 /// Returns the change to the memory limit that the user must make before a maxmemory can be derived.
-fn first_step(workload: &Workload, server: &Container, maxmemory_example: &str) -> Decision {
+fn advise_fixing_memory_limit_first(workload: &Workload, server: &Container, maxmemory_example: &str) -> Decision {
     if let Some(pod) = &server.memory.pod_limit {
         let limit = &pod.amount.text;
         return Decision::Other(format!(
@@ -177,7 +195,7 @@ fn first_step(workload: &Workload, server: &Container, maxmemory_example: &str) 
     }
     if server.memory.default_unseen.is_some() {
         let explanation = format!(" (a LimitRange may set one, but none was read): {maxmemory_example}");
-        return Decision::MendLimit { verb: "set", explanation };
+        return Decision::ChangeLimit { verb: "set", explanation };
     }
     let mut malformed = server.memory.malformed.iter().chain(&workload.pod_memory.malformed);
     let verb = match malformed.find(|malformed| malformed.is_limit).map(|limit| limit.wrong) {
@@ -185,22 +203,22 @@ fn first_step(workload: &Workload, server: &Container, maxmemory_example: &str) 
         Some(_) => "correct",
         None => "set",
     };
-    Decision::MendLimit { verb, explanation: format!(": {maxmemory_example}") }
+    Decision::ChangeLimit { verb, explanation: format!(": {maxmemory_example}") }
 }
 
 /// Returns advice that names the Helm values which fix the finding.
-fn advise_on_helm_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let (context, server) = (chart.context, chart.container);
     let limit = server.memory.limit_bytes();
     let Some(bytes) = limit.and_then(|limit| context.maxmemory_for(chart.workload, server, limit)) else {
-        return chart.word_remedies();
+        return chart.translate_own_suggestions_to_helm_advice();
     };
     if chart.context.derivation.is_resilient() && !chart.fix.edits.is_empty() {
-        return chart.word_fix(); // Only the fix accounts for replicas in other workloads.
+        return chart.translate_fix_to_helm_advice(); // Only the fix accounts for replicas in other workloads.
     }
     chart
-        .advise(Step::directive(size::MAXMEMORY, size::directive(bytes)))
-        .or_else(|| chart.lacks_directive(size::MAXMEMORY))
+        .translate_suggestion_to_helm_advice(AdviceStep::set_directive(size::MAXMEMORY, size::format_redis_size(bytes)))
+        .or_else(|| chart.note_if_chart_cannot_set_directive(size::MAXMEMORY))
 }
 
 #[cfg(test)]

@@ -7,19 +7,19 @@ use super::maxmemory_missing::MaxmemoryMissing;
 use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::cost::Cost;
+use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
 const DIRECTIVE: &str = "maxmemory-policy";
@@ -126,8 +126,8 @@ impl ModelRule for MaxmemoryPolicyMissing {
         self.check(scene.context(), &mut violations, scene.workload());
         for violation in violations {
             let server = scene.workload().servers().find(|server| server.name == violation.subject);
-            findings.push(match server.zip(scene.deciding_purpose()) {
-                Some((server, purpose)) => self.fit_to_purpose(violation, scene, server, purpose),
+            findings.push(match server.zip(scene.purpose_unless_ruleset_too_old()) {
+                Some((server, purpose)) => self.adjust_fix_to_purpose(violation, scene, server, purpose),
                 None => violation,
             });
         }
@@ -140,20 +140,24 @@ impl ModelRule for MaxmemoryPolicyMissing {
                 continue; // The directive is set, or it is unknown and the engine reports the missing input.
             }
             let fix = match self.default {
-                Some(policy) => Proposal::directive(context, server, DIRECTIVE, policy.name().into(), Vec::new()),
-                None => offer_policies(server),
+                Some(policy) => {
+                    ProposedFix::for_setting_directive(context, server, DIRECTIVE, policy.name().into(), Vec::new())
+                }
+                None => suggest_eviction_policies(server),
             };
-            let message =
-                Message::in_container(&server.name, format!("no maxmemory-policy is set: {}", Cost::RefusesWrites));
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                format!("no maxmemory-policy is set: {}", FixSideEffect::RefusesWrites),
+            );
             let place = workload.place(server.at.clone());
-            findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
+            findings.push(Self::finding(workload, &server.name, place, message).with_fix(fix));
         }
     }
 }
 
 impl MaxmemoryPolicyMissing {
     /// Adjusts the violation's fix to the server's purpose, which takes precedence over the rule's parameter `default`.
-    fn fit_to_purpose(
+    fn adjust_fix_to_purpose(
         &self,
         mut violation: Violation,
         scene: &Scene,
@@ -166,29 +170,32 @@ impl MaxmemoryPolicyMissing {
         let fitting = purpose.value.eviction_policy();
         violation.remarks.clear();
         let Some(default) = self.default else {
-            return violation.fix(Step::directive(DIRECTIVE, fitting)).waived_if(true);
+            return violation.with_fix(AdviceStep::set_directive(DIRECTIVE, fitting)).waived_if(true);
         };
         let default_fits = matches!(default, EvictionPolicy::Noeviction) == purpose.keeps_keys();
         if default_fits && purpose.eviction_risk.is_none() {
-            return violation.fix(scene.add_eviction(server, default.name()));
+            return violation.with_fix(scene.advise_eviction_policy(server, default.name()));
         }
         if purpose.is_declared() {
-            return violation.fix(scene.add_eviction(server, fitting)).waived_if(true);
+            return violation.with_fix(scene.advise_eviction_policy(server, fitting)).waived_if(true);
         }
         // The webhook may lack the evidence from which the purpose was inferred, and would then write the default
         // policy.
         let reason = format!("the webhook may otherwise give {} {}", purpose.name_server(), default.name());
-        violation.fix(Step::Purpose(purpose.value).note(reason)).resting_on(purpose).waived_if(purpose.may_lose_keys())
+        violation
+            .with_fix(AdviceStep::Purpose(purpose.value).suggest_with_note(reason))
+            .depending_on_purpose(purpose)
+            .waived_if(purpose.may_lose_keys())
     }
 }
 
 /// Suggests `allkeys-lru` and `noeviction`. The latter comes first for a server with persistence, whose keys most
 /// likely must not be evicted.
-fn offer_policies(server: &Container) -> Proposal {
-    let evict = Step::directive(DIRECTIVE, "allkeys-lru").only_if("it is a cache").into();
-    let keep = Step::directive(DIRECTIVE, "noeviction");
-    Proposal::by_hand(match Scene::kept_persistence(server) {
-        Some(Persistence::None) | None => vec![evict, keep.only_if("not").into()],
+fn suggest_eviction_policies(server: &Container) -> ProposedFix {
+    let evict = AdviceStep::set_directive(DIRECTIVE, "allkeys-lru").suggest_with_condition("it is a cache").into();
+    let keep = AdviceStep::set_directive(DIRECTIVE, "noeviction");
+    ProposedFix::manual_from_options(match Scene::intended_persistence(server) {
+        Some(Persistence::None) | None => vec![evict, keep.suggest_with_condition("not").into()],
         Some(_) => vec![keep.into(), evict],
     })
 }

@@ -4,18 +4,18 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::purpose::KnownPurpose;
-use crate::rules::cost::{Cost, Keys, MAXMEMORY_POLICY};
+use crate::rules::cost::{EvictableKeys, FixSideEffect, MAXMEMORY_POLICY};
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
-use crate::rules::remedy::Remedy;
+use crate::rules::remark::ViolationRemark;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Persistence, Topology};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -80,7 +80,7 @@ rule! {
 impl SceneRule for MaxmemoryPolicyUnfit {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let known = scene.deciding_purpose();
+        let known = scene.purpose_unless_ruleset_too_old();
         let purpose = match known.filter(|known| known.is_declared()) {
             Some(declared) if declared.keeps_keys() => Some(DefaultPurpose::Store),
             Some(_) => Some(DefaultPurpose::Cache),
@@ -89,58 +89,65 @@ impl SceneRule for MaxmemoryPolicyUnfit {
         for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
             let Some(config) = &server.config else { continue };
             let Some(policy) = config.maxmemory_policy.value() else { continue };
-            let persists = Scene::kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None);
+            let persists =
+                Scene::intended_persistence(server).is_some_and(|persistence| persistence != Persistence::None);
             let keeps_nothing =
                 config.persistence.value() == Some(&Persistence::None) && workload.topology == Topology::Standalone;
             let (severity, fault, fix) = match (purpose, policy.value.split('-').next().unwrap_or_default()) {
                 (Some(DefaultPurpose::Cache), "noeviction") => (
                     Severity::Medium,
                     "noeviction on a cache: once it is full, every write is refused",
-                    propose_eviction(),
+                    suggest_allkeys_lru(),
                 ),
                 (Some(DefaultPurpose::Cache), "volatile") => (
                     Severity::Info,
                     "volatile-* on a cache: keys without a TTL are never evicted, and once they fill it, writes are refused",
-                    Step::directive(MAXMEMORY_POLICY, "allkeys-lru").only_if("some keys have no TTL").into(),
+                    AdviceStep::set_directive(MAXMEMORY_POLICY, "allkeys-lru")
+                        .suggest_with_condition("some keys have no TTL")
+                        .into(),
                 ),
                 (Some(DefaultPurpose::Store), "allkeys") if persists => (
                     Severity::Info,
                     "allkeys-* on a server that persists its data: once it is full, any key may be dropped",
-                    Step::directive(MAXMEMORY_POLICY, "noeviction").only_if("it is no cache").into(),
+                    AdviceStep::set_directive(MAXMEMORY_POLICY, "noeviction")
+                        .suggest_with_condition("it is no cache")
+                        .into(),
                 ),
                 (None, "noeviction") if keeps_nothing => (
                     Severity::Info,
                     "noeviction on a server without persistence: once it is full, every write is refused",
-                    Step::directive(MAXMEMORY_POLICY, "allkeys-lru").only_if("it is a cache").into(),
+                    AdviceStep::set_directive(MAXMEMORY_POLICY, "allkeys-lru")
+                        .suggest_with_condition("it is a cache")
+                        .into(),
                 ),
                 _ => continue,
             };
-            let message = Message::in_container(&server.name, format!("maxmemory-policy {fault}"));
+            let message = ViolationMessage::with_container_label(&server.name, format!("maxmemory-policy {fault}"));
             let finding = Self::finding(workload, &server.name, policy.origin.clone(), message);
-            let finding = finding.severity(severity);
+            let finding = finding.with_severity(severity);
             findings.push(match known {
                 // An inferred purpose does not lift a denial, but advising eviction could make a queue lose jobs.
                 Some(inferred) if inferred.keeps_keys() && purpose == Some(DefaultPurpose::Cache) => {
-                    finding.fix(ask_for_declaration(inferred))
+                    finding.with_fix(advise_declaring_purpose(inferred))
                 }
                 Some(known) if purpose != Some(DefaultPurpose::Cache) => {
-                    finding.fix(fix).waived_if(known.keeps_keys() || known.may_lose_keys())
+                    finding.with_fix(fix).waived_if(known.keeps_keys() || known.may_lose_keys())
                 }
-                _ => finding.fix(fix),
+                _ => finding.with_fix(fix),
             });
         }
     }
 }
 
-fn propose_eviction() -> Proposal {
-    Proposal::from(Step::directive(MAXMEMORY_POLICY, "allkeys-lru"))
-        .remark(Remark::Cost(Cost::Evicts(Keys::All)))
-        .remark(Remark::Caveat("a queue needs another profile, or an exception".to_owned()))
+fn suggest_allkeys_lru() -> ProposedFix {
+    ProposedFix::from(AdviceStep::set_directive(MAXMEMORY_POLICY, "allkeys-lru"))
+        .with_remark(ViolationRemark::Cost(FixSideEffect::Evicts(EvictableKeys::All)))
+        .with_remark(ViolationRemark::Caveat("a queue needs another profile, or an exception".to_owned()))
 }
 
-fn ask_for_declaration(inferred: &KnownPurpose) -> Proposal {
-    let declare = Step::Purpose(inferred.value).note(format!("it is {}", inferred.name_server()));
-    Proposal::by_hand(vec![declare.into(), Remedy::decision("use another profile")])
+fn advise_declaring_purpose(inferred: &KnownPurpose) -> ProposedFix {
+    let declare = AdviceStep::Purpose(inferred.value).suggest_with_note(format!("it is {}", inferred.name_server()));
+    ProposedFix::manual_from_options(vec![declare.into(), AdviceOption::from_decision_text("use another profile")])
 }
 
 #[cfg(test)]
@@ -165,13 +172,13 @@ mod tests {
             (None, "allkeys-lru, --appendonly, 'yes'", None),
         ] {
             let findings = Fixture::new(&format!("args: [--maxmemory-policy, {args}]"))
-                .findings_of(MaxmemoryPolicyUnfit { purpose });
+                .findings_of_scene_rule(MaxmemoryPolicyUnfit { purpose });
             assert_eq!(findings.first().map(|finding| finding.severity), expected, "{purpose:?} {args}");
         }
     }
 
     #[test]
     fn a_missing_policy_has_its_own_rule() {
-        assert_eq!(Fixture::new("{}").findings_of(MaxmemoryPolicyUnfit { purpose: Some(Cache) }), []);
+        assert_eq!(Fixture::new("{}").findings_of_scene_rule(MaxmemoryPolicyUnfit { purpose: Some(Cache) }), []);
     }
 }

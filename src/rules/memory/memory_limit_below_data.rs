@@ -4,16 +4,16 @@ use crate::kubernetes::capacity::{allows_memory, limit_ranges_of};
 use crate::kubernetes::{Place, Quantity};
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Door, Doors, FixSafety};
-use crate::rules::maxmemory::headroom::{floor_of_use, most_data_under};
+use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::doubts_first_limits;
-use crate::rules::scene::{Scene, StartsAs};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::ruleset::should_report_low_first_memory_limit;
+use crate::rules::scene::{Scene, StartupRole};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Memory};
 
 /// A server's first memory limit counts as small below this size, which fits about 220 MiB of data. The resource
@@ -118,45 +118,64 @@ impl SceneRule for MemoryLimitBelowData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // A Pod that is resized in place does not restart, so it does not load its data again.
         if scene.workload().object.kind != "Pod" {
-            findings.extend(scene.workload().servers().filter_map(|server| check_server(scene, server)));
+            findings.extend(scene.workload().servers().filter_map(|server| check_new_limit_fits_data(scene, server)));
         }
     }
 }
 
-fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
-    let deleted_server = scene.deleted_predecessor(server);
-    let (workload, old_server) = (scene.workload(), deleted_server.or_else(|| scene.predecessor(server))?);
-    if let Some(limit) = Scene::find_first_limit(old_server, server) {
-        return check_first_limit(scene, old_server, server, limit);
+fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violation> {
+    let deleted_server = scene.find_deleted_server_with_persistence(server);
+    let (workload, old_server) =
+        (scene.workload(), deleted_server.or_else(|| scene.find_server_before_update(server))?);
+    if let Some(limit) = Scene::find_newly_imposed_memory_limit(old_server, server) {
+        return check_newly_added_memory_limit(scene, old_server, server, limit);
     }
     let (limit, old_limit) = (server.memory.most_bytes()?, old_server.memory.most_bytes());
     let maxmemory =
         old_server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let data = maxmemory.into_iter().chain(old_limit).min()?;
-    let fitting = fitting_maxmemory(scene, server, limit);
-    if old_limit.is_some_and(|old| old <= limit) || data <= fitting || floor_of_use(data) <= limit {
+    let fitting = largest_maxmemory_for_limit(scene, server, limit);
+    if old_limit.is_some_and(|old| old <= limit) || data <= fitting || memory_needed_without_fork(data) <= limit {
         return None;
     }
-    if deleted_server.is_none() && !loads_data(scene, old_server, server) {
+    if deleted_server.is_none() && !loads_data_at_startup(scene, old_server, server) {
         return None;
     }
-    let message = Message::in_container(
+    let message = ViolationMessage::with_container_label(
         &server.name,
-        format!("up to {} of data can't be loaded under the limit {}", size::directive(data), size::quantity(limit)),
+        format!(
+            "up to {} of data can't be loaded under the limit {}",
+            size::format_redis_size(data),
+            size::format_quantity(limit)
+        ),
     );
     let shrink = format!(
         "first lower maxmemory to {} in a rollout of its own, shrink the data to that and save it, then lower the limit",
-        size::directive(fitting)
+        size::format_redis_size(fitting)
     );
-    let fix = Fix::display(&old_limit.and_then(|old| advise_on_default(scene, server, old)).unwrap_or(shrink));
-    let is_certain = maxmemory.is_some() && deleted_server.is_none() && !scene.may_go_back() && !scene.is_rolling_out();
-    let finding = MemoryLimitBelowData::finding(workload, &server.name, locate_limit(scene, server), message).fix(fix);
+    let fix =
+        Fix::display(&old_limit.and_then(|old| advise_on_limit_range_default(scene, server, old)).unwrap_or(shrink));
+    let is_certain = maxmemory.is_some()
+        && deleted_server.is_none()
+        && !scene.may_restore_earlier_state()
+        && !scene.is_rolling_out();
+    let finding = MemoryLimitBelowData::finding(workload, &server.name, locate_memory_limit(scene, server), message)
+        .with_fix(fix);
     let severity = if is_certain { Severity::High } else { Severity::Medium };
-    Some(finding.severity(severity).gap(share(floor_of_use(data) - limit, limit)))
+    Some(
+        finding
+            .with_severity(severity)
+            .with_gap_to_allowed_value(fraction_of(memory_needed_without_fork(data) - limit, limit)),
+    )
 }
 
-fn check_first_limit(scene: &Scene, old_server: &Container, server: &Container, limit: u64) -> Option<Violation> {
-    if scene.context().door != Door::Files || !doubts_first_limits(scene.ruleset()) {
+fn check_newly_added_memory_limit(
+    scene: &Scene,
+    old_server: &Container,
+    server: &Container,
+    limit: u64,
+) -> Option<Violation> {
+    if scene.context().door != Door::Files || !should_report_low_first_memory_limit(scene.ruleset()) {
         return None;
     }
     let doubt = match &old_server.memory.request {
@@ -164,59 +183,66 @@ fn check_first_limit(scene: &Scene, old_server: &Container, server: &Container, 
         _ if limit < SMALL_LIMIT => "is small".to_owned(),
         _ => return None,
     };
-    if !loads_data(scene, old_server, server) {
+    if !loads_data_at_startup(scene, old_server, server) {
         return None;
     }
-    let message = Message::in_container(
+    let message = ViolationMessage::with_container_label(
         &server.name,
         format!(
             "its first memory limit {} {doubt}; if its data is larger, it is killed at every start",
-            size::quantity(limit)
+            size::format_quantity(limit)
         ),
     );
     let advice = format!(
         "check that its used_memory is below {fitting}, and deploy `maxmemory {fitting}` before this limit; or choose a \
          higher limit",
-        fitting = size::directive(fitting_maxmemory(scene, server, limit))
+        fitting = size::format_redis_size(largest_maxmemory_for_limit(scene, server, limit))
     );
-    let finding = MemoryLimitBelowData::finding(scene.workload(), &server.name, locate_limit(scene, server), message);
-    Some(finding.fix(Fix::display(&advice)).severity(Severity::Medium).only_in_files())
+    let finding =
+        MemoryLimitBelowData::finding(scene.workload(), &server.name, locate_memory_limit(scene, server), message);
+    Some(finding.with_fix(Fix::display(&advice)).with_severity(Severity::Medium).mark_as_found_only_in_files())
 }
 
 /// Returns true if `check --before` would report `limit` as too small for a server that has no memory limit yet.
-pub(super) fn is_doubtful_first_limit(scene: &Scene, server: &Container, limit: u64) -> bool {
+pub(super) fn may_new_limit_be_too_small_for_data(scene: &Scene, server: &Container, limit: u64) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
-    doubts_first_limits(scene.ruleset())
+    should_report_low_first_memory_limit(scene.ruleset())
         && limit < SMALL_LIMIT
         && maxmemory.is_none_or(|setting| setting.value == 0)
-        && (has_master(scene) || scene.may_have_lasting_volume())
+        && (replicates_from_master(scene) || scene.may_have_durable_volume())
 }
 
-fn fitting_maxmemory(scene: &Scene, server: &Container, limit: u64) -> u64 {
-    scene.context().derivation.maxmemory_for(scene.workload(), server, limit).unwrap_or(most_data_under(limit))
+fn largest_maxmemory_for_limit(scene: &Scene, server: &Container, limit: u64) -> u64 {
+    scene
+        .context()
+        .derivation
+        .maxmemory_for(scene.workload(), server, limit)
+        .unwrap_or(max_data_bytes_under_limit(limit))
 }
 
 /// Returns true if the server loads its old files or its master's data when it starts.
-fn loads_data(scene: &Scene, old_server: &Container, server: &Container) -> bool {
-    has_master(scene) || scene.predecessor_with_data(server).is_some() || Scene::keeps_inline_volume(old_server, server)
+fn loads_data_at_startup(scene: &Scene, old_server: &Container, server: &Container) -> bool {
+    replicates_from_master(scene)
+        || scene.find_old_server_with_inherited_files(server).is_some()
+        || Scene::uses_same_inline_volume(old_server, server)
 }
 
-fn has_master(scene: &Scene) -> bool {
-    match scene.starts_as() {
-        Some(StartsAs::Replica(_)) => true,
-        Some(StartsAs::Both) => scene.feeds_replicas(),
-        Some(StartsAs::Master) | None => false,
+fn replicates_from_master(scene: &Scene) -> bool {
+    match scene.find_startup_role() {
+        Some(StartupRole::Replica(_)) => true,
+        Some(StartupRole::Both) => scene.has_replicas_now_or_after_failover(),
+        Some(StartupRole::Master) | None => false,
     }
 }
 
-fn locate_limit(scene: &Scene, server: &Container) -> Place {
+fn locate_memory_limit(scene: &Scene, server: &Container) -> Place {
     scene.workload().place(server.memory.limit_written().map_or(&server.at, |limit| &limit.at).clone())
 }
 
 /// Returns advice on restoring the old memory limit if the new one is a LimitRange's default. The usual advice to
 /// shrink the data first is impossible then, because every rollout gets the lower default.
-fn advise_on_default(scene: &Scene, server: &Container, old_limit: u64) -> Option<String> {
-    if server.memory.limit_written().is_some() && !scene.context().owned.has_default_limit(&server.name) {
+fn advise_on_limit_range_default(scene: &Scene, server: &Container, old_limit: u64) -> Option<String> {
+    if server.memory.limit_written().is_some() && !scene.context().owned.is_limit_from_limit_range(&server.name) {
         return None;
     }
     let range = Memory::of_defaults(limit_ranges_of(scene.object(), scene.inventory())).defaults_from?.object.name;

@@ -5,27 +5,27 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::memory_limit_below_data::is_doubtful_first_limit;
+use super::memory_limit_below_data::may_new_limit_be_too_small_for_data;
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::{Context, Lifecycle};
-use crate::rules::cost::Cost;
+use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
-use crate::rules::live_check::measure_limit;
+use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::size;
 use crate::rules::parameters::QuantityParam;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::{ConfiguredRule, ModelRule};
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Storage, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -99,16 +99,22 @@ rule! {
 
 impl ModelRule for MemoryLimitMissing {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        self.find(context, findings, workload, None);
+        self.report_servers_without_limit(context, findings, workload, None);
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        self.find(scene.context(), findings, scene.workload(), Some(scene));
+        self.report_servers_without_limit(scene.context(), findings, scene.workload(), Some(scene));
     }
 }
 
 impl MemoryLimitMissing {
-    fn find(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload, scene: Option<&Scene>) {
+    fn report_servers_without_limit(
+        &self,
+        context: &Context,
+        findings: &mut Vec<Violation>,
+        workload: &Workload,
+        scene: Option<&Scene>,
+    ) {
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
             return; // The Pod has a limit, although it is malformed.
         }
@@ -116,22 +122,26 @@ impl MemoryLimitMissing {
             let memory = &server.memory;
             // An owned limit is restored even if the LimitRanges are unreadable, because none of them gave a default
             // limit when Plimsoll set it.
-            let is_hidden = memory.default_unseen.is_some() && !context.owned.contains(&server.name, LIMIT);
+            let is_hidden = memory.default_unseen.is_some() && !context.owned.contains(&server.name, LIMIT_PATH);
             if memory.most_bytes().is_some() || memory.malformed_limit().is_some() || is_hidden {
                 continue;
             }
-            let message = Message::of_container(&server.name, "runs a Redis server without a memory limit");
+            let message =
+                ViolationMessage::with_container_as_subject(&server.name, "runs a Redis server without a memory limit");
             let place = workload.place(server.at.join("resources"));
-            let default_limit = scene.and_then(|scene| choose_default(scene, server));
-            let fix = self.first_limit(context, workload, server, default_limit);
+            let default_limit = scene.and_then(|scene| choose_default_memory_limit(scene, server));
+            let fix = self.suggest_memory_limit(context, workload, server, default_limit);
             let mut finding = Self::finding(workload, &server.name, place, message)
-                .effect("it can use up the memory of its node")
-                .fix(fix)
-                .gap(1.0);
-            if let (Some(scene), Some((limit, _))) = (scene, self.number(server, default_limit))
-                && is_doubtful_first_limit(scene, server, limit)
+                .with_consequence("it can use up the memory of its node")
+                .with_fix(fix)
+                .with_gap_to_allowed_value(1.0);
+            if let (Some(scene), Some((limit, _))) =
+                (scene, self.choose_limit_from_request_or_default(server, default_limit))
+                && may_new_limit_be_too_small_for_data(scene, server, limit)
             {
-                finding = finding.risk("a server whose used_memory is above its first limit is killed at every start");
+                finding = finding.with_risk_of_advice(
+                    "a server whose used_memory is above its first limit is killed at every start",
+                );
             }
             findings.push(finding);
         }
@@ -139,53 +149,62 @@ impl MemoryLimitMissing {
 }
 
 /// The path of the memory limit within a container, as the mark spells it.
-const LIMIT: &str = "resources.limits.memory";
-const REQUEST: &str = "resources.requests.memory";
+const LIMIT_PATH: &str = "resources.limits.memory";
+const REQUEST_PATH: &str = "resources.requests.memory";
 
 /// Plimsoll never writes a memory limit of this size or more: 1Ei is more than any machine has.
-const ABSURD: u64 = 1 << 60;
+const IMPLAUSIBLE_LIMIT_BYTES: u64 = 1 << 60;
 
 /// Returns the default memory limit, in bytes, for a server that specifies no memory. Only a new server gets the
 /// installation's current default. An existing server keeps the limit that it ran with, since its data may not fit
 /// another.
-fn choose_default(scene: &Scene, server: &Container) -> Option<u64> {
+fn choose_default_memory_limit(scene: &Scene, server: &Container) -> Option<u64> {
     let context = scene.context();
     if context.lifecycle == Lifecycle::Creating {
-        return scene.default_memory();
+        return scene.default_memory_limit();
     }
-    if context.owned.contains(&server.name, LIMIT) || context.owned.is_waiting(&server.name, LIMIT) {
-        let before = scene.predecessor(server)?;
+    if context.owned.contains(&server.name, LIMIT_PATH) || context.owned.is_waiting(&server.name, LIMIT_PATH) {
+        let before = scene.find_server_before_update(server)?;
         // A limit that was copied from the user's request is dropped when the user removes that request.
-        let had_own_request = before.memory.request.is_some() && !context.owned.contains(&server.name, REQUEST);
-        return if had_own_request && scene.default_memory().is_none() { None } else { before.memory.limit_bytes() };
+        let had_own_request = before.memory.request.is_some() && !context.owned.contains(&server.name, REQUEST_PATH);
+        return if had_own_request && scene.default_memory_limit().is_none() {
+            None
+        } else {
+            before.memory.limit_bytes()
+        };
     }
-    scene.default_memory()?;
-    scene.last_run_of(server)?.memory.limit_bytes()
+    scene.default_memory_limit()?;
+    scene.find_server_in_deleted_workload(server)?.memory.limit_bytes()
 }
 
 /// Decides if adding the memory limit is a safe fix. Besides the usual cases, it is safe if the user removes a limit
 /// that they took over from Plimsoll, and the new limit is no lower.
-fn trust_limit(context: &Context, server: &Container, limit: u64) -> Applicability {
-    if context.owned.is_waiting(&server.name, LIMIT)
-        && limit_before(context, server).is_some_and(|before| before <= limit)
+fn decide_safety_of_adding_limit(context: &Context, server: &Container, limit: u64) -> Applicability {
+    if context.owned.is_waiting(&server.name, LIMIT_PATH)
+        && memory_limit_before_update(context, server).is_some_and(|before| before <= limit)
     {
         return Applicability::Safe;
     }
-    context.safe_on_create(&server.name, LIMIT)
+    context.safe_on_create(&server.name, LIMIT_PATH)
 }
 
 /// Returns true if `limit` is an owned limit from which the server's maxmemory was derived. The limit must not change
 /// when the user takes that maxmemory over.
-fn is_limit_of_maxmemory(context: &Context, workload: &Workload, server: &Container, limit: u64) -> bool {
+fn was_maxmemory_derived_from_owned_limit(
+    context: &Context,
+    workload: &Workload,
+    server: &Container,
+    limit: u64,
+) -> bool {
     let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { return false };
-    context.owned.contains(&server.name, LIMIT)
-        && limit_before(context, server) == Some(limit)
+    context.owned.contains(&server.name, LIMIT_PATH)
+        && memory_limit_before_update(context, server) == Some(limit)
         && context.derivation.maxmemory_for(workload, server, limit) == Some(maxmemory.value)
 }
 
 /// Returns a suffix for the advice if Pod-level resources or a memory-backed volume also need memory. The user must
 /// then choose the limit.
-fn describe_other_needs(workload: &Workload, server: &Container) -> Option<&'static str> {
+fn describe_extra_memory_requirement(workload: &Workload, server: &Container) -> Option<&'static str> {
     if !workload.pod_memory.is_unset() {
         return Some(", and the Pod's own request to no less than its containers ask for");
     }
@@ -196,7 +215,7 @@ fn describe_other_needs(workload: &Workload, server: &Container) -> Option<&'sta
     None
 }
 
-fn limit_before(context: &Context, server: &Container) -> Option<u64> {
+fn memory_limit_before_update(context: &Context, server: &Container) -> Option<u64> {
     context.old?.servers().find(|before| before.name == server.name)?.memory.limit_bytes()
 }
 
@@ -213,35 +232,43 @@ struct RequiredLimit {
 impl MemoryLimitMissing {
     /// Returns the fix or advice that gives `server` its first memory limit. The limit is never below the memory that
     /// the configuration may use, since the server would be OOMKilled.
-    fn first_limit(
+    fn suggest_memory_limit(
         &self,
         context: &Context,
         workload: &Workload,
         server: &Container,
         default_limit: Option<u64>,
-    ) -> Proposal {
-        let limit_guideline = context.derivation.describe_limit();
+    ) -> ProposedFix {
+        let limit_guideline = context.derivation.describe_recommended_limit();
         let maxmemory = server.config.as_ref().map(|config| &config.maxmemory);
         if let Some(needs) = maxmemory.and_then(|maxmemory| maxmemory.needs()) {
-            let mut advice = choose_limit(format!("{limit_guideline}, and above any maxmemory that it has"));
+            let mut advice = advise_choosing_limit(format!("{limit_guideline}, and above any maxmemory that it has"));
             advice.fix.needs = Some(needs.clone());
             return advice;
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
         let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
-        let needed_reason =
-            format!("maxmemory {} needs {}", size::as_written(server, maxmemory), size::quantity(needed));
-        let (needed, needed_reason) = match measure_limit(context, workload, &server.name) {
+        let needed_reason = format!(
+            "maxmemory {} needs {}",
+            size::format_maxmemory_as_configured(server, maxmemory),
+            size::format_quantity(needed)
+        );
+        let (needed, needed_reason) = match estimate_limit_from_used_memory(context, workload, &server.name) {
             // The measured data size is used only without a maxmemory, which is the better guide because it bounds the
             // data.
             Some(measured) if maxmemory == 0 => (measured.bytes, measured.reason),
             _ => (needed, needed_reason),
         };
-        let Some((bytes, text)) = self.number(server, default_limit).filter(|_| needed < ABSURD) else {
+        let Some((bytes, text)) = self
+            .choose_limit_from_request_or_default(server, default_limit)
+            .filter(|_| needed < IMPLAUSIBLE_LIMIT_BYTES)
+        else {
             return match needed {
-                0 => ask_for_limit(context),
-                1..ABSURD if maxmemory > 0 => suggest_limit(context, workload, server, maxmemory),
-                _ => choose_limit(format!("{} or more: {needed_reason}", size::quantity(needed))),
+                0 => advise_choosing_limit_with_example(context),
+                1..IMPLAUSIBLE_LIMIT_BYTES if maxmemory > 0 => {
+                    suggest_limit_for_maxmemory(context, workload, server, maxmemory)
+                }
+                _ => advise_choosing_limit(format!("{} or more: {needed_reason}", size::format_quantity(needed))),
             };
         };
         if needed == 0 && context.derivation.maxmemory(bytes).is_none() {
@@ -264,20 +291,26 @@ impl MemoryLimitMissing {
         chosen_bytes: u64,
         chosen_text: String,
         required: RequiredLimit,
-    ) -> Proposal {
+    ) -> ProposedFix {
         let RequiredLimit { bytes: needed, reason: needed_reason, maxmemory } = required;
-        let needed = if is_limit_of_maxmemory(context, workload, server, chosen_bytes) { chosen_bytes } else { needed };
+        let needed = if was_maxmemory_derived_from_owned_limit(context, workload, server, chosen_bytes) {
+            chosen_bytes
+        } else {
+            needed
+        };
         let is_short = needed > chosen_bytes;
         let (limit_text, reason) = if is_short {
-            (size::quantity(needed), format!(" ({needed_reason})"))
+            (size::format_quantity(needed), format!(" ({needed_reason})"))
         } else {
             (chosen_text, String::new())
         };
-        if let Some(suffix) = describe_other_needs(workload, server) {
-            return choose_limit(format!("{limit_text}{reason}{suffix}"));
+        if let Some(suffix) = describe_extra_memory_requirement(workload, server) {
+            return advise_choosing_limit(format!("{limit_text}{reason}{suffix}"));
         }
-        let applicability = trust_limit(context, server, chosen_bytes.max(needed));
-        let set = |kind: &str| Step::field(server.at.join(&format!("resources/{kind}/memory")), limit_text.as_str());
+        let applicability = decide_safety_of_adding_limit(context, server, chosen_bytes.max(needed));
+        let set = |kind: &str| {
+            AdviceStep::set_workload_field(server.at.join(&format!("resources/{kind}/memory")), limit_text.as_str())
+        };
         let sets_request = match &server.memory.request {
             // Raise the request too. Otherwise the new limit would itself cause a request below the limit.
             Some(request) => request.bytes > 0 && request.bytes < chosen_bytes.max(needed),
@@ -285,28 +318,37 @@ impl MemoryLimitMissing {
         };
         let mut advice = if sets_request {
             let fix = Fix::new(applicability, &format!("set the memory limit and the request to {limit_text}"));
-            fix.taking(set("limits")).adding(set("requests")).replacing(server.memory.request.is_some())
+            fix.with_step(set("limits"))
+                .with_step(set("requests"))
+                .with_replaces_user_value(server.memory.request.is_some())
         } else {
-            Fix::new(applicability, &format!("set the memory limit to {limit_text}")).taking(set("limits"))
+            Fix::new(applicability, &format!("set the memory limit to {limit_text}")).with_step(set("limits"))
         };
         if is_short {
-            advice = advice.remark(Remark::Reason(needed_reason));
+            advice = advice.with_remark(ViolationRemark::Reason(needed_reason));
         }
-        if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT) {
-            advice = advice.remark(Remark::Cost(Cost::Ceiling));
+        if server.memory.request.is_some() && !context.owned.contains(&server.name, LIMIT_PATH) {
+            advice = advice.with_remark(ViolationRemark::Cost(FixSideEffect::CapsMemory));
         }
         let is_default = server.memory.request.is_none() && self.given.is_none() && !is_short;
         if is_default && context.lifecycle == Lifecycle::Creating {
             let derived = context.derivation.maxmemory_for(workload, server, chosen_bytes).unwrap_or_default();
             let holds = if maxmemory > 0 { maxmemory } else { derived };
-            advice = advice.remark(Remark::Cost(Cost::DefaultLimit { limit: chosen_bytes, holds }));
+            advice = advice.with_remark(ViolationRemark::Cost(FixSideEffect::DefaultLimit {
+                limit: chosen_bytes,
+                data_capacity: holds,
+            }));
         }
         advice
     }
 
     /// Returns the memory size that the user has specified, in bytes and as text: the request, or else a default. The
     /// value of `fix --memory` replaces the default and a smaller request.
-    fn number(&self, server: &Container, default_limit: Option<u64>) -> Option<(u64, String)> {
+    fn choose_limit_from_request_or_default(
+        &self,
+        server: &Container,
+        default_limit: Option<u64>,
+    ) -> Option<(u64, String)> {
         if server.memory.malformed_request().is_some() {
             return None;
         }
@@ -315,27 +357,34 @@ impl MemoryLimitMissing {
             Some(request) => Some((request.bytes, request.text.clone())),
             None => match self.given {
                 Some(bytes) => Some((bytes, Quantity::of_bytes(bytes).to_string())),
-                None => {
-                    self.default.map(QuantityParam::bytes).or(default_limit).map(|bytes| (bytes, size::quantity(bytes)))
-                }
+                None => self
+                    .default
+                    .map(QuantityParam::bytes)
+                    .or(default_limit)
+                    .map(|bytes| (bytes, size::format_quantity(bytes))),
             },
         }
     }
 }
 
-fn ask_for_limit(context: &Context) -> Proposal {
+fn advise_choosing_limit_with_example(context: &Context) -> ProposedFix {
     let derivation = context.derivation;
-    let amount = format!("{}: {}", derivation.describe_limit(), derivation.example());
+    let amount = format!("{}: {}", derivation.describe_recommended_limit(), derivation.example());
     Decision::ChooseLimit { amount, is_first: true }.into()
 }
 
-fn suggest_limit(context: &Context, workload: &Workload, server: &Container, maxmemory: u64) -> Proposal {
-    let limit = size::quantity(context.derivation.smallest_limit(workload, server, maxmemory));
-    let reason = format!("maxmemory {} needs {limit}", size::as_written(server, maxmemory));
-    Step::Memory(limit).note(reason).into()
+fn suggest_limit_for_maxmemory(
+    context: &Context,
+    workload: &Workload,
+    server: &Container,
+    maxmemory: u64,
+) -> ProposedFix {
+    let limit = size::format_quantity(context.derivation.smallest_limit_for_server(workload, server, maxmemory));
+    let reason = format!("maxmemory {} needs {limit}", size::format_maxmemory_as_configured(server, maxmemory));
+    AdviceStep::Memory(limit).suggest_with_note(reason).into()
 }
 
-fn choose_limit(amount: String) -> Proposal {
+fn advise_choosing_limit(amount: String) -> ProposedFix {
     Decision::ChooseLimit { amount, is_first: false }.into()
 }
 

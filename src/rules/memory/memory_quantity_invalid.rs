@@ -8,14 +8,14 @@ use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Malformed, Workload, Wrong};
 
 /// The maximum number of characters of a malformed quantity that a message quotes.
-const MAX_SHOWN: usize = 32;
+const MAX_QUOTED_CHARS: usize = 32;
 
 rule! {
     /// A memory request or limit is not an amount of memory
@@ -66,45 +66,64 @@ rule! {
 impl ModelRule for MemoryQuantityInvalid {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for redis in workload.redis_containers() {
-            for malformed in redis.memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
-                let subject = format!("{}/{}", redis.name, name_field(malformed));
-                let message = Message::in_container(&redis.name, describe_malformed(malformed));
-                findings.push(finding_for(workload, message, &subject, malformed));
+            for malformed in
+                redis.memory.malformed.iter().filter(|malformed| is_invalid_rather_than_placeholder(malformed))
+            {
+                let subject = format!("{}/{}", redis.name, limit_or_request_label(malformed));
+                let message =
+                    ViolationMessage::with_container_label(&redis.name, describe_malformed_quantity(malformed));
+                findings.push(report_malformed_quantity(workload, message, &subject, malformed));
             }
         }
-        for malformed in workload.pod_memory.malformed.iter().filter(|malformed| is_wrong(malformed)) {
-            let message = format!("the Pod: {}", describe_malformed(malformed));
-            findings.push(finding_for(workload, message.into(), name_field(malformed), malformed));
+        for malformed in
+            workload.pod_memory.malformed.iter().filter(|malformed| is_invalid_rather_than_placeholder(malformed))
+        {
+            let message = format!("the Pod: {}", describe_malformed_quantity(malformed));
+            findings.push(report_malformed_quantity(
+                workload,
+                message.into(),
+                limit_or_request_label(malformed),
+                malformed,
+            ));
         }
     }
 }
 
-fn finding_for(workload: &Workload, message: Message, subject: &str, malformed: &Malformed) -> Violation {
+fn report_malformed_quantity(
+    workload: &Workload,
+    message: ViolationMessage,
+    subject: &str,
+    malformed: &Malformed,
+) -> Violation {
     let place = workload.place(malformed.at.clone());
-    MemoryQuantityInvalid::finding(workload, subject, place, message).fix(correct_quantity(malformed)).gap(1.0)
+    MemoryQuantityInvalid::finding(workload, subject, place, message)
+        .with_fix(suggest_corrected_quantity(malformed))
+        .with_gap_to_allowed_value(1.0)
 }
 
 /// Returns true unless the value is a placeholder such as `${MEMORY}`, which may be valid once it is filled in.
-fn is_wrong(malformed: &Malformed) -> bool {
+fn is_invalid_rather_than_placeholder(malformed: &Malformed) -> bool {
     malformed.wrong != Wrong::Open
 }
 
-fn name_field(malformed: &Malformed) -> &'static str {
+fn limit_or_request_label(malformed: &Malformed) -> &'static str {
     if malformed.is_limit { "limit" } else { "request" }
 }
 
-fn describe_malformed(malformed: &Malformed) -> String {
-    let shown: String = malformed.text.chars().take(MAX_SHOWN).collect();
-    let name = name_field(malformed);
+fn describe_malformed_quantity(malformed: &Malformed) -> String {
+    let shown: String = malformed.text.chars().take(MAX_QUOTED_CHARS).collect();
+    let name = limit_or_request_label(malformed);
     match malformed.wrong {
         Wrong::NoQuantity | Wrong::Open => format!("memory {name} \"{shown}\" is not a Kubernetes quantity"),
         Wrong::Negative => format!("memory {name} \"{shown}\" is below zero"),
-        Wrong::Fraction => format!("memory {name} \"{shown}\" is {}: `m` is a thousandth", count_bytes(malformed)),
+        Wrong::Fraction => {
+            format!("memory {name} \"{shown}\" is {}: `m` is a thousandth", describe_quantity_in_bytes(malformed))
+        }
         Wrong::Bytes => format!("memory {name} \"{shown}\" is {shown} bytes: it has no unit"),
     }
 }
 
-fn count_bytes(malformed: &Malformed) -> String {
+fn describe_quantity_in_bytes(malformed: &Malformed) -> String {
     let quantity = Quantity::parse(&malformed.text).ok().filter(|quantity| !quantity.is_below_one());
     match quantity.and_then(Quantity::bytes) {
         Some(1) => "one byte".to_owned(),
@@ -113,11 +132,13 @@ fn count_bytes(malformed: &Malformed) -> String {
     }
 }
 
-fn correct_quantity(malformed: &Malformed) -> Remedy {
-    let Some(meant) = malformed.meant() else { return Remedy::decision("write it as `512Mi` or `1.5Gi`") };
-    let step = Step::field(malformed.at.clone(), meant);
+fn suggest_corrected_quantity(malformed: &Malformed) -> AdviceOption {
+    let Some(meant) = malformed.meant() else {
+        return AdviceOption::from_decision_text("write it as `512Mi` or `1.5Gi`");
+    };
+    let step = AdviceStep::set_workload_field(malformed.at.clone(), meant);
     if matches!(malformed.wrong, Wrong::Fraction | Wrong::Bytes) {
-        step.only_if("that was meant").into()
+        step.suggest_with_condition("that was meant").into()
     } else {
         step.into()
     }

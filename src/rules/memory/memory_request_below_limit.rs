@@ -5,19 +5,19 @@ use super::memory_request_missing::MemoryRequestMissing;
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
-use crate::rules::remedy::Remedy;
+use crate::rules::remark::ViolationRemark;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
-use crate::rules::ruleset::lowers_minor_resources;
+use crate::rules::ruleset::should_rate_minor_cpu_and_memory_findings_low;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, Workload};
 
 const EVICTION: &str = "a full node can evict its Pod";
@@ -80,13 +80,13 @@ rule! {
 
 impl ModelRule for MemoryRequestBelowLimit {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        findings.extend(check_pod(workload));
+        findings.extend(check_pod_level_request(workload));
         for redis in workload.redis_containers() {
             let limit = redis.memory.limit_bytes().zip(redis.memory.limit_text());
             let (Some(request), Some((limit, text))) = (&redis.memory.request, limit) else {
                 // Only LimitRange defaults are checked here. `memory-limit-missing` and `memory-request-missing` report
                 // absent values.
-                findings.extend(check_defaults(workload, redis));
+                findings.extend(check_limit_range_defaults(workload, redis));
                 continue;
             };
             if request.bytes == limit || request.bytes == 0 {
@@ -99,44 +99,50 @@ impl ModelRule for MemoryRequestBelowLimit {
             let severity = choose_severity(redis, request.bytes, limit);
             let name = &redis.name;
             let limit_source = if redis.memory.limit.is_some() { "" } else { " that a LimitRange gives" };
-            let step = Step::field(request.at.clone(), text.as_str());
+            let step = AdviceStep::set_workload_field(request.at.clone(), text.as_str());
             let mut finding = if request.bytes > limit {
-                let message = Message::in_container(
+                let message = ViolationMessage::with_container_label(
                     name,
                     format!(
                         "memory request {} is above the limit {text}{limit_source}, which Kubernetes refuses",
                         request.text
                     ),
                 );
-                let step = if takes_default(redis) { Step::Memory(text) } else { step };
-                Self::finding(workload, name, place, message).fix(Proposal::from(step.clone()).adding(step))
+                let step = if uses_limit_range_default_limit(redis) { AdviceStep::Memory(text) } else { step };
+                Self::finding(workload, name, place, message).with_fix(ProposedFix::from(step.clone()).with_step(step))
             } else {
-                let message = Message::in_container(
+                let message = ViolationMessage::with_container_label(
                     name,
                     format!("memory request {} is below the limit {text}{limit_source}", request.text),
                 );
-                let fix = if takes_default(redis) {
-                    write_both(redis, &text)
+                let fix = if uses_limit_range_default_limit(redis) {
+                    fix_by_setting_request_and_limit(redis, &text)
                 } else {
-                    Fix::safe("raise the request to the limit").taking(step)
+                    Fix::safe("raise the request to the limit").with_step(step)
                 };
-                let fix = fix.replacing(true).remark(more_to_schedule(workload, limit - request.bytes));
-                Self::finding(workload, name, place, message).effect(EVICTION).fix(fix)
+                let fix = fix
+                    .with_replaces_user_value(true)
+                    .with_remark(remark_on_extra_memory_to_schedule(workload, limit - request.bytes));
+                Self::finding(workload, name, place, message).with_consequence(EVICTION).with_fix(fix)
             };
             if let Some(limit) = redis.memory.limit_written() {
-                finding = finding.related(workload.place(limit.at.clone()), "the limit");
+                finding = finding.with_related_place(workload.place(limit.at.clone()), "the limit");
             }
-            findings.push(finding.severity(severity).gap(share(request.bytes.abs_diff(limit), limit)));
+            findings.push(
+                finding
+                    .with_severity(severity)
+                    .with_gap_to_allowed_value(fraction_of(request.bytes.abs_diff(limit), limit)),
+            );
         }
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let earlier_count = findings.len();
         self.check(scene.context(), findings, scene.workload());
-        if !lowers_minor_resources(scene.ruleset()) || !scene.workload().pod_memory.is_unset() {
+        if !should_rate_minor_cpu_and_memory_findings_low(scene.ruleset()) || !scene.workload().pod_memory.is_unset() {
             return;
         }
-        for redis in scene.workload().redis_containers().filter(|redis| scene.memory_scaler(redis).is_some()) {
+        for redis in scene.workload().redis_containers().filter(|redis| scene.find_memory_autoscaler(redis).is_some()) {
             // Kubernetes refuses a request above the limit before any autoscaler sees it.
             if redis.memory.request.as_ref().map(|request| request.bytes) > redis.memory.limit_bytes() {
                 continue;
@@ -149,34 +155,41 @@ impl ModelRule for MemoryRequestBelowLimit {
 }
 
 /// Reports a container that sets no memory itself, and gets a request below its limit from a LimitRange.
-fn check_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
+fn check_limit_range_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
     let (request, limit) = redis.memory.default_request.zip(redis.memory.default_limit)?;
     if redis.memory.limit.is_some() || request >= limit || request == 0 || !workload.pod_memory.is_unset() {
         return None;
     }
     let [request_text, limit_text] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
     let name = &redis.name;
-    let message = Message::in_container(
+    let message = ViolationMessage::with_container_label(
         name,
         format!("memory request {request_text} is below the limit {limit_text}; a LimitRange gives both"),
     );
-    let fix = write_both(redis, &limit_text).remark(more_to_schedule(workload, limit - request));
-    let finding =
-        MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message).effect(EVICTION);
-    Some(finding.severity(choose_severity(redis, request, limit)).gap(share(limit - request, limit)).fix(fix))
+    let fix = fix_by_setting_request_and_limit(redis, &limit_text)
+        .with_remark(remark_on_extra_memory_to_schedule(workload, limit - request));
+    let finding = MemoryRequestBelowLimit::finding(workload, name, workload.place(redis.at.clone()), message)
+        .with_consequence(EVICTION);
+    Some(
+        finding
+            .with_severity(choose_severity(redis, request, limit))
+            .with_gap_to_allowed_value(fraction_of(limit - request, limit))
+            .with_fix(fix),
+    )
 }
 
-fn takes_default(redis: &Container) -> bool {
+fn uses_limit_range_default_limit(redis: &Container) -> bool {
     redis.memory.limit_written().is_none() && redis.memory.default_limit.is_some()
 }
 
 /// Returns the fix that sets both the request and the limit, for a container whose limit is a LimitRange's default. The
 /// request must be the first edit, because the engine reads it from that position.
-fn write_both(redis: &Container, limit_text: &str) -> Proposal {
-    let set = |kind: &str| Step::field(redis.at.join(&format!("resources/{kind}/memory")), limit_text);
+fn fix_by_setting_request_and_limit(redis: &Container, limit_text: &str) -> ProposedFix {
+    let set =
+        |kind: &str| AdviceStep::set_workload_field(redis.at.join(&format!("resources/{kind}/memory")), limit_text);
     Fix::safe(&format!("set the memory request and the limit to {limit_text}"))
-        .taking(set("requests"))
-        .adding(set("limits"))
+        .with_step(set("requests"))
+        .with_step(set("limits"))
 }
 
 /// Returns the severity, which is lower for a Sentinel because it is smaller and easier to replace. A Sentinel's
@@ -190,7 +203,7 @@ fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
 }
 
 /// Reports a Pod with Pod-level resources whose memory request differs from its limit.
-fn check_pod(workload: &Workload) -> Option<Violation> {
+fn check_pod_level_request(workload: &Workload) -> Option<Violation> {
     let (request, limit) = workload.pod_request_bytes().zip(workload.pod_limit_bytes())?;
     if request == limit || request == 0 {
         return None;
@@ -199,24 +212,30 @@ fn check_pod(workload: &Workload) -> Option<Violation> {
     let pod = &workload.pod_memory;
     let at = pod.request.as_ref().or(pod.limit.as_ref())?.at.clone();
     let [request_text, limit_text] = [request, limit].map(|bytes| Quantity::of_bytes(bytes).to_string());
-    let step = Step::field(workload.template.join("spec/resources/requests/memory"), limit_text.as_str());
+    let step =
+        AdviceStep::set_workload_field(workload.template.join("spec/resources/requests/memory"), limit_text.as_str());
     let (message, fix) = if request > limit {
         let message = format!(
             "the Pod: its memory request {request_text} is above its limit {limit_text}, which Kubernetes refuses"
         );
-        (message, Remedy::from(step))
+        (message, AdviceOption::from(step))
     } else {
-        let more = more_to_schedule(workload, limit - request);
+        let more = remark_on_extra_memory_to_schedule(workload, limit - request);
         let message = format!("the Pod: its memory request {request_text} is below the limit {limit_text}");
-        (message, step.note(more.to_string()).into())
+        (message, step.suggest_with_note(more.to_string()).into())
     };
     let finding = MemoryRequestBelowLimit::finding(workload, &redis.name, workload.place(at), message);
-    let finding = if request < limit { finding.effect(EVICTION) } else { finding };
-    Some(finding.severity(choose_severity(redis, request, limit)).gap(share(request.abs_diff(limit), limit)).fix(fix))
+    let finding = if request < limit { finding.with_consequence(EVICTION) } else { finding };
+    Some(
+        finding
+            .with_severity(choose_severity(redis, request, limit))
+            .with_gap_to_allowed_value(fraction_of(request.abs_diff(limit), limit))
+            .with_fix(fix),
+    )
 }
 
-fn more_to_schedule(workload: &Workload, extra_bytes: u64) -> Remark {
-    Remark::MoreToSchedule { bytes: extra_bytes, pods: workload.replicas.value().copied() }
+fn remark_on_extra_memory_to_schedule(workload: &Workload, extra_bytes: u64) -> ViolationRemark {
+    ViolationRemark::AddedMemoryRequest { bytes: extra_bytes, pods: workload.replicas.value().copied() }
 }
 
 #[cfg(test)]

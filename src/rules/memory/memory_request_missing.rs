@@ -5,14 +5,14 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::remedy::Decision;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Role, Workload};
 
 /// The usual limit for a Sentinel.
@@ -83,21 +83,21 @@ impl ModelRule for MemoryRequestMissing {
                 (Some(_), Some(limit)) => {
                     let applicability = context.safe_on_create(&redis.name, "resources.requests.memory");
                     Fix::new(applicability, "raise the request to the limit")
-                        .taking(Step::field(at, limit.text.clone()))
-                        .replacing(true)
+                        .with_step(AdviceStep::set_workload_field(at, limit.text.clone()))
+                        .with_replaces_user_value(true)
                 }
-                (_, None) if redis.role == Role::Sentinel => Step::Memory(SENTINEL_MEMORY.to_owned()).into(),
-                (_, None) => Proposal::from(Decision::EqualMemory),
+                (_, None) if redis.role == Role::Sentinel => AdviceStep::Memory(SENTINEL_MEMORY.to_owned()).into(),
+                (_, None) => ProposedFix::from(Decision::EqualRequestAndLimit),
             };
-            let message = Message::of_container(&redis.name, "has no memory request");
+            let message = ViolationMessage::with_container_as_subject(&redis.name, "has no memory request");
             let place = workload.place(redis.at.join("resources"));
             let severity = if redis.role == Role::Sentinel { Severity::Low } else { Severity::High };
             findings.push(
                 Self::finding(workload, &redis.name, place, message)
-                    .effect("a full node evicts its Pod first")
-                    .severity(severity)
-                    .fix(fix)
-                    .gap(1.0),
+                    .with_consequence("a full node evicts its Pod first")
+                    .with_severity(severity)
+                    .with_fix(fix)
+                    .with_gap_to_allowed_value(1.0),
             );
         }
     }

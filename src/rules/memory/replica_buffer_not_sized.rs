@@ -1,21 +1,21 @@
 //! The rule for a server whose replica output buffer is not sized to its memory limit.
 
 use crate::redis::REPLICA_BUFFER;
-use crate::rules::cost::Cost;
+use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
-use crate::rules::maxmemory::resilient::{Buffer, has_room_for_buffers};
+use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::answers_briefly;
+use crate::rules::ruleset::should_shorten_webhook_messages;
 use crate::rules::scene::Scene;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
-use crate::rules::weak_points::FullServer;
+use crate::rules::violation::{Violation, ViolationMessage};
+use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -77,44 +77,53 @@ rule! {
 impl SceneRule for ReplicaBufferNotSized {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| has_room_for_buffers(server) && is_needed(scene, server)) {
-            let Some(mut fix) = scene.size_buffer(server, Buffer::Replica) else { continue };
-            if let Some(cost) = estimate_sync(scene, server) {
-                fix = fix.remark(Remark::Cost(cost));
+        for server in workload
+            .servers()
+            .filter(|server| has_spare_memory_for_output_buffers(server) && needs_replica_buffer_limit(scene, server))
+        {
+            let Some(mut fix) = scene.propose_buffer_size_from_memory_limit(server, OutputBufferClass::Replica) else {
+                continue;
+            };
+            if let Some(cost) = estimate_write_rate_that_restarts_sync(scene, server) {
+                fix = fix.with_remark(ViolationRemark::Cost(cost));
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "a replica's buffer is not sized to the limit {}",
                     server.memory.limit_text().unwrap_or_default()
                 ),
             );
-            findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
+            findings
+                .push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix));
         }
     }
 }
 
 /// Estimates the write rate that fills the replica buffer during a full sync, while the master saves a full data set
 /// and the replica loads it.
-fn estimate_sync(scene: &Scene, server: &Container) -> Option<Cost> {
-    if answers_briefly(scene.ruleset()) && scene.workload().topology == Topology::Standalone && !scene.feeds_replicas()
+fn estimate_write_rate_that_restarts_sync(scene: &Scene, server: &Container) -> Option<FixSideEffect> {
+    if should_shorten_webhook_messages(scene.ruleset())
+        && scene.workload().topology == Topology::Standalone
+        && !scene.has_replicas_now_or_after_failover()
     {
         return None;
     }
-    let buffer = server.memory.limit_bytes()? / Buffer::Replica.divisor();
+    let buffer = server.memory.limit_bytes()? / OutputBufferClass::Replica.memory_limit_divisor();
     let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
-    let speed = Demand::of(scene.workload(), server, Writes::ASSUMED).speed();
-    let seconds = speed.seconds_for(maxmemory).max(1).saturating_mul(2);
-    Some(Cost::RestartsSync { bytes_per_second: buffer / seconds, speed })
+    let speed = Demand::of(scene.workload(), server, Writes::ASSUMED).save_load_speed();
+    let seconds = speed.seconds_to_save_or_load(maxmemory).max(1).saturating_mul(2);
+    Some(FixSideEffect::RestartsSync { bytes_per_second: buffer / seconds, speed })
 }
 
 /// Returns true if the server needs a limit on its replica buffer. Under `derive: headroom`, the default stays if it
 /// fits the memory limit, or if the new buffer limit would be no lower.
-fn is_needed(scene: &Scene, server: &Container) -> bool {
+fn needs_replica_buffer_limit(scene: &Scene, server: &Container) -> bool {
     scene.context().derivation.headroom.is_none()
-        || FullServer::of(scene, server).is_some_and(|full| {
-            let is_lower = full.limit / Buffer::Replica.divisor() < full.demand.buffers().replica_bytes();
-            is_lower && full.demand.feeds_replicas() && full.lacks_room_to_fork()
+        || ServerAtMaxmemory::for_container(scene, server).is_some_and(|full| {
+            let is_lower = full.limit / OutputBufferClass::Replica.memory_limit_divisor()
+                < full.demand.output_buffer_limits().replica_buffer_bytes();
+            is_lower && full.demand.feeds_replicas() && full.lacks_memory_to_fork()
         })
 }
 

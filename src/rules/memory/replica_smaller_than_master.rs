@@ -4,18 +4,18 @@ use serde_json::Value;
 
 use crate::kubernetes::{Quantity, list, text};
 use crate::rules::finding::{Edit, Severity};
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
-use crate::rules::maxmemory::headroom::floor_of_use;
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
 use crate::rules::rule_id::RuleId;
-use crate::rules::scene::{Scene, StartsAs};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, StartupRole};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Topology, Workload};
 
 rule! {
@@ -97,54 +97,64 @@ impl SceneRule for ReplicaSmallerThanMaster {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
-        let (Some(limit), Some(StartsAs::Replica(host))) = (server.memory.limit_bytes(), scene.starts_as()) else {
+        let (Some(limit), Some(StartupRole::Replica(host))) = (server.memory.limit_bytes(), scene.find_startup_role())
+        else {
             return;
         };
-        if evicts_by_itself(server) || !scene.workloads_behind(host).iter().any(|other| may_be_larger(other, limit)) {
+        if replica_enforces_own_maxmemory(server)
+            || !scene.list_workloads_behind_host(host).iter().any(|other| may_have_larger_memory_limit(other, limit))
+        {
             return;
         }
-        let Some(master) = scene.master_at(host) else { return };
+        let Some(master) = scene.find_master_workload_at_host(host) else { return };
         let Some(primary) = master.workload.servers().next() else { return };
-        let Some(data) = data_set_of(scene, &master.workload, primary) else { return };
+        let Some(data) = configured_or_derived_maxmemory(scene, &master.workload, primary) else { return };
         let master_limit = primary.memory.limit_bytes();
-        let needed = floor_of_use(data).saturating_add(sync_buffer(server));
+        let needed = memory_needed_without_fork(data).saturating_add(full_sync_buffer_bytes(server));
         if limit >= needed.min(master_limit.unwrap_or(u64::MAX)) {
             return;
         }
-        let message = Message::in_container(
+        let message = ViolationMessage::with_container_label(
             &server.name,
             format!(
                 "the memory limit {} can't hold the {} that master {} may keep, and a replica ignores maxmemory",
-                server.memory.limit_text().unwrap_or_else(|| size::rounded_up(limit)),
-                size::about(data),
+                server.memory.limit_text().unwrap_or_else(|| size::format_mi_rounded_up(limit)),
+                size::format_mb_rounded_up(data),
                 master.workload.object.name
             ),
         );
-        let fix = size_like_master(scene, server, data, needed.min(master_limit.unwrap_or(u64::MAX)));
+        let fix =
+            suggest_replica_size_for_master_data(scene, server, data, needed.min(master_limit.unwrap_or(u64::MAX)));
         let at = server.memory.limit_written().map_or_else(|| server.at.clone(), |written| written.at.clone());
         let finding = Self::finding(workload, &server.name, workload.place(at), message);
-        findings.push(finding.fix(fix).gap(share(needed - limit, needed)));
+        findings.push(finding.with_fix(fix).with_gap_to_allowed_value(fraction_of(needed - limit, needed)));
     }
 }
 
 /// Returns the steps that size a replica so that it can save its master's data set, and accept writes once it is
 /// promoted.
-fn size_like_master(scene: &Scene, replica: &Container, master_maxmemory: u64, minimum_limit: u64) -> Vec<Step> {
+fn suggest_replica_size_for_master_data(
+    scene: &Scene,
+    replica: &Container,
+    master_maxmemory: u64,
+    minimum_limit: u64,
+) -> Vec<AdviceStep> {
     let context = scene.context();
-    let limit = context.derivation.smallest_limit(scene.workload(), replica, master_maxmemory).max(minimum_limit);
-    let mut steps = vec![Step::RaiseLimit(size::rounded_up(limit))];
+    let limit =
+        context.derivation.smallest_limit_for_server(scene.workload(), replica, master_maxmemory).max(minimum_limit);
+    let mut steps = vec![AdviceStep::RaiseLimit(size::format_mi_rounded_up(limit))];
     let own_maxmemory = replica.config.as_ref().and_then(|config| config.maxmemory.value());
     if own_maxmemory.is_none_or(|own_maxmemory| own_maxmemory.value < master_maxmemory)
         && !context.owned.contains(&replica.name, size::MAXMEMORY)
     {
-        steps.push(Step::directive(size::MAXMEMORY, size::directive(master_maxmemory)));
+        steps.push(AdviceStep::set_directive(size::MAXMEMORY, size::format_redis_size(master_maxmemory)));
     }
     steps
 }
 
 /// Returns false if no container of `workload` has a memory limit above `limit`. The caller can then skip building the
 /// workload's model.
-fn may_be_larger(workload: &Value, limit: u64) -> bool {
+fn may_have_larger_memory_limit(workload: &Value, limit: u64) -> bool {
     let containers = list(workload, "/spec/template/spec/containers").iter();
     let mut limits =
         containers.map(|container| Quantity::parse(text(container, "/resources/limits/memory")).ok()?.bytes());
@@ -152,7 +162,7 @@ fn may_be_larger(workload: &Value, limit: u64) -> bool {
 }
 
 /// Returns the master's configured maxmemory, or else the value that Plimsoll would derive for it.
-fn data_set_of(scene: &Scene, workload: &Workload, master: &Container) -> Option<u64> {
+fn configured_or_derived_maxmemory(scene: &Scene, workload: &Workload, master: &Container) -> Option<u64> {
     match &master.config.as_ref()?.maxmemory {
         Fact::Set(setting) if setting.value > 0 => Some(setting.value),
         Fact::Set(_) | Fact::Unset => {
@@ -162,28 +172,32 @@ fn data_set_of(scene: &Scene, workload: &Workload, master: &Container) -> Option
     }
 }
 
-fn evicts_by_itself(replica: &Container) -> bool {
+fn replica_enforces_own_maxmemory(replica: &Container) -> bool {
     let Some(config) = &replica.config else { return false };
     config.directive("replica-ignore-maxmemory").value().is_some_and(|setting| setting.value == "no")
 }
 
 /// Returns the bytes that a replica is configured to buffer while it loads a full sync.
-fn sync_buffer(replica: &Container) -> u64 {
+fn full_sync_buffer_bytes(replica: &Container) -> u64 {
     let Some(config) = &replica.config else { return 0 };
     if config.directive("dual-channel-replication-enabled").value().is_some_and(|setting| setting.value == "yes") {
         return config.replica_buffer_bytes.unwrap_or(0);
     }
     let written = config.directive("replica-full-sync-buffer-limit");
-    written.value().and_then(|setting| size::of_directive(&setting.value)).unwrap_or(0)
+    written.value().and_then(|setting| size::parse_redis_size(&setting.value)).unwrap_or(0)
 }
 
 /// Returns this rule's id if `edits` let a master hold more data than its replicas in another workload were sized for.
-pub(crate) fn rule_on_larger_master(master: &Workload, has_external_replicas: bool, edits: &[Edit]) -> Option<RuleId> {
+pub(crate) fn rule_id_if_master_outgrows_replicas(
+    master: &Workload,
+    has_external_replicas: bool,
+    edits: &[Edit],
+) -> Option<RuleId> {
     let is_larger = |edit: &Edit| match edit {
         Edit::Set { at, .. } => at.as_str().ends_with("/limits/memory"),
         Edit::Directive { name, value, .. } if name == size::MAXMEMORY => {
             let old = master.servers().find_map(|server| server.config.as_ref()?.maxmemory.value());
-            old.is_some_and(|old| Some(old.value) < size::of_directive(value))
+            old.is_some_and(|old| Some(old.value) < size::parse_redis_size(value))
         }
         Edit::Directive { .. } => false,
     };
@@ -198,14 +212,19 @@ pub(crate) fn rule_on_larger_master(master: &Workload, has_external_replicas: bo
 #[cfg(test)]
 mod tests {
     use super::ReplicaSmallerThanMaster;
-    use crate::rules::replication_fixtures::{server, set, with};
+    use crate::rules::replication_fixtures::{add_container_fields, server_container_yaml, stateful_set_yaml};
     use crate::rules::testing::{advises, finds, passes};
 
     fn master_and_replica_yaml(master: &str, limit: &str, replica: &str) -> String {
-        let limited =
-            |container: &str, limit: &str| with(container, &format!("resources: {{limits: {{memory: {limit}}}}}"));
-        set("cart", 1, &[limited(&server(master), "1Gi")])
-            + &set("reports", 2, &[limited(&server(&format!("{replica} --replicaof cart-0.cart 6379")), limit)])
+        let limited = |container: &str, limit: &str| {
+            add_container_fields(container, &format!("resources: {{limits: {{memory: {limit}}}}}"))
+        };
+        stateful_set_yaml("cart", 1, &[limited(&server_container_yaml(master), "1Gi")])
+            + &stateful_set_yaml(
+                "reports",
+                2,
+                &[limited(&server_container_yaml(&format!("{replica} --replicaof cart-0.cart 6379")), limit)],
+            )
     }
 
     #[test]

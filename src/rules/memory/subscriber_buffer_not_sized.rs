@@ -3,14 +3,14 @@
 use crate::redis::SUBSCRIBER_BUFFER;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Stage};
-use crate::rules::maxmemory::resilient::{Buffer, DEFAULT_SUBSCRIBER_BYTES};
+use crate::rules::maxmemory::resilient::{DEFAULT_SUBSCRIBER_BYTES, OutputBufferClass};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A subscriber's output buffer is not sized to a small memory limit
@@ -73,16 +73,19 @@ impl SceneRule for SubscriberBufferNotSized {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(fix) = scene.size_buffer(server, Buffer::Subscriber) else { continue };
-            let message = Message::in_container(
+            let Some(fix) = scene.propose_buffer_size_from_memory_limit(server, OutputBufferClass::Subscriber) else {
+                continue;
+            };
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "one slow subscriber may take {} of the limit {}",
-                    size::directive(DEFAULT_SUBSCRIBER_BYTES),
+                    size::format_redis_size(DEFAULT_SUBSCRIBER_BYTES),
                     server.memory.limit_text().unwrap_or_default()
                 ),
             );
-            findings.push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).fix(fix));
+            findings
+                .push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix));
         }
     }
 }

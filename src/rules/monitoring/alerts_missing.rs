@@ -6,7 +6,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Scraping};
+use crate::rules::scene::{Scene, ScrapeStatus};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -83,18 +83,20 @@ rule! {
 
 impl SceneRule for AlertsMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
-        let Some(rules) = scene.list_everywhere(&Kind::PROMETHEUS_RULE).filter(|_| scene.is_whole_cluster()) else {
+        let (workload, Some(exporter)) = (scene.workload(), scene.find_exporter_container()) else { return };
+        let Some(rules) =
+            scene.list_in_all_namespaces(&Kind::PROMETHEUS_RULE).filter(|_| scene.has_complete_inventory())
+        else {
             return;
         };
         if rules.iter().any(|rule| json::mentions(&rule["spec"], "redis_"))
-            || scene.scraping(exporter) != Scraping::Monitored
+            || scene.find_scrape_status(exporter) != ScrapeStatus::Monitored
         {
             return;
         }
         let message = "its metrics are scraped, but no PrometheusRule uses them".to_owned();
         let fix = Fix::display("apply what `plimsoll generate alerts` prints");
-        findings.push(Self::finding(workload, "alerts", workload.place(exporter.at.clone()), message).fix(fix));
+        findings.push(Self::finding(workload, "alerts", workload.place(exporter.at.clone()), message).with_fix(fix));
     }
 }
 

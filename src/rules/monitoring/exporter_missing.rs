@@ -12,9 +12,9 @@ use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{Ruleset, leaves_exporter_to_user, lowers_missing_exporter};
-use crate::rules::scene::{Answer, Auth, Host, Scene, Variable};
-use crate::rules::step::Step;
+use crate::rules::ruleset::{Ruleset, should_print_exporter_fix_without_applying, should_rate_missing_exporter_low};
+use crate::rules::scene::{Auth, EnvValue, HostKind, Scene, Tristate};
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{ChartRelease, Container, Role, split_image};
 
@@ -99,74 +99,95 @@ impl SceneRule for ExporterMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
-        findings.extend(check_login(scene, server));
+        findings.extend(check_exporter_has_password(scene, server));
         let may_export = workload.containers.iter().any(|other| matches!(other.role, Role::Exporter | Role::Unknown));
         if may_export
-            || !(self.required || scene.is_whole_cluster())
+            || !(self.required || scene.has_complete_inventory())
             || has_datadog_check(scene)
-            || !scene.connections(ClientRole::Exporter).is_empty()
+            || !scene.list_client_connections(ClientRole::Exporter).is_empty()
         {
             return;
         }
         let message =
             "no redis_exporter publishes its metrics: nothing alerts you when it fills up, evicts or lags".to_owned();
-        let is_left_to_user = leaves_exporter_to_user(scene.ruleset());
+        let is_left_to_user = should_print_exporter_fix_without_applying(scene.ruleset());
         let fix = Fix::display("add redis_exporter as a sidecar; most charts and operators have a switch for it")
-            .taking(Step::Exporter {
-                is_image_gone: is_gone(&server.image),
-                has_monitors: has_monitors(scene, &server.name),
-                fields: if is_left_to_user { lines::fit_exporter(scene, server) } else { Value::Null },
+            .with_step(AdviceStep::Exporter {
+                is_image_gone: is_retired_bitnami_image(&server.image),
+                has_monitors: should_enable_chart_service_monitor(scene, &server.name),
+                fields: if is_left_to_user {
+                    lines::derive_exporter_resources_and_security_context(scene, server)
+                } else {
+                    Value::Null
+                },
             });
-        let severity = if lowers_missing_exporter(scene.ruleset()) { Severity::Low } else { Severity::Medium };
+        let severity = if should_rate_missing_exporter_low(scene.ruleset()) { Severity::Low } else { Severity::Medium };
         let mut finding = Self::finding(workload, "exporter", workload.place(server.at.clone()), message);
-        finding.is_left_to_user = is_left_to_user;
-        findings.push(finding.severity(severity).fix(fix).lines(lines::add_exporter(scene, server)));
+        finding.needs_user_decision = is_left_to_user;
+        findings.push(
+            finding
+                .with_severity(severity)
+                .with_fix(fix)
+                .with_example_lines(lines::build_exporter_snippets(scene, server)),
+        );
     }
 }
 
 /// Reports an exporter sidecar that is known to lack the password which its server requires.
-fn check_login(scene: &Scene, server: &Container) -> Option<Violation> {
+fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Violation> {
     let workload = scene.workload();
-    let exporter = scene.exporter()?;
-    if scene.operator_kind().is_some() || workload.servers().count() != 1 {
+    let exporter = scene.find_exporter_container()?;
+    if scene.custom_resource_kind().is_some() || workload.servers().count() != 1 {
         return None;
     }
-    let auth = scene.auth(server);
-    let container = scene.container(exporter);
-    let may_log_in = LOGIN_VARIABLES.iter().any(|name| scene.variable(container, name) != Variable::Unset);
+    let auth = scene.ports_and_auth(server);
+    let container = scene.container_json(exporter);
+    let may_log_in = LOGIN_VARIABLES.iter().any(|name| scene.read_env_variable(container, name) != EnvValue::Unset);
     let command = command_line(container);
     // An exporter that a shell script starts is skipped, because the script may set the password variable.
     let has_options = ["password", "user", "addr", "sh "].iter().any(|word| command.contains(word));
-    if auth.password != Answer::Yes || may_log_in || has_options || !asks_own_server(scene, container, auth) {
+    if auth.password != Tristate::Yes
+        || may_log_in
+        || has_options
+        || !exporter_scrapes_server_in_own_pod(scene, container, auth)
+    {
         return None;
     }
     let message = format!("exporter {} has no password, so it publishes only `redis_up 0`", exporter.name);
-    let source = lines::name_password_source(scene, server);
-    let lines = lines::give_exporter_password(scene, exporter, &source);
+    let source = lines::password_value_from_or_placeholder(scene, server);
+    let lines = lines::build_exporter_password_snippets(scene, exporter, &source);
     let fix = Fix::display("set the exporter's REDIS_PASSWORD from the Secret of the server's password");
     let finding = ExporterMissing::finding(workload, "exporter/password", workload.place(exporter.at.clone()), message);
-    Some(finding.since(Ruleset::V0_6).fix(fix.taking(Step::ExporterPassword(source))).lines(lines))
+    Some(
+        finding
+            .since_ruleset(Ruleset::V0_6)
+            .with_fix(fix.with_step(AdviceStep::ExporterPassword(source)))
+            .with_example_lines(lines),
+    )
 }
 
-fn asks_own_server<'a>(scene: &Scene<'a>, exporter: &'a Value, auth: Auth) -> bool {
+fn exporter_scrapes_server_in_own_pod<'a>(scene: &Scene<'a>, exporter: &'a Value, auth: Auth) -> bool {
     let is_written = list(exporter, "/env").iter().any(|entry| entry["name"] == "REDIS_ADDR");
-    let address = match scene.variable(exporter, "REDIS_ADDR") {
+    let address = match scene.read_env_variable(exporter, "REDIS_ADDR") {
         // The default address applies only if `REDIS_ADDR` is absent. If it is empty, Prometheus chooses the servers.
-        Variable::Unset if !is_written => "localhost:6379",
-        Variable::Text(address) if !address.contains('@') => address.rsplit("://").next().unwrap_or(address),
+        EnvValue::Unset if !is_written => "localhost:6379",
+        EnvValue::Text(address) if !address.contains('@') => address.rsplit("://").next().unwrap_or(address),
         _ => return false,
     };
     let (host, port) = address.rsplit_once(':').unwrap_or((address, "6379"));
-    scene.classify_host(host) == Host::OwnPod && auth.ports().any(|server_port| port.parse() == Ok(server_port))
+    scene.classify_host(host) == HostKind::OwnPod
+        && auth.open_ports().any(|server_port| port.parse() == Ok(server_port))
 }
 
 /// Returns true if the server's Helm chart can create a ServiceMonitor, and either the release's values enable it or
 /// some ServiceMonitor already exists.
-fn has_monitors(scene: &Scene, container_name: &str) -> bool {
+fn should_enable_chart_service_monitor(scene: &Scene, container_name: &str) -> bool {
     let key = ChartRelease::of(scene.object(), container_name).and_then(|release| release.chart.service_monitor);
     let Some(key) = key else { return false };
-    let release = scene.rendering().and_then(|facts| facts.values.as_ref());
-    let monitors = scene.list_everywhere(&Kind::SERVICE_MONITOR).or_else(|| scene.list(&Kind::SERVICE_MONITOR));
+    let release = scene.rendering_facts().and_then(|facts| facts.values.as_ref());
+    let monitors = scene
+        .list_in_all_namespaces(&Kind::SERVICE_MONITOR)
+        .or_else(|| scene.list_in_own_namespace(&Kind::SERVICE_MONITOR));
     // A subchart's values include its defaults, so they do not show that the user enabled the monitor.
     let is_wanted = release.is_some_and(|release_values| {
         release_values.prefix.is_empty() && key.split('.').fold(&release_values.values, |map, key| &map[key]) == true
@@ -175,7 +196,7 @@ fn has_monitors(scene: &Scene, container_name: &str) -> bool {
 }
 
 /// Returns true for an image of Bitnami's that has moved to `bitnamilegacy`.
-fn is_gone(image: &str) -> bool {
+fn is_retired_bitnami_image(image: &str) -> bool {
     let (repository, tag) = split_image(image);
     let repository = repository.trim_start_matches("docker.io/");
     repository.starts_with("bitnamilegacy/")
@@ -183,8 +204,10 @@ fn is_gone(image: &str) -> bool {
 }
 
 fn has_datadog_check(scene: &Scene) -> bool {
-    let annotations =
-        scene.pod_pointer("metadata/annotations").find(scene.object()).and_then(|annotations| annotations.as_object());
+    let annotations = scene
+        .pointer_in_pod_template("metadata/annotations")
+        .find(scene.object())
+        .and_then(|annotations| annotations.as_object());
     annotations.is_some_and(|annotations| annotations.keys().any(|key| key.starts_with("ad.datadoghq.com/")))
 }
 
@@ -196,7 +219,7 @@ mod tests {
     #[test]
     fn files_pass_unless_an_exporter_is_required() {
         passes::<ExporterMissing>("{}");
-        assert_eq!(Fixture::new("{}").findings_of(ExporterMissing { required: true }).len(), 1);
+        assert_eq!(Fixture::new("{}").findings_of_scene_rule(ExporterMissing { required: true }).len(), 1);
     }
 
     #[test]

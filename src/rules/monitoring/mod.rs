@@ -8,7 +8,7 @@ use super::registry::Entry;
 
 /// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<exporter_missing::ExporterMissing>(),
-    Entry::with_scene::<monitor_missing::MonitorMissing>(),
-    Entry::with_scene::<alerts_missing::AlertsMissing>(),
+    Entry::for_scene_rule::<exporter_missing::ExporterMissing>(),
+    Entry::for_scene_rule::<monitor_missing::MonitorMissing>(),
+    Entry::for_scene_rule::<alerts_missing::AlertsMissing>(),
 ];

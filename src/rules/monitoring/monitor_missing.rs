@@ -5,7 +5,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, Scraping};
+use crate::rules::scene::{Scene, ScrapeStatus};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -74,9 +74,9 @@ rule! {
 
 impl SceneRule for MonitorMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let (workload, Some(exporter)) = (scene.workload(), scene.exporter()) else { return };
-        let (place, message, fix) = match scene.scraping(exporter) {
-            Scraping::WrongPort(place, correct_port) => {
+        let (workload, Some(exporter)) = (scene.workload(), scene.find_exporter_container()) else { return };
+        let (place, message, fix) = match scene.find_scrape_status(exporter) {
+            ScrapeStatus::WrongPort(place, correct_port) => {
                 let monitor = format!("{} {}", place.object.kind, place.object.name);
                 let fix = match correct_port {
                     Some(name) => format!("set the monitor's port to `{name}`"),
@@ -84,14 +84,14 @@ impl SceneRule for MonitorMissing {
                 };
                 (place, format!("{monitor} names a port that is not the exporter's: nothing is scraped"), fix)
             }
-            Scraping::Missing if scene.is_whole_cluster() => (
+            ScrapeStatus::Missing if scene.has_complete_inventory() => (
                 workload.place(exporter.at.clone()),
                 format!("no ServiceMonitor, PodMonitor or scrape annotation reaches exporter {}", exporter.name),
                 "create a PodMonitor for the exporter's port".to_owned(),
             ),
             _ => return,
         };
-        findings.push(Self::finding(workload, &exporter.name, place, message).fix(Fix::display(&fix)));
+        findings.push(Self::finding(workload, &exporter.name, place, message).with_fix(Fix::display(&fix)));
     }
 }
 

@@ -3,13 +3,13 @@
 use serde_json::{Value, json};
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list};
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Direction, Scene, StartVariant, Written};
+use crate::rules::scene::{ConfiguredValue, Scene, StartVariant, TrafficDirection};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
@@ -71,7 +71,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::NodesCutOff],
+        explains: &[OutageCause::NodesCutOff],
     }
 }
 
@@ -80,72 +80,79 @@ const BUS_OFFSET: u16 = 10000;
 impl SceneRule for ClusterBusPortBlocked {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         if matches!(scene.workload().topology, Topology::Cluster | Topology::Sentinel) && scene.has_network_policies() {
-            let blocked =
-                find_blocked_peers(scene, Direction::Ingress).or_else(|| find_blocked_peers(scene, Direction::Egress));
-            findings.extend(blocked.or_else(|| find_blocked_clients(scene)));
+            let blocked = report_blocked_peer_port(scene, TrafficDirection::Ingress)
+                .or_else(|| report_blocked_peer_port(scene, TrafficDirection::Egress));
+            findings.extend(blocked.or_else(|| report_blocked_client_port(scene)));
         }
     }
 }
 
-fn find_blocked_peers(scene: &Scene, direction: Direction) -> Option<Violation> {
+fn report_blocked_peer_port(scene: &Scene, direction: TrafficDirection) -> Option<Violation> {
     let workload = scene.workload();
-    let (port, port_name, harm) = workload.redis_containers().find_map(|redis| peer_port(scene, redis))?;
-    let policies = scene.policies(direction)?;
+    let (port, port_name, harm) =
+        workload.redis_containers().find_map(|redis| find_cluster_bus_or_sentinel_port(scene, redis))?;
+    let policies = scene.list_isolating_network_policies(direction)?;
     // If the workload has a single Pod, its peers are in other workloads, whose Pods have different labels.
     let is_alone = workload.replicas.value().is_none_or(|pods| *pods <= 1);
-    let mut rules = policies.iter().flat_map(|policy| direction.rules(policy));
-    if rules.any(|rule| scene.covers_port(rule, port) && (is_alone || scene.may_admit_own_pods(direction, rule))) {
+    let mut rules = policies.iter().flat_map(|policy| direction.rules_in_policy(policy));
+    if rules.any(|rule| {
+        scene.network_rule_includes_port(rule, port)
+            && (is_alone || scene.rule_peers_may_include_own_pods(direction, rule))
+    }) {
         return None;
     }
     // A NetworkPolicy that opens no Redis port is not reported: it is a default, which other policies may add to.
     let ports = scene.redis_ports();
-    let opens_redis =
-        |rule: &Value| !list(rule, "/ports").is_empty() && ports.iter().any(|port| scene.covers_port(rule, *port));
+    let opens_redis = |rule: &Value| {
+        !list(rule, "/ports").is_empty() && ports.iter().any(|port| scene.network_rule_includes_port(rule, *port))
+    };
     let is_for_redis =
-        |rule: &Value| opens_redis(rule) || (direction == Direction::Ingress && list(rule, "/ports").is_empty());
-    let policy = policies.into_iter().find(|policy| direction.rules(policy).iter().any(is_for_redis))?;
-    let (object, at) = (ObjectRef::of(policy), Pointer::new("/spec").key(direction.field()));
+        |rule: &Value| opens_redis(rule) || (direction == TrafficDirection::Ingress && list(rule, "/ports").is_empty());
+    let policy = policies.into_iter().find(|policy| direction.rules_in_policy(policy).iter().any(is_for_redis))?;
+    let (object, at) = (ObjectRef::of(policy), Pointer::new("/spec").key(direction.rules_field_name()));
     let message = format!(
         "NetworkPolicy {} leaves port {port} ({port_name}) closed for {} between the Pods: {harm}",
         object.name,
-        direction.field()
+        direction.rules_field_name()
     );
-    let mut rules = direction.rules(policy).to_vec();
-    let peers = [json!({"podSelector": own_selector(scene)})];
-    rules.push(json!({direction.peers_field(): peers, "ports": [{"protocol": "TCP", "port": port}]}));
+    let mut rules = direction.rules_in_policy(policy).to_vec();
+    let peers = [json!({"podSelector": selector_for_workload_pods(scene)})];
+    rules.push(json!({direction.peers_field_name(): peers, "ports": [{"protocol": "TCP", "port": port}]}));
     let edit = Edit::Set { object: Some(object.clone()), at: at.clone(), value: rules.into() };
-    let fix = Fix::unsafe_(&format!("add an {} rule for port {port} between the Pods", direction.field())).edit(edit);
-    Some(ClusterBusPortBlocked::finding(workload, "peers", Place::new(object, at), message).fix(fix))
+    let fix = Fix::unsafe_(&format!("add an {} rule for port {port} between the Pods", direction.rules_field_name()))
+        .edit(edit);
+    Some(ClusterBusPortBlocked::finding(workload, "peers", Place::new(object, at), message).with_fix(fix))
 }
 
 /// Returns the port on which a container talks to its peers, the port's name, and the consequence of blocking it.
-fn peer_port(scene: &Scene, redis: &Container) -> Option<(u16, &'static str, &'static str)> {
-    let auth = scene.auth(redis);
-    let variant = StartVariant::all(redis).next()?;
-    let uses_tls =
-        variant.value(if redis.role == Role::Sentinel { "tls-replication" } else { "tls-cluster" }).is("yes");
-    let port = if uses_tls { auth.tls_port.number()? } else { auth.ports().next()? };
+fn find_cluster_bus_or_sentinel_port(scene: &Scene, redis: &Container) -> Option<(u16, &'static str, &'static str)> {
+    let auth = scene.ports_and_auth(redis);
+    let variant = StartVariant::list_for_container(redis).next()?;
+    let uses_tls = variant
+        .directive_value(if redis.role == Role::Sentinel { "tls-replication" } else { "tls-cluster" })
+        .equals_ignoring_case("yes");
+    let port = if uses_tls { auth.tls_port.number()? } else { auth.open_ports().next()? };
     if redis.role == Role::Sentinel {
         return Some((port, "Sentinel", "they can't agree on a failover"));
     }
-    let bus = match variant.value("cluster-port") {
+    let bus = match variant.directive_value("cluster-port") {
         _ if scene.workload().topology != Topology::Cluster => return None,
-        Written::Unset | Written::Text("0") => port.checked_add(BUS_OFFSET)?,
-        Written::Text(bus) => bus.parse().ok()?,
-        Written::Open(_) | Written::Unknown => return None,
+        ConfiguredValue::Unset | ConfiguredValue::Text("0") => port.checked_add(BUS_OFFSET)?,
+        ConfiguredValue::Text(bus) => bus.parse().ok()?,
+        ConfiguredValue::WithPlaceholder(_) | ConfiguredValue::Unknown => return None,
     };
     Some((bus, "the Cluster bus", "the nodes mark each other as failed"))
 }
 
-fn find_blocked_clients(scene: &Scene) -> Option<Violation> {
+fn report_blocked_client_port(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
-    let ports: Vec<u16> = workload.servers().flat_map(|server| scene.auth(server).ports()).collect();
-    let policies = scene.ingress_policies()?;
-    let selector = own_selector(scene);
-    for rule in policies.iter().flat_map(|policy| Direction::Ingress.rules(policy)) {
+    let ports: Vec<u16> = workload.servers().flat_map(|server| scene.ports_and_auth(server).open_ports()).collect();
+    let policies = scene.list_ingress_network_policies()?;
+    let selector = selector_for_workload_pods(scene);
+    for rule in policies.iter().flat_map(|policy| TrafficDirection::Ingress.rules_in_policy(policy)) {
         let from = list(rule, "/from");
         let is_for_peers = !from.is_empty() && from.iter().all(|peer| peer["podSelector"] == selector);
-        if !is_for_peers && ports.iter().any(|port| scene.covers_port(rule, *port)) {
+        if !is_for_peers && ports.iter().any(|port| scene.network_rule_includes_port(rule, *port)) {
             return None;
         }
     }
@@ -153,10 +160,10 @@ fn find_blocked_clients(scene: &Scene) -> Option<Violation> {
     let message = format!("no NetworkPolicy admits clients to port {port}, although they have to connect to each Pod");
     let fix = Fix::display(&format!("add an ingress rule for port {port} from the clients' Pods"));
     let place = Place::new(ObjectRef::of(policy), Pointer::new("/spec/ingress"));
-    Some(ClusterBusPortBlocked::finding(workload, "clients", place, message).severity(Severity::Low).fix(fix))
+    Some(ClusterBusPortBlocked::finding(workload, "clients", place, message).with_severity(Severity::Low).with_fix(fix))
 }
 
-fn own_selector(scene: &Scene) -> Value {
+fn selector_for_workload_pods(scene: &Scene) -> Value {
     let selector = &scene.object()["spec"]["selector"];
     let is_label_selector = selector.get("matchLabels").is_some() || selector.get("matchExpressions").is_some();
     if is_label_selector { selector.clone() } else { json!({"matchLabels": scene.pod_labels()}) }
@@ -201,7 +208,9 @@ mod tests {
 
     #[test]
     fn the_fix_opens_the_port() {
-        let finding = Fixture::new(&with_policies(CLUSTER, &[CLIENTS])).findings_of(ClusterBusPortBlocked {}).remove(0);
+        let finding = Fixture::new(&with_policies(CLUSTER, &[CLIENTS]))
+            .findings_of_scene_rule(ClusterBusPortBlocked {})
+            .remove(0);
         let Edit::Set { value, .. } = &finding.fix.unwrap().edits[0] else { panic!("no value is set") };
         passes::<ClusterBusPortBlocked>(&with_policies(CLUSTER, &[&format!("ingress: {value}")]));
     }

@@ -11,8 +11,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, StartVariant, Variable, Written, is_internal_balancer};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{ConfiguredValue, EnvValue, MountedFile, Scene, StartVariant, is_internal_load_balancer};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -77,23 +77,24 @@ const IP: &str = "cluster-announce-ip";
 impl SceneRule for ClusterNotReachableByPod {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if workload.topology != Topology::Cluster || scene.operator_kind().is_some() {
+        if workload.topology != Topology::Cluster || scene.custom_resource_kind().is_some() {
             return;
         }
         let Some(server) = workload.servers().next() else { return };
-        let problems: Option<Vec<_>> = StartVariant::all(server)
-            .map(|variant| Some((variant, hostname_problem(scene, server, variant)?)))
+        let problems: Option<Vec<_>> = StartVariant::list_for_container(server)
+            .map(|variant| Some((variant, describe_announced_hostname_problem(scene, server, variant)?)))
             .collect();
         if let Some((variant, problem)) = problems.as_ref().and_then(|problems| problems.first()) {
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("Cluster clients are redirected by hostname, but {problem}"),
             );
             let fix = Fix::display("announce <pod>.<governing Service>.<namespace>.svc as cluster-announce-hostname");
-            let place = variant.place_of("cluster-preferred-endpoint-type");
-            findings.push(Self::finding(workload, "hostname", place, message).fix(fix));
-        } else if let Some(service) = find_shared_entrance(scene, server)
-            && StartVariant::all(server).all(|variant| announces_inner_address(scene, server, variant))
+            let place = variant.place_of_directive("cluster-preferred-endpoint-type");
+            findings.push(Self::finding(workload, "hostname", place, message).with_fix(fix));
+        } else if let Some(service) = find_external_service_shared_by_pods(scene, server)
+            && StartVariant::list_for_container(server)
+                .all(|variant| announces_cluster_internal_address(scene, server, variant))
         {
             let message = format!(
                 "Service {} routes external clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
@@ -102,54 +103,60 @@ impl SceneRule for ClusterNotReachableByPod {
             let fix = "give each Pod an outside Service and announce its address (cluster-announce-ip, cluster-announce-port), \
                        or keep the clients inside";
             let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/type"));
-            findings.push(Self::finding(workload, "service", place, message).fix(Fix::display(fix)));
+            findings.push(Self::finding(workload, "service", place, message).with_fix(Fix::display(fix)));
         }
     }
 }
 
-fn find_shared_entrance<'a>(scene: &Scene<'a>, server: &Container) -> Option<&'a Value> {
-    let auth = scene.auth(server);
+fn find_external_service_shared_by_pods<'a>(scene: &Scene<'a>, server: &Container) -> Option<&'a Value> {
+    let auth = scene.ports_and_auth(server);
     let is_one_of_many = scene.workload().replicas.value().is_some_and(|pods| *pods > 1);
-    let mut services =
-        scene.services().iter().copied().filter(|service| is_external(service) && !is_internal_balancer(service));
-    let service = services.find(|service| auth.ports().any(|port| scene.leads_to(service, port)))?;
+    let mut services = scene
+        .selecting_services()
+        .iter()
+        .copied()
+        .filter(|service| is_external(service) && !is_internal_load_balancer(service));
+    let service =
+        services.find(|service| auth.open_ports().any(|port| scene.service_forwards_to_port(service, port)))?;
     (is_one_of_many && scene.pod_spec()["hostNetwork"] != true).then_some(service)
 }
 
 /// Returns true if the Cluster node is known to announce its Pod's IP or a name in the Kubernetes cluster's DNS.
-fn announces_inner_address(scene: &Scene, server: &Container, variant: StartVariant) -> bool {
-    let container = scene.container(server);
+fn announces_cluster_internal_address(scene: &Scene, server: &Container, variant: StartVariant) -> bool {
+    let container = scene.container_json(server);
     // The address is unknown if Bitnami's script reads it from a variable, or if Valkey announces a separate address to
     // clients.
-    if (variant.is_scripted_by_image(container) && json::mentions(container, "ANNOUNCE_"))
+    if (variant.is_started_by_image_script(container) && json::mentions(container, "ANNOUNCE_"))
         || ["cluster-announce-client-ipv4", "cluster-announce-client-ipv6"]
             .iter()
-            .any(|name| variant.value(name) != Written::Unset)
+            .any(|name| variant.directive_value(name) != ConfiguredValue::Unset)
     {
         return false;
     }
-    let endpoint = variant.value("cluster-preferred-endpoint-type");
-    if endpoint.is("hostname") {
-        let Some(host) = announced(scene, server, variant, HOSTNAME) else { return false };
+    let endpoint = variant.directive_value("cluster-preferred-endpoint-type");
+    if endpoint.equals_ignoring_case("hostname") {
+        let Some(host) = read_announced_address(scene, server, variant, HOSTNAME) else { return false };
         let governing = scene.workload().governing.as_ref().map(|governing| governing.name.as_str());
-        return service_in(&host).is_some() || host.rsplit_once('.').is_some_and(|(_, last)| Some(last) == governing);
+        return parse_service_name_from_host(&host).is_some()
+            || host.rsplit_once('.').is_some_and(|(_, last)| Some(last) == governing);
     }
-    let is_pod_ip = variant.value(IP) == Written::Unset
-        || announced(scene, server, variant, IP).is_some_and(|ip| field_of(scene, server, &ip) == Some("status.podIP"));
-    is_pod_ip && (endpoint == Written::Unset || endpoint.is("ip"))
+    let is_pod_ip = variant.directive_value(IP) == ConfiguredValue::Unset
+        || read_announced_address(scene, server, variant, IP)
+            .is_some_and(|ip| find_downward_api_field(scene, server, &ip) == Some("status.podIP"));
+    is_pod_ip && (endpoint == ConfiguredValue::Unset || endpoint.equals_ignoring_case("ip"))
 }
 
 /// Returns the address that `directive` announces, with variables spelled as `${NAME}`. The redis.conf parser drops a
 /// line with a variable if the directive accepts only host names or IPs. The value is then taken from the command and
 /// the mounted files, provided that all occurrences agree.
-fn announced(scene: &Scene, server: &Container, variant: StartVariant, directive: &str) -> Option<String> {
-    if let Written::Text(value) | Written::Open(value) = variant.value(directive) {
+fn read_announced_address(scene: &Scene, server: &Container, variant: StartVariant, directive: &str) -> Option<String> {
+    if let ConfiguredValue::Text(value) | ConfiguredValue::WithPlaceholder(value) = variant.directive_value(directive) {
         return Some(value.to_owned());
     }
-    variant.files()?;
-    let container = scene.container(server);
+    variant.config_file_paths()?;
+    let container = scene.container_json(server);
     let mut texts: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
-    texts.extend(scene.mounted_files(container).iter().filter_map(MountedFile::text).map(Cow::Borrowed));
+    texts.extend(scene.list_mounted_files(container).iter().filter_map(MountedFile::contents).map(Cow::Borrowed));
     let words: Vec<&str> =
         texts.iter().flat_map(|text| text.split([' ', '\t', '\n', ';', '"'])).filter(|word| !word.is_empty()).collect();
     let mut values = words.windows(2).filter_map(|pair| match pair {
@@ -163,29 +170,35 @@ fn announced(scene: &Scene, server: &Container, variant: StartVariant, directive
     })
 }
 
-fn hostname_problem(scene: &Scene, server: &Container, variant: StartVariant) -> Option<&'static str> {
-    if !variant.value("cluster-preferred-endpoint-type").is("hostname")
-        || variant.is_scripted_by_image(scene.container(server))
+fn describe_announced_hostname_problem(
+    scene: &Scene,
+    server: &Container,
+    variant: StartVariant,
+) -> Option<&'static str> {
+    if !variant.directive_value("cluster-preferred-endpoint-type").equals_ignoring_case("hostname")
+        || variant.is_started_by_image_script(scene.container_json(server))
     {
         return None;
     }
-    if variant.value(HOSTNAME) == Written::Unset {
+    if variant.directive_value(HOSTNAME) == ConfiguredValue::Unset {
         return Some("no hostname is announced");
     }
-    let host = announced(scene, server, variant, HOSTNAME).filter(|host| host.starts_with('$'))?;
+    let host = read_announced_address(scene, server, variant, HOSTNAME).filter(|host| host.starts_with('$'))?;
     // Pods can resolve each other's bare names with a search domain, or with a Service of that name for each.
-    let is_bare = host.eq_ignore_ascii_case("${HOSTNAME}") || field_of(scene, server, &host) == Some("metadata.name");
+    let is_bare = host.eq_ignore_ascii_case("${HOSTNAME}")
+        || find_downward_api_field(scene, server, &host) == Some("metadata.name");
     let may_resolve = !scene.pod_spec()["dnsConfig"].is_null() || scene.pod_spec()["hostNetwork"] == true;
-    if is_bare && !may_resolve && scene.knows_services() && scene.single_pod_services().next().is_none() {
+    if is_bare && !may_resolve && scene.can_list_services() && scene.list_single_pod_services().next().is_none() {
         return Some("a Pod's bare name is not in DNS");
     }
     let governing = scene.workload().governing.as_ref()?;
-    let is_other = service_in(&host).is_some_and(|service| service != governing.name && !service.contains('$'));
+    let is_other =
+        parse_service_name_from_host(&host).is_some_and(|service| service != governing.name && !service.contains('$'));
     is_other.then_some("the name is not under the governing Service, so it is not in DNS")
 }
 
 /// Returns the Service name from a host name of the form `<pod>.<service>.<namespace>.svc…`.
-fn service_in(host: &str) -> Option<&str> {
+fn parse_service_name_from_host(host: &str) -> Option<&str> {
     let labels: Vec<&str> = host.split('.').collect();
     match labels.as_slice() {
         [_, service, _, "svc", ..] => Some(service),
@@ -194,9 +207,11 @@ fn service_in(host: &str) -> Option<&str> {
 }
 
 /// Returns the downward API field, such as `status.podIP`, behind a variable reference such as `${POD_IP}`.
-fn field_of<'a>(scene: &Scene<'a>, server: &Container, variable_reference: &str) -> Option<&'a str> {
-    match scene.variable(scene.container(server), variable_reference.strip_prefix("${")?.strip_suffix('}')?) {
-        Variable::Field(field) => Some(field),
+fn find_downward_api_field<'a>(scene: &Scene<'a>, server: &Container, variable_reference: &str) -> Option<&'a str> {
+    match scene
+        .read_env_variable(scene.container_json(server), variable_reference.strip_prefix("${")?.strip_suffix('}')?)
+    {
+        EnvValue::Field(field) => Some(field),
         _ => None,
     }
 }

@@ -8,10 +8,10 @@ use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::OUTSIDE_CUT_OFF;
+use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Auth, Scene, is_internal_balancer};
+use crate::rules::scene::{Auth, Scene, Tristate, is_internal_load_balancer};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, guess_original};
 
@@ -83,7 +83,7 @@ rule! {
 }
 
 /// A Service, `hostPort` or `hostNetwork` that opens a Redis port outside the cluster.
-pub(crate) struct Entrance {
+pub(crate) struct PortExposure {
     /// The name with which the finding's message begins, such as `Service cart` or `hostNetwork`.
     pub(crate) name: String,
     pub(crate) place: Place,
@@ -93,19 +93,22 @@ pub(crate) struct Entrance {
 impl SceneRule for ExposedOutside {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let services = scene.external_services();
+        let services = scene.list_externally_exposed_services();
         let mut worst: Option<Violation> = None;
         for redis in workload.redis_containers() {
-            let auth = scene.auth(redis);
-            for port in auth.ports() {
-                for exposure in find_entrances(scene, &services, redis, port) {
-                    let Some((severity, missing_protection)) = judge(auth, port, &exposure) else { continue };
+            let auth = scene.ports_and_auth(redis);
+            for port in auth.open_ports() {
+                for exposure in find_port_exposures(scene, &services, redis, port) {
+                    let Some((severity, missing_protection)) = classify_missing_password_or_tls(auth, port, &exposure)
+                    else {
+                        continue;
+                    };
                     // The model of an operator's resource lacks its TLS settings.
-                    if scene.operator_kind().is_some() && severity < Severity::High {
+                    if scene.custom_resource_kind().is_some() && severity < Severity::High {
                         continue;
                     }
                     if worst.as_ref().is_some_and(|worst| worst.severity >= severity)
-                        || scene.local_only(redis).is_some()
+                        || scene.find_local_only_reason(redis).is_some()
                     {
                         continue;
                     }
@@ -118,29 +121,37 @@ impl SceneRule for ExposedOutside {
                     // The ratchet compares gaps, so the larger gap lets it detect an update that removes the password.
                     let gap = if severity == Severity::High { 1.0 } else { 0.0 };
                     let mut finding = Self::finding(workload, "exposure", exposure.place, message);
-                    if scene.is_in_resource("ValkeyCluster") || is_opened_by_opstree(scene, &finding.at) {
-                        finding = finding.since(Ruleset::V0_3);
+                    if scene.is_component_of_resource_kind("ValkeyCluster")
+                        || is_exposed_by_opstree_resource_field(scene, &finding.at)
+                    {
+                        finding = finding.since_ruleset(Ruleset::V0_3);
                     }
-                    worst = Some(finding.severity(severity).gap(gap).fix(Fix::display(&fix)).risk(OUTSIDE_CUT_OFF));
+                    worst = Some(
+                        finding
+                            .with_severity(severity)
+                            .with_gap_to_allowed_value(gap)
+                            .with_fix(Fix::display(&fix))
+                            .with_risk_of_advice(EXTERNAL_CLIENTS_CUT_OFF_RISK),
+                    );
                 }
             }
         }
-        findings.extend(worst.or_else(|| check_copies(scene, &services)));
+        findings.extend(worst.or_else(|| check_exposed_copies_of_redis_images(scene, &services)));
     }
 }
 
 /// Reports an exposed container with a private image that looks like a copy of a public Redis image, if it is unknown
 /// whether the container requires a password.
-fn check_copies(scene: &Scene, services: &[&Value]) -> Option<Violation> {
-    if scene.operator_kind().is_some() {
+fn check_exposed_copies_of_redis_images(scene: &Scene, services: &[&Value]) -> Option<Violation> {
+    if scene.custom_resource_kind().is_some() {
         return None;
     }
     let workload = scene.workload();
     workload.containers.iter().find_map(|redis| {
         let original = guess_original(redis, scene.object())?;
-        let auth = Some(scene.auth(redis)).filter(|auth| auth.password == Answer::Unknown)?;
+        let auth = Some(scene.ports_and_auth(redis)).filter(|auth| auth.password == Tristate::Unknown)?;
         let port = auth.port.number().unwrap_or(if redis.role == Role::Sentinel { 26379 } else { 6379 });
-        let exposure = find_entrances(scene, services, redis, port).into_iter().next()?;
+        let exposure = find_port_exposures(scene, services, redis, port).into_iter().next()?;
         let message = format!(
             "{} opens port {port} of container {} outside the cluster, and no password is known: its image looks like a \
              copy of {original}",
@@ -150,59 +161,68 @@ fn check_copies(scene: &Scene, services: &[&Value]) -> Option<Violation> {
                    plimsoll.toml, or `images` in a policy";
         let mut finding = ExposedOutside::finding(workload, "exposure", exposure.place, message);
         finding.is_never_denied = true;
-        Some(finding.since(Ruleset::V0_6).gap(1.0).fix(Fix::display(fix)))
+        Some(finding.since_ruleset(Ruleset::V0_6).with_gap_to_allowed_value(1.0).with_fix(Fix::display(fix)))
     })
 }
 
-fn is_opened_by_opstree(scene: &Scene, exposure_place: &Place) -> bool {
-    let Some(field) = scene.field_of_resource(exposure_place) else { return false };
+fn is_exposed_by_opstree_resource_field(scene: &Scene, exposure_place: &Place) -> bool {
+    let Some(field) = scene.find_resource_field_for_place(exposure_place) else { return false };
     field.as_str() == "/spec/hostPort" || field.as_str().starts_with("/spec/kubernetesConfig/")
 }
 
-fn judge(auth: Auth, port: u16, exposure: &Entrance) -> Option<(Severity, &'static str)> {
+fn classify_missing_password_or_tls(
+    auth: Auth,
+    port: u16,
+    exposure: &PortExposure,
+) -> Option<(Severity, &'static str)> {
     let is_plain = auth.port.number() == Some(port);
-    if auth.password == Answer::No && (is_plain || auth.client_certificates == Answer::No) {
+    if auth.password == Tristate::No && (is_plain || auth.client_certificates == Tristate::No) {
         return Some((Severity::High, "without a password: anybody who finds it has full access"));
     }
     let severity = if exposure.is_private { Severity::Info } else { Severity::Medium };
     is_plain.then_some((severity, "without TLS: the password and the data travel in the clear"))
 }
 
-pub(crate) fn find_entrances(scene: &Scene, services: &[&Value], redis: &Container, port: u16) -> Vec<Entrance> {
+pub(crate) fn find_port_exposures(
+    scene: &Scene,
+    services: &[&Value],
+    redis: &Container,
+    port: u16,
+) -> Vec<PortExposure> {
     let workload = scene.workload();
     let mut exposures = Vec::new();
     // The workload's own fields come before the Services, since the webhook may deny a request for those fields.
     if scene.pod_spec()["hostNetwork"] == true {
-        let place = workload.place(scene.pod_pointer("spec/hostNetwork"));
-        exposures.push(Entrance { name: "hostNetwork".to_owned(), place, is_private: false });
+        let place = workload.place(scene.pointer_in_pod_template("spec/hostNetwork"));
+        exposures.push(PortExposure { name: "hostNetwork".to_owned(), place, is_private: false });
     }
-    for (index, entry) in list(scene.container(redis), "/ports").iter().enumerate() {
+    for (index, entry) in list(scene.container_json(redis), "/ports").iter().enumerate() {
         let has_host_port = entry["hostPort"].as_u64().is_some_and(|number| number != 0);
         if has_host_port && entry["containerPort"] == port && !text(entry, "/hostIP").starts_with("127.") {
             let place = workload.place(redis.at.join("ports").key(index).key("hostPort"));
-            exposures.push(Entrance { name: "a hostPort".to_owned(), place, is_private: false });
+            exposures.push(PortExposure { name: "a hostPort".to_owned(), place, is_private: false });
         }
     }
-    for service in services.iter().filter(|service| scene.leads_to(service, port)) {
+    for service in services.iter().filter(|service| scene.service_forwards_to_port(service, port)) {
         let has_own_type = matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort");
         let field = if has_own_type { "/spec/type" } else { "/spec/externalIPs" };
         let place = Place::new(ObjectRef::of(service), Pointer::new(field));
-        exposures.push(Entrance {
+        exposures.push(PortExposure {
             name: format!("Service {}", place.object.name),
             place,
-            is_private: is_private(service),
+            is_private: is_restricted_load_balancer(service),
         });
     }
     exposures
 }
 
-fn is_private(service: &Value) -> bool {
+fn is_restricted_load_balancer(service: &Value) -> bool {
     let ranges = list(service, "/spec/loadBalancerSourceRanges");
     let is_limited =
         !ranges.is_empty() && !ranges.iter().any(|range| range.as_str().is_some_and(|range| range.ends_with("/0")));
     let annotations = json::at(service, "/metadata/annotations").and_then(Value::as_object);
     let ends_tls = annotations.is_some_and(|annotations| annotations.keys().any(|key| key.ends_with("-ssl-cert")));
-    is_internal_balancer(service) || (text(service, "/spec/type") == "LoadBalancer" && (is_limited || ends_tls))
+    is_internal_load_balancer(service) || (text(service, "/spec/type") == "LoadBalancer" && (is_limited || ends_tls))
 }
 
 #[cfg(test)]
@@ -215,7 +235,7 @@ mod tests {
 
     fn finding_severity(args: &str, service: &str) -> Option<Severity> {
         let objects = with_service(&format!("args: [{args}]"), "outside", &format!("{{{service}}}"));
-        Fixture::new(&objects).findings_of(ExposedOutside {}).first().map(|finding| finding.severity)
+        Fixture::new(&objects).findings_of_scene_rule(ExposedOutside {}).first().map(|finding| finding.severity)
     }
 
     #[test]

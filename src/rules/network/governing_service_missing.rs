@@ -8,7 +8,7 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::ModelRule;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
@@ -93,27 +93,32 @@ impl ModelRule for GoverningServiceMissing {
             (
                 message,
                 Suggestion::new(vec![
-                    Step::HeadlessService(name.clone()),
-                    Step::field(Pointer::new("/spec/serviceName"), name),
+                    AdviceStep::HeadlessService(name.clone()),
+                    AdviceStep::set_workload_field(Pointer::new("/spec/serviceName"), name),
                 ]),
             )
         } else if governing.service.is_unset() && context.door == Door::Files {
             // The Service may come from another chart, or may already exist in the cluster.
             let message = format!("serviceName names Service {}, which is not among the files given", governing.name);
-            let fix = Step::HeadlessService(governing.name.clone()).only_if("no other file or chart has it");
+            let fix = AdviceStep::HeadlessService(governing.name.clone())
+                .suggest_with_condition("no other file or chart has it");
             severity = Severity::Low;
             (message, fix)
         } else if governing.service.is_unset() && context.door == Door::Admission {
             // The Service may be the next object of the file that is being applied.
             let message = format!("serviceName names Service {}, which does not exist yet", governing.name);
-            (message, Step::HeadlessService(governing.name.clone()).note("if your files have it, apply it first"))
+            (
+                message,
+                AdviceStep::HeadlessService(governing.name.clone())
+                    .suggest_with_note("if your files have it, apply it first"),
+            )
         } else if governing.service.is_unset() {
             let message = format!("serviceName names Service {}, which is not in the namespace", governing.name);
-            (message, Suggestion::new(vec![Step::HeadlessService(governing.name.clone())]))
+            (message, Suggestion::new(vec![AdviceStep::HeadlessService(governing.name.clone())]))
         } else {
             return;
         };
         let place = workload.place(Pointer::new("/spec/serviceName"));
-        findings.push(Self::finding(workload, "serviceName", place, message).severity(severity).fix(fix));
+        findings.push(Self::finding(workload, "serviceName", place, message).with_severity(severity).with_fix(fix));
     }
 }

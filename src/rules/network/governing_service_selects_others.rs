@@ -8,7 +8,7 @@ use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
@@ -67,11 +67,14 @@ impl SceneRule for GoverningServiceSelectsOthers {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(service) = scene.governing_service() else { return };
-        if scene.operator_kind().is_some() {
+        if scene.custom_resource_kind().is_some() {
             return;
         }
         let is_only_pod = scene.selects_single_pod(service) && workload.replicas.value().is_none_or(|pods| *pods <= 1);
-        if service_selects(service, scene.pod_labels()) || is_only_pod || has_open_label(scene, service) {
+        if service_selects(service, scene.pod_labels())
+            || is_only_pod
+            || has_placeholder_or_missing_pod_labels(scene, service)
+        {
             return;
         }
         let message = format!(
@@ -80,17 +83,21 @@ impl SceneRule for GoverningServiceSelectsOthers {
         );
 
         let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/selector"));
-        let fix =
-            Remedy::decision("give the Service labels of the Pod template as its selector, unless other Pods need it");
-        let labels = workload.place(scene.pod_pointer("metadata/labels"));
-        findings
-            .push(Self::finding(workload, "serviceName", place, message).fix(fix).related(labels, "the Pods' labels"));
+        let fix = AdviceOption::from_decision_text(
+            "give the Service labels of the Pod template as its selector, unless other Pods need it",
+        );
+        let labels = workload.place(scene.pointer_in_pod_template("metadata/labels"));
+        findings.push(
+            Self::finding(workload, "serviceName", place, message)
+                .with_fix(fix)
+                .with_related_place(labels, "the Pods' labels"),
+        );
     }
 }
 
 /// Returns true if the Service's selector or the matching Pod label contains a placeholder such as `${APP}`, or if the
 /// Pods have no labels, as in a Kustomize patch.
-fn has_open_label(scene: &Scene, service: &Value) -> bool {
+fn has_placeholder_or_missing_pod_labels(scene: &Scene, service: &Value) -> bool {
     let Some(labels) = scene.pod_labels() else { return true };
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     selector.into_iter().flatten().any(|(key, value)| {

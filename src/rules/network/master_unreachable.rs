@@ -9,8 +9,8 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Obstacle, Scene};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{ConnectionBlocker, Scene};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -82,18 +82,19 @@ rule! {
 impl SceneRule for MasterUnreachable {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if workload.topology != Topology::Standalone && scene.operator_kind().is_none() {
+        if workload.topology != Topology::Standalone && scene.custom_resource_kind().is_none() {
             // The containers of a Pod share one network, so one finding covers all of them.
-            findings.extend(workload.redis_containers().find_map(|redis| check_container(scene, redis)));
+            findings
+                .extend(workload.redis_containers().find_map(|redis| find_unreachable_master_violation(scene, redis)));
         }
     }
 }
 
-fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
-    let links = scene.links(redis);
-    let (link, blocker) = links.iter().find_map(|link| Some((link, scene.obstacle(link)?)))?;
+fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
+    let links = scene.list_master_links(redis);
+    let (link, blocker) = links.iter().find_map(|link| Some((link, scene.find_connection_blocker(link)?)))?;
     let (cause, fix, at) = match blocker {
-        Obstacle::Egress { policy, port } => (
+        ConnectionBlocker::Egress { policy, port } => (
             format!(
                 "NetworkPolicy {} restricts its egress, and none allows the master",
                 text(policy, "/metadata/name")
@@ -102,45 +103,47 @@ fn check_container<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violat
                 "add an egress rule to the Pods of the master and its replicas{}",
                 port.map_or_else(String::new, |port| format!(", for port {port}"))
             ),
-            place_in(policy, "egress"),
+            locate_network_policy_field(policy, "egress"),
         ),
-        Obstacle::Dns { policy } => (
+        ConnectionBlocker::Dns { policy } => (
             format!(
                 "NetworkPolicy {} restricts its egress, and none allows DNS for the master's name",
                 text(policy, "/metadata/name")
             ),
             "add an egress rule for port 53, UDP and TCP, to the cluster's DNS".to_owned(),
-            place_in(policy, "egress"),
+            locate_network_policy_field(policy, "egress"),
         ),
-        Obstacle::Ingress { policy } => (
+        ConnectionBlocker::Ingress { policy } => (
             format!("NetworkPolicy {} opens the master's port to other Pods only", text(policy, "/metadata/name")),
             "add the Pods of the replicas and Sentinels to `from`".to_owned(),
-            place_in(policy, "ingress"),
+            locate_network_policy_field(policy, "ingress"),
         ),
-        Obstacle::ClosedPort { port, open } => (
+        ConnectionBlocker::ClosedPort { port, open } => (
             format!("it calls port {port}, but the master listens on {open}"),
             format!("name port {open} for the master"),
             link.at.clone(),
         ),
-        Obstacle::OtherNamespace => return Some(report_namespace(scene, redis, link.at.clone())),
+        ConnectionBlocker::OtherNamespace => {
+            return Some(build_master_in_other_namespace_violation(scene, redis, link.at.clone()));
+        }
     };
-    let harm = link.harm(redis.role);
+    let harm = link.describe_effect_of_failure(redis.role);
     let unless = if at.object.kind == "NetworkPolicy" { ", unless a Cilium or Calico policy allows it" } else { "" };
-    let message = Message::in_container(&redis.name, format!("{cause}: {harm}{unless}"));
-    Some(MasterUnreachable::finding(scene.workload(), "master", at, message).fix(Fix::display(&fix)))
+    let message = ViolationMessage::with_container_label(&redis.name, format!("{cause}: {harm}{unless}"));
+    Some(MasterUnreachable::finding(scene.workload(), "master", at, message).with_fix(Fix::display(&fix)))
 }
 
-fn report_namespace(scene: &Scene, redis: &Container, place: Place) -> Violation {
+fn build_master_in_other_namespace_violation(scene: &Scene, redis: &Container, place: Place) -> Violation {
     let namespace = &scene.workload().object.namespace;
-    let message = Message::in_container(
+    let message = ViolationMessage::with_container_label(
         &redis.name,
         format!("it looks for its master in another namespace, but the Service of that name is in {namespace}"),
     );
     let fix = Fix::display("leave the namespace out of the master's name, unless the master does run there");
-    MasterUnreachable::finding(scene.workload(), "master", place, message).severity(Severity::Medium).fix(fix)
+    MasterUnreachable::finding(scene.workload(), "master", place, message).with_severity(Severity::Medium).with_fix(fix)
 }
 
-fn place_in(policy: &Value, spec_field: &str) -> Place {
+fn locate_network_policy_field(policy: &Value, spec_field: &str) -> Place {
     let spec = Pointer::new("/spec");
     Place::new(ObjectRef::of(policy), if policy["spec"][spec_field].is_null() { spec } else { spec.key(spec_field) })
 }

@@ -5,7 +5,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartVariant, Written};
+use crate::rules::scene::{ConfiguredValue, Scene, StartVariant};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
@@ -63,10 +63,11 @@ impl SceneRule for MeshBreaksSentinel {
         if workload.topology != Topology::Sentinel {
             return;
         }
-        let Some(mesh) = scene.mesh() else { return };
-        let unannounced = workload.redis_containers().filter(|redis| announces_nothing(scene, redis));
-        let ports =
-            unannounced.flat_map(|redis| scene.auth(redis).ports()).filter(|port| scene.is_proxied(mesh, *port));
+        let Some(mesh) = scene.find_service_mesh() else { return };
+        let unannounced = workload.redis_containers().filter(|redis| lacks_announce_ip_directive(scene, redis));
+        let ports = unannounced
+            .flat_map(|redis| scene.ports_and_auth(redis).open_ports())
+            .filter(|port| scene.is_port_proxied_by_mesh(mesh, *port));
         let ports: Vec<String> = ports.map(|port| port.to_string()).collect();
         if ports.is_empty() {
             return;
@@ -79,22 +80,27 @@ impl SceneRule for MeshBreaksSentinel {
         let fix = Fix::display(&format!(
             "annotate the Pods with `{}: \"{ports}\"` and exclude the same ports outbound, or announce each Pod's own name \
              (replica-announce-ip, sentinel announce-ip)",
-            mesh.excluded
+            mesh.excluded_ports_annotation
         ));
-        findings.push(Self::finding(workload, "mesh", workload.place(scene.pod_pointer("metadata")), message).fix(fix));
+        findings.push(
+            Self::finding(workload, "mesh", workload.place(scene.pointer_in_pod_template("metadata")), message)
+                .with_fix(fix),
+        );
     }
 }
 
 /// Returns true if a container is known to set neither `replica-announce-ip` nor `sentinel announce-ip`. Returns false
 /// if the image's own script starts it, because Bitnami's scripts announce an address.
-fn announces_nothing(scene: &Scene, redis: &Container) -> bool {
-    StartVariant::all(redis).all(|variant| {
+fn lacks_announce_ip_directive(scene: &Scene, redis: &Container) -> bool {
+    StartVariant::list_for_container(redis).all(|variant| {
         let is_unannounced = if redis.role == Role::Sentinel {
-            variant.lines("sentinel").is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
+            variant
+                .directive_lines("sentinel")
+                .is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
         } else {
-            variant.value("replica-announce-ip") == Written::Unset
+            variant.directive_value("replica-announce-ip") == ConfiguredValue::Unset
         };
-        is_unannounced && !variant.is_scripted_by_image(scene.container(redis))
+        is_unannounced && !variant.is_started_by_image_script(scene.container_json(redis))
     })
 }
 

@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::lines;
@@ -13,7 +13,7 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Direction, Scene};
+use crate::rules::scene::{Scene, TrafficDirection};
 use crate::rules::violation::Violation;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -85,17 +85,19 @@ rule! {
     }
 }
 
-const CUTS_OFF: &str = "a client that the policy leaves out is cut off";
+const CLIENT_CUT_OFF_RISK: &str = "a client that the policy leaves out is cut off";
 
 impl SceneRule for NetworkPolicyMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some(policies) = scene.ingress_policies() else { return };
-        if policies.is_empty() && is_guarded_from_beside(scene) {
+        let Some(policies) = scene.list_ingress_network_policies() else { return };
+        if policies.is_empty() && is_protected_by_policy_outside_helm_release(scene) {
             return;
         }
-        if policies.is_empty() && (self.required || scene.is_whole_cluster() || scene.has_network_policies()) {
-            let has_egress = scene.policies(Direction::Egress).is_some_and(|policies| !policies.is_empty());
+        if policies.is_empty() && (self.required || scene.has_complete_inventory() || scene.has_network_policies()) {
+            let has_egress = scene
+                .list_isolating_network_policies(TrafficDirection::Egress)
+                .is_some_and(|policies| !policies.is_empty());
             let cause = if has_egress {
                 "its NetworkPolicies restrict only egress"
             } else {
@@ -103,29 +105,39 @@ impl SceneRule for NetworkPolicyMissing {
             };
             let message = format!("{cause}: every Pod of the cluster may connect");
             let fix = Fix::display("create a NetworkPolicy that admits only its clients, its peers and monitoring");
-            let place = workload.place(scene.pod_pointer("metadata/labels"));
-            let lines = lines::add_network_policy(scene);
-            findings.push(Self::finding(workload, "ingress", place, message).fix(fix).lines(lines).risk(CUTS_OFF));
-        } else if let Some((place, port)) = find_open_port(scene, &policies) {
+            let place = workload.place(scene.pointer_in_pod_template("metadata/labels"));
+            let lines = lines::build_network_policy_snippets(scene);
+            findings.push(
+                Self::finding(workload, "ingress", place, message)
+                    .with_fix(fix)
+                    .with_example_lines(lines)
+                    .with_risk_of_advice(CLIENT_CUT_OFF_RISK),
+            );
+        } else if let Some((place, port)) = find_redis_port_open_to_all(scene, &policies) {
             let message = format!("NetworkPolicy {} opens port {port} to everybody", place.object.name);
             let fix = Fix::display("add `from` to the ingress rule, with its clients and peers");
-            findings.push(Self::finding(workload, "ingress", place, message).fix(fix).risk(CUTS_OFF));
+            findings.push(
+                Self::finding(workload, "ingress", place, message)
+                    .with_fix(fix)
+                    .with_risk_of_advice(CLIENT_CUT_OFF_RISK),
+            );
         }
     }
 }
 
 /// Returns true if a NetworkPolicy in a plain manifest of the repository restricts ingress to a Helm release's Pods.
-fn is_guarded_from_beside(scene: &Scene) -> bool {
-    let policies = scene.ingress_policies_beside_release();
-    !policies.is_empty() && find_open_port(scene, &policies).is_none()
+fn is_protected_by_policy_outside_helm_release(scene: &Scene) -> bool {
+    let policies = scene.list_ingress_policies_outside_helm_release();
+    !policies.is_empty() && find_redis_port_open_to_all(scene, &policies).is_none()
 }
 
 /// Returns the place of the first NetworkPolicy ingress rule that has no `from` and covers a Redis port, and that port.
-fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
+fn find_redis_port_open_to_all(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
     for policy in policies {
         for (index, rule) in list(policy, "/spec/ingress").iter().enumerate() {
             if list(rule, "/from").is_empty()
-                && let Some(port) = scene.redis_ports().into_iter().find(|port| scene.covers_port(rule, *port))
+                && let Some(port) =
+                    scene.redis_ports().into_iter().find(|port| scene.network_rule_includes_port(rule, *port))
             {
                 return Some((Place::new(ObjectRef::of(policy), Pointer::new("/spec/ingress").key(index)), port));
             }
@@ -135,8 +147,10 @@ fn find_open_port(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
 }
 
 /// Returns the Helm values that enable the chart's NetworkPolicy and restrict it to labelled clients.
-fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
-    let Some(section) = chart.keys.section.network_policy else { return admit_namespace(chart) };
+fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
+    let Some(section) = chart.keys.section.network_policy else {
+        return advise_values_for_same_namespace_policy(chart);
+    };
     let name = &chart.workload.object.name;
     let endings = ["-master", "-primary", "-replicas", "-replica", "-slave", "-node"];
     let release = endings.iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name);
@@ -144,27 +158,29 @@ fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
     let mut steps = match reported.kind.as_str() {
         "NetworkPolicy" if reported.name == release || reported.name == *name => Vec::new(),
         "NetworkPolicy" => return None,
-        _ => vec![chart.set(&format!("{section}.enabled"), true)],
+        _ => vec![chart.build_step_setting_helm_value(&format!("{section}.enabled"), true)],
     };
-    steps.push(chart.set(&format!("{section}.allowExternal"), false));
-    chart.advise(
-        Suggestion::new(steps).only_if(format!("its clients' Pods have the label `{release}-client: \"true\"`")),
+    steps.push(chart.build_step_setting_helm_value(&format!("{section}.allowExternal"), false));
+    chart.translate_suggestion_to_helm_advice(
+        Suggestion::new(steps).with_condition(format!("its clients' Pods have the label `{release}-client: \"true\"`")),
     )
 }
 
 /// Returns the Helm values that create a NetworkPolicy which admits only the release's namespace; `None` if the chart
 /// has no such values, or if the finding is about an existing NetworkPolicy.
-fn admit_namespace(chart: &ChartFix) -> Option<Advice> {
+fn advise_values_for_same_namespace_policy(chart: &ChartFix) -> Option<HelmAdvice> {
     let mut steps = Vec::new();
     for setting in chart.keys.chart.namespace_policy {
         // Only keys under `networkPolicy.` are set: another key, such as a list of extra objects, may hold user values.
         let (key, value) = setting.fill(&Value::Null).filter(|(key, _)| key.starts_with("networkPolicy."))?;
-        steps.push(chart.set(key, value));
+        steps.push(chart.build_step_setting_helm_value(key, value));
     }
     if steps.is_empty() || chart.finding.at.object.kind == "NetworkPolicy" {
         return None;
     }
-    chart.advise(Suggestion::new(steps).only_if("all its clients run in its namespace"))
+    chart.translate_suggestion_to_helm_advice(
+        Suggestion::new(steps).with_condition("all its clients run in its namespace"),
+    )
 }
 
 #[cfg(test)]
@@ -183,7 +199,7 @@ mod tests {
     fn reports_files_without_any_policy_only_if_one_is_required() {
         passes::<NetworkPolicyMissing>("{}");
         finds::<NetworkPolicyMissing>(&in_cluster("{}"), "no NetworkPolicy selects");
-        assert_eq!(Fixture::new("{}").findings_of(NetworkPolicyMissing { required: true }).len(), 1);
+        assert_eq!(Fixture::new("{}").findings_of_scene_rule(NetworkPolicyMissing { required: true }).len(), 1);
     }
 
     #[test]

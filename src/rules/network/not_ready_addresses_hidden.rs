@@ -4,14 +4,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, list, said, text};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, is_headless};
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{Chart, Topology};
 
@@ -76,18 +76,18 @@ rule! {
 }
 
 /// Substrings which show that a probe passes only if another Cluster node or Sentinel is up.
-const NEEDS_PEER: [&str; 3] = ["cluster_state", "ckquorum", "num-other-sentinels"];
+const PEER_CHECK_HINTS: [&str; 3] = ["cluster_state", "ckquorum", "num-other-sentinels"];
 /// Substrings which show that a probe requires a replica's link to its master. Redis' `ROLE` command replies
 /// `connected` on a linked replica.
-const NEEDS_LINK: [&str; 2] = ["master_link_status", "\"connected\""];
+const MASTER_LINK_CHECK_HINTS: [&str; 2] = ["master_link_status", "\"connected\""];
 /// Substrings which show that a probe distinguishes a master from a replica.
-const ASKS_ROLE: [&str; 6] = ["role:master", "role:slave", "= \"master\"", "= master", "= \"slave\"", "= slave"];
+const ROLE_CHECK_HINTS: [&str; 6] = ["role:master", "role:slave", "= \"master\"", "= master", "= \"slave\"", "= slave"];
 /// Substrings of the names of the per-Pod Services that the chart redis-ha and its forks create. These Services also
 /// publish Pods that are not ready.
-const POD_SERVICES: [&str; 2] = ["-announce-$", "-announce-0"];
-const RESOLVES: [&str; 3] = ["getent ", "nslookup ", "dig "];
+const PER_POD_SERVICE_HINTS: [&str; 2] = ["-announce-$", "-announce-0"];
+const DNS_LOOKUP_COMMANDS: [&str; 3] = ["getent ", "nslookup ", "dig "];
 /// The environment variables that list the host names for which Bitnami's Cluster images wait at startup.
-const NODE_LISTS: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
+const NODE_LIST_VARIABLES: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
 
 impl SceneRule for NotReadyAddressesHidden {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -95,78 +95,90 @@ impl SceneRule for NotReadyAddressesHidden {
         let has_peers = matches!(workload.topology, Topology::Sentinel | Topology::Cluster)
             && workload.replicas.value().is_some_and(|pods| *pods > 1);
         let Some(service) = scene.governing_service() else { return };
-        if !has_peers || scene.operator_kind().is_some() {
+        if !has_peers || scene.custom_resource_kind().is_some() {
             return;
         }
         if service["spec"]["publishNotReadyAddresses"] == true || !is_headless(service) {
             return;
         }
         let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/publishNotReadyAddresses"));
-        let Some(reason) = find_reason(scene, &object) else { return };
+        let Some(reason) = explain_why_readiness_needs_peer_dns(scene, &object) else { return };
         let message = format!(
             "governing Service {} publishes only ready Pods, but {reason}: after a restart of all Pods none may get ready",
             object.name
         );
-        let step = Step::field_of(&object, at.clone(), true);
-        let fix = Fix::unsafe_("set publishNotReadyAddresses: true on the Service").taking(step);
-        findings.push(Self::finding(workload, "serviceName", Place::new(object, at), message).fix(fix));
+        let step = AdviceStep::set_field_of_object(&object, at.clone(), true);
+        let fix = Fix::unsafe_("set publishNotReadyAddresses: true on the Service").with_step(step);
+        findings.push(Self::finding(workload, "serviceName", Place::new(object, at), message).with_fix(fix));
     }
 }
 
-fn find_reason(scene: &Scene, service: &ObjectRef) -> Option<&'static str> {
-    let mut starts = scene.all_containers().map(|container| read_start(scene, container)).collect::<Vec<_>>();
-    starts.retain(|start| names_service(start, service));
+fn explain_why_readiness_needs_peer_dns(scene: &Scene, service: &ObjectRef) -> Option<&'static str> {
+    let mut starts = scene
+        .all_containers()
+        .map(|container| read_startup_command_scripts_and_env(scene, container))
+        .collect::<Vec<_>>();
+    starts.retain(|start| mentions_service_host_name(start, service));
     let is_in_configuration = scene.workload().redis_containers().any(|redis| {
-        let files = scene.mounted_files(scene.container(redis));
-        files.iter().filter_map(MountedFile::text).any(|text| names_service(text, service))
+        let files = scene.list_mounted_files(scene.container_json(redis));
+        files.iter().filter_map(MountedFile::contents).any(|text| mentions_service_host_name(text, service))
     });
     if starts.is_empty() && !is_in_configuration {
         return None;
     }
-    let has_pod_services = starts.iter().any(|start| has_any(start, &POD_SERVICES));
+    let has_pod_services = starts.iter().any(|start| contains_any_word(start, &PER_POD_SERVICE_HINTS));
     let mut is_gated = !list(scene.pod_spec(), "/initContainers").is_empty();
     for redis in scene.workload().redis_containers() {
         for probe in [&redis.probes.readiness, &redis.probes.startup].into_iter().flatten() {
             is_gated = true;
-            let script = with_scripts(scene, scene.container(redis), join(&probe.declared, "/exec/command"));
-            let is_linked_anyway = has_pod_services && has_any(&script, &ASKS_ROLE);
-            if has_any(&script, &NEEDS_PEER) || (has_any(&script, &NEEDS_LINK) && !is_linked_anyway) {
+            let script = append_mounted_scripts_to_command(
+                scene,
+                scene.container_json(redis),
+                join_string_array_at(&probe.declared, "/exec/command"),
+            );
+            let is_linked_anyway = has_pod_services && contains_any_word(&script, &ROLE_CHECK_HINTS);
+            if contains_any_word(&script, &PEER_CHECK_HINTS)
+                || (contains_any_word(&script, &MASTER_LINK_CHECK_HINTS) && !is_linked_anyway)
+            {
                 return Some("a probe waits for a peer");
             }
         }
     }
-    (is_gated && !has_pod_services && starts.iter().any(|start| waits_for_dns(start)))
+    (is_gated && !has_pod_services && starts.iter().any(|start| script_waits_for_dns(start)))
         .then_some("the start waits for their names")
 }
 
-fn has_any(script: &str, words: &[&str]) -> bool {
+fn contains_any_word(script: &str, words: &[&str]) -> bool {
     words.iter().any(|word| script.contains(word))
 }
 
 /// Returns a container's command line, the mounted scripts that it names, and its environment variables, as one string.
-fn read_start<'a>(scene: &Scene<'a>, container: &'a Value) -> String {
-    let mut start =
-        with_scripts(scene, container, format!("{} {}", join(container, "/command"), join(container, "/args")));
+fn read_startup_command_scripts_and_env<'a>(scene: &Scene<'a>, container: &'a Value) -> String {
+    let mut start = append_mounted_scripts_to_command(
+        scene,
+        container,
+        format!("{} {}", join_string_array_at(container, "/command"), join_string_array_at(container, "/args")),
+    );
     for entry in list(container, "/env") {
         start.extend(["\n", text(entry, "/name"), "=", text(entry, "/value")]);
     }
     start
 }
 
-fn with_scripts<'a>(scene: &Scene<'a>, container: &'a Value, command: String) -> String {
-    let files = scene.mounted_files(container);
+fn append_mounted_scripts_to_command<'a>(scene: &Scene<'a>, container: &'a Value, command: String) -> String {
+    let files = scene.list_mounted_files(container);
     let scripts: Vec<&str> =
-        files.iter().filter(|file| command.contains(&file.path)).filter_map(MountedFile::text).collect();
+        files.iter().filter(|file| command.contains(&file.path)).filter_map(MountedFile::contents).collect();
     command + "\n" + &scripts.join("\n")
 }
 
-fn join(object: &Value, pointer: &str) -> String {
+fn join_string_array_at(object: &Value, pointer: &str) -> String {
     said(object, pointer).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns true if `text` contains a DNS name under the Service's domain, or the Service's bare name in a position
 /// where a host is expected, such as after `-h`.
-fn names_service(text: &str, service: &ObjectRef) -> bool {
+fn mentions_service_host_name(text: &str, service: &ObjectRef) -> bool {
     let mut previous = "";
     for word in text
         .split(|letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter))
@@ -187,17 +199,17 @@ fn names_service(text: &str, service: &ObjectRef) -> bool {
     false
 }
 
-fn waits_for_dns(start_script: &str) -> bool {
+fn script_waits_for_dns(start_script: &str) -> bool {
     let loops = ["until ", "while "].iter().any(|word| start_script.contains(word));
-    NODE_LISTS.iter().any(|name| start_script.contains(name))
-        || (loops && RESOLVES.iter().any(|program| start_script.contains(program)))
+    NODE_LIST_VARIABLES.iter().any(|name| start_script.contains(name))
+        || (loops && DNS_LOOKUP_COMMANDS.iter().any(|program| start_script.contains(program)))
 }
 
 /// Returns a note for a chart, such as redis-ha, that has no Helm value for `publishNotReadyAddresses`.
-fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let Chart { name, hides_unready_pods, .. } = chart.keys.chart;
     let note = format!("chart {name} has no value for it: patch the Service, for example with a post-renderer");
-    hides_unready_pods.then_some(Advice::Note(note))
+    hides_unready_pods.then_some(HelmAdvice::Note(note))
 }
 
 #[cfg(test)]

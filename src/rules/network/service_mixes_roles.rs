@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, json, list, said, service_selects, text};
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, StartVariant, Written, is_headless};
+use crate::rules::scene::{ConfiguredValue, MountedFile, Scene, StartVariant, is_headless};
 use crate::rules::violation::Violation;
 use crate::workload::{Config, Container, Role, Topology, Workload};
 
@@ -65,23 +65,31 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::ServiceMissesMaster],
+        explains: &[OutageCause::ServiceMissesMaster],
     }
 }
 
-const FOR_READS: [&str; 10] =
+const READ_SERVICE_WORDS: [&str; 10] =
     ["read", "reads", "reader", "readers", "readonly", "ro", "replica", "replicas", "slave", "slaves"];
-const FOR_WRITES: [&str; 6] = ["master", "primary", "leader", "write", "writer", "rw"];
+const WRITE_SERVICE_WORDS: [&str; 6] = ["master", "primary", "leader", "write", "writer", "rw"];
 
 impl SceneRule for ServiceMixesRoles {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let has_roles =
-            matches!(workload.topology, Topology::Replication | Topology::Sentinel) && scene.operator_kind().is_none();
-        let Some(server) = workload.servers().next().filter(|server| has_roles && !may_accept_writes(server)) else {
+        let has_roles = matches!(workload.topology, Topology::Replication | Topology::Sentinel)
+            && scene.custom_resource_kind().is_none();
+        let Some(server) =
+            workload.servers().next().filter(|server| has_roles && !may_accept_writes_as_replica(server))
+        else {
             return;
         };
-        let Some(service) = scene.services().iter().find(|service| mixes_roles(scene, server, service)) else { return };
+        let Some(service) = scene
+            .selecting_services()
+            .iter()
+            .find(|service| service_selects_master_and_replicas(scene, server, service))
+        else {
+            return;
+        };
         let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/selector"));
         let message = format!(
             "Service {} selects the master and its replicas alike: writes through it fail with READONLY on some connections",
@@ -94,39 +102,46 @@ impl SceneRule for ServiceMixesRoles {
         };
         findings.push(
             Self::finding(workload, "service", place, message)
-                .fix(Fix::display(fix))
-                .risk("a new name cuts off the clients of the old one"),
+                .with_fix(Fix::display(fix))
+                .with_risk_of_advice("a new name cuts off the clients of the old one"),
         );
     }
 }
 
-fn may_accept_writes(server: &Container) -> bool {
-    StartVariant::all(server).any(|variant| {
-        let read_only = variant.value("replica-read-only");
-        variant.value("active-replica").is("yes") || !(read_only == Written::Unset || read_only.is("yes"))
+fn may_accept_writes_as_replica(server: &Container) -> bool {
+    StartVariant::list_for_container(server).any(|variant| {
+        let read_only = variant.directive_value("replica-read-only");
+        variant.directive_value("active-replica").equals_ignoring_case("yes")
+            || !(read_only == ConfiguredValue::Unset || read_only.equals_ignoring_case("yes"))
     })
 }
 
-fn mixes_roles(scene: &Scene, server: &Container, service: &Value) -> bool {
+fn service_selects_master_and_replicas(scene: &Scene, server: &Container, service: &Value) -> bool {
     let workload = scene.workload();
-    let leads_to_server = scene.auth(server).ports().any(|port| scene.leads_to(service, port));
-    if is_headless(service) || !leads_to_server || carries_sentinel(scene, service) || is_for_reads(service) {
+    let leads_to_server =
+        scene.ports_and_auth(server).open_ports().any(|port| scene.service_forwards_to_port(service, port));
+    if is_headless(service)
+        || !leads_to_server
+        || service_has_sentinel_port(scene, service)
+        || is_named_or_labelled_for_reads(service)
+    {
         return false;
     }
     let mut hosts = server.config.iter().flat_map(Config::master_hosts);
     let always_follows = hosts.all(|host| host.is_some());
-    if always_follows && selects_a_master(scene, service) {
+    if always_follows && selects_master_of_other_workload(scene, service) {
         return true;
     }
     // If a start script writes `replicaof` on only some Pods, the master's host is unknown. The workload then has its
     // own master if the script names the workload's first Pod.
     let has_own_master = workload.topology == Topology::Sentinel
-        || (workload.may_be_replica(server) && (!workload.is_plain_replica(server) || names_first_pod(scene)));
+        || (workload.may_be_replica(server)
+            && (!workload.is_plain_replica(server) || mentions_dns_name_of_first_pod(scene)));
     let has_both = has_own_master && workload.replicas.value().is_some_and(|pods| *pods > 1);
-    has_both && !selects_by_role(service) && !has_service_for_master(scene, service)
+    has_both && !selects_by_master_role_label(service) && !has_separate_service_for_master(scene, service)
 }
 
-fn names_first_pod(scene: &Scene) -> bool {
+fn mentions_dns_name_of_first_pod(scene: &Scene) -> bool {
     let pod = format!("{}-0.", scene.workload().object.name);
     let names_pod = |text: &str| {
         text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"-.".contains(letter))
@@ -137,44 +152,52 @@ fn names_first_pod(scene: &Scene) -> bool {
         let mut values = list(container, "/env").iter().map(|entry| text(entry, "/value"));
         words.any(|word| names_pod(&word))
             || values.any(names_pod)
-            || scene.mounted_files(container).iter().filter_map(MountedFile::text).any(names_pod)
+            || scene.list_mounted_files(container).iter().filter_map(MountedFile::contents).any(names_pod)
     })
 }
 
-fn carries_sentinel(scene: &Scene, service: &Value) -> bool {
+fn service_has_sentinel_port(scene: &Scene, service: &Value) -> bool {
     let sentinels = scene.workload().containers.iter().filter(|container| container.role == Role::Sentinel);
-    let mut ports = sentinels.flat_map(|sentinel| scene.auth(sentinel).ports()).chain([26379]);
-    ports.any(|port| scene.leads_to(service, port))
+    let mut ports = sentinels.flat_map(|sentinel| scene.ports_and_auth(sentinel).open_ports()).chain([26379]);
+    ports.any(|port| scene.service_forwards_to_port(service, port))
         || list(service, "/spec/ports").iter().any(|entry| text(entry, "/name").contains("sentinel"))
 }
 
-fn is_for_reads(service: &Value) -> bool {
-    let tags = ["/metadata/labels", "/metadata/annotations"].into_iter().flat_map(|at| entries(service, at));
+fn is_named_or_labelled_for_reads(service: &Value) -> bool {
+    let tags =
+        ["/metadata/labels", "/metadata/annotations"].into_iter().flat_map(|at| list_map_entries_at(service, at));
     // kubectl stores the whole last applied manifest in an annotation, which could match any word.
     let mut tags = tags.filter(|(key, _)| !key.starts_with("kubectl."));
-    has_word(text(service, "/metadata/name"), &FOR_READS)
-        || tags.any(|(key, value)| has_word(value, &FOR_READS) || (has_word(key, &FOR_READS) && value != "false"))
+    contains_any_whole_word(text(service, "/metadata/name"), &READ_SERVICE_WORDS)
+        || tags.any(|(key, value)| {
+            contains_any_whole_word(value, &READ_SERVICE_WORDS)
+                || (contains_any_whole_word(key, &READ_SERVICE_WORDS) && value != "false")
+        })
 }
 
 /// Returns true if the Service's selector has a label such as `role: master`. If the Pod template gives that label to
 /// all Pods, a script or a controller is assumed to correct it later.
-fn selects_by_role(service: &Value) -> bool {
-    entries(service, "/spec/selector").any(|(key, value)| has_word(value, &FOR_WRITES) || has_word(key, &FOR_WRITES))
+fn selects_by_master_role_label(service: &Value) -> bool {
+    list_map_entries_at(service, "/spec/selector").any(|(key, value)| {
+        contains_any_whole_word(value, &WRITE_SERVICE_WORDS) || contains_any_whole_word(key, &WRITE_SERVICE_WORDS)
+    })
 }
 
 /// Returns true if another Service narrows the selector of `mixed_service` down to the master.
-fn has_service_for_master(scene: &Scene, mixed_service: &Value) -> bool {
-    scene.list(&Kind::SERVICE).unwrap_or_default().iter().any(|service| {
+fn has_separate_service_for_master(scene: &Scene, mixed_service: &Value) -> bool {
+    scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default().iter().any(|service| {
         let narrows = scene.selects_single_pod(service)
             || (!service_selects(service, scene.pod_labels())
                 && service_selects(mixed_service, json::at(service, "/spec/selector").and_then(Value::as_object)));
-        narrows && (has_word(text(service, "/metadata/name"), &FOR_WRITES) || selects_by_role(service))
+        narrows
+            && (contains_any_whole_word(text(service, "/metadata/name"), &WRITE_SERVICE_WORDS)
+                || selects_by_master_role_label(service))
     })
 }
 
 /// Returns true if the Service also selects another workload whose server starts as a master.
-fn selects_a_master(scene: &Scene, service: &Value) -> bool {
-    scene.workloads_at_hand().iter().any(|other| {
+fn selects_master_of_other_workload(scene: &Scene, service: &Value) -> bool {
+    scene.redis_candidates_in_namespace().iter().any(|other| {
         let labels = json::at(other, "/spec/template/metadata/labels").or_else(|| json::at(other, "/metadata/labels"));
         service_selects(service, labels.and_then(Value::as_object))
             && ObjectRef::of(other) != scene.workload().object
@@ -188,12 +211,12 @@ fn starts_as_master(workload: &Workload) -> bool {
         && configs.any(|config| config.unseen.is_none() && config.master_hosts().all(|host| host.is_none()))
 }
 
-fn entries<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+fn list_map_entries_at<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
     let map = json::at(object, pointer).and_then(Value::as_object);
     map.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str().unwrap_or_default()))
 }
 
-fn has_word(text: &str, words: &[&str]) -> bool {
+fn contains_any_whole_word(text: &str, words: &[&str]) -> bool {
     text.split(|letter: char| !letter.is_ascii_alphanumeric())
         .any(|part| words.iter().any(|word| part.eq_ignore_ascii_case(word)))
 }

@@ -5,8 +5,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Answer, Scene};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, Tristate};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A server or Sentinel has no TLS port
@@ -51,16 +51,21 @@ impl SceneRule for TlsOff {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         // An operator's custom resource is skipped, because its model lacks the TLS settings.
-        if scene.operator_kind().is_some() {
+        if scene.custom_resource_kind().is_some() {
             return;
         }
         for redis in workload.redis_containers() {
-            if scene.auth(redis).tls == Answer::No && scene.local_only(redis).is_none() {
-                let message = Message::of_container(&redis.name, "has no TLS port: its traffic is not encrypted");
+            if scene.ports_and_auth(redis).tls == Tristate::No && scene.find_local_only_reason(redis).is_none() {
+                let message = ViolationMessage::with_container_as_subject(
+                    &redis.name,
+                    "has no TLS port: its traffic is not encrypted",
+                );
                 let fix = Fix::display(
                     "set tls-port with a certificate, and `port 0` once all clients, replicas and probes use it",
                 );
-                findings.push(Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message).fix(fix));
+                findings.push(
+                    Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message).with_fix(fix),
+                );
             }
         }
     }

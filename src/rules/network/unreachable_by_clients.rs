@@ -10,9 +10,9 @@ use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Auth, IpFamily, LocalOnly, Port, Scene, is_headless};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Auth, IpFamily, LocalOnlyReason, Port, Scene, is_headless};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role};
 
 rule! {
@@ -75,64 +75,74 @@ const IP_FAMILY_SUFFIX: &str = "/ipFamilies";
 impl SceneRule for UnreachableByClients {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         for redis in scene.workload().redis_containers() {
-            let finding = find_local_server(scene, redis).or_else(|| find_wrong_target(scene, redis));
-            findings.extend(finding.or_else(|| find_wrong_family(scene, redis)));
+            let finding = report_server_that_refuses_remote_clients(scene, redis)
+                .or_else(|| report_service_with_wrong_target_port(scene, redis));
+            findings.extend(finding.or_else(|| report_bind_missing_service_ip_family(scene, redis)));
         }
-        findings.extend(find_exporter_target(scene));
-        findings.extend(find_empty_service(scene));
+        findings.extend(report_redis_service_port_that_targets_exporter(scene));
+        findings.extend(report_service_that_selects_no_pod(scene));
     }
 }
 
-fn find_empty_service(scene: &Scene) -> Option<Violation> {
-    let stray = scene.find_stray_service()?;
+fn report_service_that_selects_no_pod(scene: &Scene) -> Option<Violation> {
+    let stray = scene.find_service_without_endpoints()?;
     let place = Place::new(ObjectRef::of(stray.service), Pointer::new("/spec/selector"));
     let message = format!(
         "Service {} selects no Pod, so it reaches no server: the Pods don't match its label {}",
         place.object.name, stray.label
     );
     // The severity is lower if a Service with a cluster IP does select the Pods, because clients may use that Service.
-    let severity =
-        if scene.services().iter().all(|service| is_headless(service)) { Severity::High } else { Severity::Medium };
-    let finding = UnreachableByClients::finding(scene.workload(), "selector", place, message).severity(severity);
-    Some(finding.since(Ruleset::V0_4).fix(Fix::display("select only labels that the Pod template has")))
+    let severity = if scene.selecting_services().iter().all(|service| is_headless(service)) {
+        Severity::High
+    } else {
+        Severity::Medium
+    };
+    let finding = UnreachableByClients::finding(scene.workload(), "selector", place, message).with_severity(severity);
+    Some(finding.since_ruleset(Ruleset::V0_4).with_fix(Fix::display("select only labels that the Pod template has")))
 }
 
-fn find_exporter_target(scene: &Scene) -> Option<Violation> {
+fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     let exporter = workload.containers.iter().find(|container| container.role == Role::Exporter)?;
-    let port = scene.auth(workload.servers().next()?).ports().next()?;
-    for service in scene.services().iter().filter(|service| !is_headless(service)) {
+    let port = scene.ports_and_auth(workload.servers().next()?).open_ports().next()?;
+    for service in scene.selecting_services().iter().filter(|service| !is_headless(service)) {
         let name = text(service, "/metadata/name");
         for (index, entry) in list(service, "/spec/ports").iter().enumerate() {
-            let Some(target) = scene.target_port(entry) else { continue };
+            let Some(target) = scene.resolve_target_port(entry) else { continue };
             let is_for_metrics =
                 ["metrics", "exporter"].iter().any(|word| name.ends_with(word) || text(entry, "/name").contains(word));
             let is_for_redis = (entry["port"] == 6379 || entry["port"] == port) && !is_for_metrics;
-            if !is_for_redis || !declares(scene, exporter, target) || scene.redis_ports().contains(&target) {
+            if !is_for_redis
+                || !declares_container_port(scene, exporter, target)
+                || scene.redis_ports().contains(&target)
+            {
                 continue;
             }
             let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/ports").key(index));
-            let fix = Step::field_of(&place.object, place.at.key("targetPort"), port);
+            let fix = AdviceStep::set_field_of_object(&place.object, place.at.key("targetPort"), port);
             let message = format!("port {} of Service {name} leads to the exporter, not to the server", entry["port"]);
             let finding =
                 UnreachableByClients::finding(workload, &format!("{}/targetPort", exporter.name), place, message);
-            return Some(finding.since(Ruleset::V0_4).fix(fix));
+            return Some(finding.since_ruleset(Ruleset::V0_4).with_fix(fix));
         }
     }
     None
 }
 
-fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Violation> {
-    for service in scene.services() {
-        let Some(family) = IpFamily::of_service(service) else { continue };
-        let Some(place) = scene.bind_without(redis, family) else { continue };
+fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Option<Violation> {
+    for service in scene.selecting_services() {
+        let Some(family) = IpFamily::from_single_stack_service(service) else { continue };
+        let Some(place) = scene.find_bind_excluding_ip_family(redis, family) else { continue };
         // Ports that a sidecar declares are skipped, because a proxy in the Pod may listen there on behalf of Redis.
-        let mut ports = scene.auth(redis).ports().filter(|port| !is_declared_by_other(scene, *port));
-        if scene.mesh().is_some() || !ports.any(|port| scene.leads_to(service, port)) {
+        let mut ports = scene
+            .ports_and_auth(redis)
+            .open_ports()
+            .filter(|port| !is_port_declared_by_non_redis_container(scene, *port));
+        if scene.find_service_mesh().is_some() || !ports.any(|port| scene.service_forwards_to_port(service, port)) {
             continue;
         }
         let (name, family) = (text(service, "/metadata/name"), family.name());
-        let message = Message::of_container(
+        let message = ViolationMessage::with_container_as_subject(
             &redis.name,
             format!("binds no {family} address, but Service {name} is {family} only: its clients are refused"),
         );
@@ -142,62 +152,69 @@ fn find_wrong_family(scene: &Scene, redis: &Container) -> Option<Violation> {
             place,
             message,
         );
-        return Some(finding.since(Ruleset::V0_3).fix(Step::directive("bind", "* -::*")));
+        return Some(finding.since_ruleset(Ruleset::V0_3).with_fix(AdviceStep::set_directive("bind", "* -::*")));
     }
     None
 }
 
-fn find_local_server(scene: &Scene, redis: &Container) -> Option<Violation> {
-    let (reason, place) = scene.local_only(redis)?;
+fn report_server_that_refuses_remote_clients(scene: &Scene, redis: &Container) -> Option<Violation> {
+    let (reason, place) = scene.find_local_only_reason(redis)?;
     let (cause, fix) = match reason {
-        LocalOnly::Loopback => ("binds only loopback addresses", "write `bind * -::*`, and set a password"),
-        LocalOnly::ProtectedMode => ("has `protected-mode yes` and no password", "set a password"),
-        LocalOnly::NoPort => return None,
+        LocalOnlyReason::Loopback => ("binds only loopback addresses", "write `bind * -::*`, and set a password"),
+        LocalOnlyReason::ProtectedMode => ("has `protected-mode yes` and no password", "set a password"),
+        LocalOnlyReason::NoPort => return None,
     };
     // Ports that a sidecar declares are skipped, because a proxy may listen on the same port at the Pod's address.
-    let mut ports = scene.auth(redis).ports().filter(|port| !is_declared_by_other(scene, *port));
-    let has_service = ports.any(|port| scene.services().iter().any(|service| scene.leads_to(service, port)));
-    if !has_service && may_have_local_clients(scene) {
+    let mut ports =
+        scene.ports_and_auth(redis).open_ports().filter(|port| !is_port_declared_by_non_redis_container(scene, *port));
+    let has_service = ports
+        .any(|port| scene.selecting_services().iter().any(|service| scene.service_forwards_to_port(service, port)));
+    if !has_service && may_have_loopback_clients(scene) {
         return None;
     }
-    let message = Message::of_container(&redis.name, format!("{cause}: it refuses every client outside its Pod"));
-    Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).fix(Fix::display(fix)))
+    let message = ViolationMessage::with_container_as_subject(
+        &redis.name,
+        format!("{cause}: it refuses every client outside its Pod"),
+    );
+    Some(UnreachableByClients::finding(scene.workload(), &redis.name, place, message).with_fix(Fix::display(fix)))
 }
 
 /// Returns true if clients may reach Redis over loopback: from another container of the Pod or, under `hostNetwork`,
 /// from any process of the node.
-fn may_have_local_clients(scene: &Scene) -> bool {
-    has_other_containers(scene) || scene.pod_spec()["hostNetwork"] == true
+fn may_have_loopback_clients(scene: &Scene) -> bool {
+    has_container_besides_redis_and_exporter(scene) || scene.pod_spec()["hostNetwork"] == true
 }
 
-fn has_other_containers(scene: &Scene) -> bool {
+fn has_container_besides_redis_and_exporter(scene: &Scene) -> bool {
     scene.workload().containers.iter().any(|container| !container.role.is_redis() && container.role != Role::Exporter)
 }
 
-fn is_declared_by_other(scene: &Scene, port: u16) -> bool {
+fn is_port_declared_by_non_redis_container(scene: &Scene, port: u16) -> bool {
     let mut others = scene.workload().containers.iter().filter(|container| !container.role.is_redis());
-    others.any(|other| declares(scene, other, port))
+    others.any(|other| declares_container_port(scene, other, port))
 }
 
-fn declares(scene: &Scene, container: &Container, port: u16) -> bool {
-    list(scene.container(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
+fn declares_container_port(scene: &Scene, container: &Container, port: u16) -> bool {
+    list(scene.container_json(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
 }
 
-fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_service_with_wrong_target_port(scene: &Scene, redis: &Container) -> Option<Violation> {
     let workload = scene.workload();
-    if scene.services().is_empty() || scene.operator_kind().is_some() {
+    if scene.selecting_services().is_empty() || scene.custom_resource_kind().is_some() {
         return None;
     }
-    let auth = scene.auth(redis);
+    let auth = scene.ports_and_auth(redis);
     if has_unknown_port(auth) {
         return None;
     }
-    let port = auth.ports().next()?;
-    let reaches = |service: &Value| auth.ports().any(|port| scene.leads_to(service, port));
-    let has_working_service = scene.services().iter().any(|service| reaches(service));
+    let port = auth.open_ports().next()?;
+    let reaches = |service: &Value| auth.open_ports().any(|port| scene.service_forwards_to_port(service, port));
+    let has_working_service = scene.selecting_services().iter().any(|service| reaches(service));
     let mut mistargeted = Vec::new();
-    for service in scene.services().iter().filter(|service| !reaches(service)) {
-        let index = list(service, "/spec/ports").iter().position(|entry| leads_nowhere(scene, redis, port, entry));
+    for service in scene.selecting_services().iter().filter(|service| !reaches(service)) {
+        let index = list(service, "/spec/ports")
+            .iter()
+            .position(|entry| service_port_targets_closed_port(scene, redis, port, entry));
         if let Some(index) = index
             && !(is_headless(service) && has_working_service)
         {
@@ -211,9 +228,9 @@ fn find_wrong_target(scene: &Scene, redis: &Container) -> Option<Violation> {
         place.object.name, redis.name
     );
     let severity = if is_headless(service) { Severity::Low } else { Severity::High };
-    let fix = Step::field_of(&place.object, place.at.key("targetPort"), port);
+    let fix = AdviceStep::set_field_of_object(&place.object, place.at.key("targetPort"), port);
     let subject = format!("{}/targetPort", redis.name);
-    Some(UnreachableByClients::finding(workload, &subject, place, message).severity(severity).fix(fix))
+    Some(UnreachableByClients::finding(workload, &subject, place, message).with_severity(severity).with_fix(fix))
 }
 
 fn has_unknown_port(auth: Auth) -> bool {
@@ -221,13 +238,13 @@ fn has_unknown_port(auth: Auth) -> bool {
 }
 
 /// Returns true if `service_port` is meant for the Redis container, but no container of the Pod can be its target.
-fn leads_nowhere(scene: &Scene, redis: &Container, redis_port: u16, service_port: &Value) -> bool {
+fn service_port_targets_closed_port(scene: &Scene, redis: &Container, redis_port: u16, service_port: &Value) -> bool {
     let (default_port, names): (u16, &[&str]) = if redis.role == Role::Sentinel {
         (26379, &["sentinel", "redis-sentinel"])
     } else {
         (6379, &["redis", "valkey", "keydb"])
     };
-    let target = scene.target_port(service_port);
+    let target = scene.resolve_target_port(service_port);
     let is_meant = [default_port, redis_port]
         .iter()
         .any(|number| service_port["port"] == *number || target == Some(*number))
@@ -236,16 +253,19 @@ fn leads_nowhere(scene: &Scene, redis: &Container, redis_port: u16, service_port
         return false;
     }
     // A named `targetPort` that this Pod does not declare may belong to other Pods behind the same Service.
-    let Some(target) = target else { return !is_named_elsewhere(scene, text(service_port, "/targetPort")) };
-    let mut auths = scene.workload().redis_containers().map(|other| scene.auth(other));
-    let may_listen = auths.any(|auth| has_unknown_port(auth) || auth.ports().any(|open| open == target));
+    let Some(target) = target else {
+        return !is_port_name_declared_by_other_workload(scene, text(service_port, "/targetPort"));
+    };
+    let mut auths = scene.workload().redis_containers().map(|other| scene.ports_and_auth(other));
+    let may_listen = auths.any(|auth| has_unknown_port(auth) || auth.open_ports().any(|open| open == target));
     !may_listen
-        && !is_declared_by_other(scene, target)
-        && (!has_other_containers(scene) || declares(scene, redis, target))
+        && !is_port_declared_by_non_redis_container(scene, target)
+        && (!has_container_besides_redis_and_exporter(scene) || declares_container_port(scene, redis, target))
 }
 
-fn is_named_elsewhere(scene: &Scene, port_name: &str) -> bool {
-    let others = scene.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
+fn is_port_name_declared_by_other_workload(scene: &Scene, port_name: &str) -> bool {
+    let others =
+        scene.redis_candidates_in_namespace().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
     let containers = others.flat_map(|other| list(other, "/spec/template/spec/containers"));
     containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == port_name)
 }
@@ -310,7 +330,7 @@ mod tests {
     #[test]
     fn reports_a_headless_service_as_low_and_only_if_no_other_service_works() {
         let headless = with_service("args: [--port, '7000']", "cache", "{clusterIP: None, ports: [{port: 6379}]}");
-        assert_eq!(Fixture::new(&headless).findings_of(UnreachableByClients {})[0].severity, Severity::Low);
+        assert_eq!(Fixture::new(&headless).findings_of_scene_rule(UnreachableByClients {})[0].severity, Severity::Low);
         passes::<UnreachableByClients>(&with_service(&headless, "a", "{ports: [{port: 7000}]}"));
     }
 }

@@ -7,6 +7,6 @@ use super::registry::Entry;
 
 /// The rules on operators' custom resources, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<operator_refuses_resource::OperatorRefusesResource>(),
-    Entry::with_scene::<operator_field_ignored::OperatorFieldIgnored>(),
+    Entry::for_scene_rule::<operator_refuses_resource::OperatorRefusesResource>(),
+    Entry::for_scene_rule::<operator_field_ignored::OperatorFieldIgnored>(),
 ];

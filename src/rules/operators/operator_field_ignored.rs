@@ -75,15 +75,15 @@ rule! {
 }
 
 /// The subject of the finding that the operator ignores `spec.TLS` for embedded Sentinels.
-const TLS: &str = "spec.TLS";
+const TLS_SUBJECT: &str = "spec.TLS";
 
 impl SceneRule for OperatorFieldIgnored {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for finding in scene.note_findings(&Self::INFO, NoteKind::Ignored) {
-            if finding.subject == TLS {
-                findings.push(finding.severity(Severity::High).since(Ruleset::V0_3));
+        for finding in scene.violations_from_operator_notes(&Self::INFO, NoteKind::Ignored) {
+            if finding.subject == TLS_SUBJECT {
+                findings.push(finding.with_severity(Severity::High).since_ruleset(Ruleset::V0_3));
             } else if finding.at.at.segments().last().is_some_and(|field| field == "shutdown-on-sigterm") {
-                findings.push(finding.since(Ruleset::V0_3));
+                findings.push(finding.since_ruleset(Ruleset::V0_3));
             } else {
                 findings.push(finding);
             }

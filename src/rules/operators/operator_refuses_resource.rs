@@ -74,8 +74,8 @@ rule! {
 
 impl SceneRule for OperatorRefusesResource {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for finding in scene.note_findings(&Self::INFO, NoteKind::Refused) {
-            findings.push(if scene.workload().is_dragonfly() { finding.since(Ruleset::V0_4) } else { finding });
+        for finding in scene.violations_from_operator_notes(&Self::INFO, NoteKind::Refused) {
+            findings.push(if scene.workload().is_dragonfly() { finding.since_ruleset(Ruleset::V0_4) } else { finding });
         }
     }
 }

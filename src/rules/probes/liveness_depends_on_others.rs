@@ -1,20 +1,20 @@
 //! The rule that reports a liveness probe which fails when another server is down.
 
 use crate::kubernetes::{said, text};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Host, Scene, StartsAs};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{HostKind, Scene, StartupRole};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe};
 
-const OTHER_HOST: &str = "connects to another host";
+const CONNECTS_TO_OTHER_HOST: &str = "connects to another host";
 /// The fields of Redis replies that show the state of other servers, each with its text for the finding's message.
-const STATES_OF_OTHERS: [(&str, &str); 3] = [
+const REPLY_FIELDS_ABOUT_OTHER_SERVERS: [(&str, &str); 3] = [
     ("master_link_status", "requires a link to the master"),
     ("primary_link_status", "requires a link to the master"),
     ("cluster_state", "requires the whole cluster to be up"),
@@ -78,22 +78,23 @@ impl SceneRule for LivenessDependsOnOthers {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let Some(liveness) = &redis.probes.liveness else { continue };
-            let Some(dependency) = find_dependency(scene, redis, liveness) else { continue };
-            let message = Message::in_container(
+            let Some(dependency) = describe_dependency_on_other_server(scene, redis, liveness) else { continue };
+            let message = ViolationMessage::with_container_label(
                 &redis.name,
                 format!("livenessProbe {dependency}: an outage elsewhere restarts this container in every Pod"),
             );
             let fix =
                 Fix::display("let the livenessProbe ping only its own server; ask about others in the readinessProbe");
-            findings.push(Self::finding(workload, &redis.name, workload.place(liveness.at.clone()), message).fix(fix));
+            findings
+                .push(Self::finding(workload, &redis.name, workload.place(liveness.at.clone()), message).with_fix(fix));
         }
     }
 }
 
-fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option<&'static str> {
+fn describe_dependency_on_other_server(scene: &Scene, redis: &Container, liveness: &Probe) -> Option<&'static str> {
     let hosts = ["/tcpSocket/host", "/httpGet/host"].map(|pointer| text(&liveness.declared, pointer));
-    if hosts.iter().any(|host| !host.is_empty() && scene.classify_host(host) == Host::Other) {
-        return Some(OTHER_HOST);
+    if hosts.iter().any(|host| !host.is_empty() && scene.classify_host(host) == HostKind::Other) {
+        return Some(CONNECTS_TO_OTHER_HOST);
     }
     // This early return avoids reading the script, the slowest part of the rule. A command without any of these
     // substrings queries only its own Pod.
@@ -101,28 +102,34 @@ fn find_dependency(scene: &Scene, redis: &Container, liveness: &Probe) -> Option
     if !said(&liveness.declared, "/exec/command").any(|word| hints.iter().any(|hint| word.contains(hint))) {
         return None;
     }
-    let script = scene.probe_script(redis, liveness);
-    if script.calls.iter().any(|call| call.host == Host::Other && script.needs(call)) {
-        return Some(OTHER_HOST);
+    let script = scene.parse_probe_script(redis, liveness);
+    if script.calls.iter().any(|call| call.host == HostKind::Other && script.fails_if_call_cannot_connect(call)) {
+        return Some(CONNECTS_TO_OTHER_HOST);
     }
     // A probe that tests the role checks the replication link only on a replica, so it never fails on a fixed master.
-    if script.mentions("role") && matches!(scene.starts_as(), Some(StartsAs::Master)) && !scene.is_under_sentinel() {
+    if script.contains_text_outside_echo("role")
+        && matches!(scene.find_startup_role(), Some(StartupRole::Master))
+        && !scene.is_watched_by_sentinels()
+    {
         return None;
     }
-    STATES_OF_OTHERS.iter().find(|(field, _)| script.demands(field)).map(|(_, description)| *description)
+    REPLY_FIELDS_ABOUT_OTHER_SERVERS
+        .iter()
+        .find(|(field, _)| script.requires_text_in_reply(field))
+        .map(|(_, description)| *description)
 }
 
 /// Returns the Helm values that replace the liveness probe of Bitnami's replicas with one that pings only locally.
-fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let prefix = chart.keys.section.probes?;
     let mut probe = chart.container.probes.liveness.as_ref()?.declared.clone();
     let command = probe.pointer_mut("/exec/command")?.as_array_mut()?.last_mut()?;
     let (folder, rest) = command.as_str()?.split_once("ping_liveness_local_and_")?;
     *command = format!("{folder}ping_liveness_local.sh {}", rest.split_once(' ')?.1).into();
     // Before version 17.2, Bitnami's chart ignores a custom probe while the built-in probe is enabled.
-    chart.advise(vec![
-        chart.set(&format!("{prefix}livenessProbe.enabled"), false),
-        chart.set(&format!("{prefix}customLivenessProbe"), probe),
+    chart.translate_suggestion_to_helm_advice(vec![
+        chart.build_step_setting_helm_value(&format!("{prefix}livenessProbe.enabled"), false),
+        chart.build_step_setting_helm_value(&format!("{prefix}customLivenessProbe"), probe),
     ])
 }
 

@@ -2,27 +2,27 @@
 
 use serde_json::{Value, json};
 
-use super::probe_cannot_pass::always_fails;
+use super::probe_cannot_pass::probe_always_fails;
 use crate::redis::Redacted;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::ruleset::{Ruleset, waits_for_append_only_files};
+use crate::rules::ruleset::{Ruleset, should_probes_wait_for_aof_load};
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Probe};
 
-const FIELD: &str = "startupProbe";
+const STARTUP_PROBE_FIELD: &str = "startupProbe";
 const PERIOD_SECONDS: u64 = 10;
 /// The time that probes must allow for loading an append-only file. Redis replays the file's commands one by one, so
 /// the load time can't be estimated from maxmemory.
@@ -91,7 +91,7 @@ rule! {
     }
     RuleTraits {
         harm: Some(Harm::ProbeKill),
-        explains: &[Fault::Loading],
+        explains: &[OutageCause::Loading],
         chart_topic: Some(ChartTopic::StartupProbe),
     }
 }
@@ -101,36 +101,36 @@ impl SceneRule for LivenessFailsWhileLoading {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(liveness) = server.probes.liveness.as_ref().filter(|probe| !probe.is_open) else { continue };
-            findings.extend(check_probe(scene, server, liveness));
+            findings.extend(report_liveness_failure_during_load(scene, server, liveness));
         }
     }
 }
 
-fn check_probe(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
-    let (bytes, speed) = (scene.full_data_set(server).unwrap_or(0), scene.disk_speed(server));
-    let load_seconds = speed.seconds_for(bytes);
-    let has_aof = matches!(Scene::kept_persistence(server), Some(Persistence::Aof | Persistence::Both));
-    if !has_aof && (load_seconds <= window(liveness) || !loads_data(scene, server)) {
+fn report_liveness_failure_during_load(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
+    let (bytes, speed) = (scene.max_data_set_bytes(server).unwrap_or(0), scene.estimate_load_and_save_speed(server));
+    let load_seconds = speed.seconds_to_save_or_load(bytes);
+    let has_aof = matches!(Scene::intended_persistence(server), Some(Persistence::Aof | Persistence::Both));
+    if !has_aof && (load_seconds <= seconds_until_probe_fails(liveness) || !may_load_data_at_startup(scene, server)) {
         return None;
     }
-    let startup = startup_window(scene, server)?;
-    let allowed_seconds = startup.seconds.saturating_add(window(liveness));
-    let replay_seconds = if has_aof { seconds_to_replay(scene, server, &startup) } else { 0 };
-    let script = scene.probe_script(server, liveness);
+    let startup = compute_startup_probe_delay(scene, server)?;
+    let allowed_seconds = startup.seconds.saturating_add(seconds_until_probe_fails(liveness));
+    let replay_seconds = if has_aof { required_aof_replay_seconds(scene, server, &startup) } else { 0 };
+    let script = scene.parse_probe_script(server, liveness);
     if load_seconds.max(replay_seconds) <= allowed_seconds
-        || !script.fails_on_reply("loading")
-        || !script.is_understood()
+        || !script.fails_on_ping_error("loading")
+        || !script.runs_only_known_programs()
     {
         return None;
     }
-    if always_fails(scene, server, liveness) {
+    if probe_always_fails(scene, server, liveness) {
         return None; // `probe-cannot-pass` reports this probe, and a `startupProbe` with its command would fail too.
     }
     let new_finding = |cause: &str| {
         let text = format!(
             "livenessProbe expects PONG and fails after {allowed_seconds} s, but {cause} is restarted again and again"
         );
-        let (workload, message) = (scene.workload(), Message::in_container(&server.name, text));
+        let (workload, message) = (scene.workload(), ViolationMessage::with_container_label(&server.name, text));
         LivenessFailsWhileLoading::finding(workload, &server.name, workload.place(liveness.at.clone()), message)
     };
     let wait_seconds = load_seconds.saturating_mul(3);
@@ -138,83 +138,95 @@ fn check_probe(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Vi
         let finding = new_finding("an append-only file of any size can take minutes to load: then the server");
         // The gap (the distance from the allowed value) is 0, so that the ratchet does not let this finding excuse a
         // probe that is too short for the size of the data set.
-        return Some(finding.since(Ruleset::V0_7).gap(0.0).fix(wait_for_load(
-            scene,
-            server,
-            liveness,
-            wait_seconds.max(replay_seconds),
-        )));
+        return Some(
+            finding
+                .since_ruleset(Ruleset::V0_7)
+                .with_gap_to_allowed_value(0.0)
+                .with_fix(propose_probe_that_waits_for_load(scene, server, liveness, wait_seconds.max(replay_seconds))),
+        );
     }
     let wait_seconds =
-        if waits_for_append_only_files(scene.ruleset()) { wait_seconds.max(replay_seconds) } else { wait_seconds };
-    let cause =
-        format!("loading {} takes about {load_seconds} s{}: a full server", size::about(bytes), speed.describe_limit());
-    Some(new_finding(&cause).gap(share(load_seconds - allowed_seconds, load_seconds)).fix(wait_for_load(
-        scene,
-        server,
-        liveness,
-        wait_seconds,
-    )))
+        if should_probes_wait_for_aof_load(scene.ruleset()) { wait_seconds.max(replay_seconds) } else { wait_seconds };
+    let cause = format!(
+        "loading {} takes about {load_seconds} s{}: a full server",
+        size::format_mb_rounded_up(bytes),
+        speed.describe_cpu_limit()
+    );
+    Some(
+        new_finding(&cause)
+            .with_gap_to_allowed_value(fraction_of(load_seconds - allowed_seconds, load_seconds))
+            .with_fix(propose_probe_that_waits_for_load(scene, server, liveness, wait_seconds)),
+    )
 }
 
 /// Returns the seconds that the probes must allow for loading an append-only file of any size; 0 if this is not
 /// checked.
-fn seconds_to_replay(scene: &Scene, server: &Container, startup: &StartupWindow) -> u64 {
-    let has_deliberate_timing = startup.waits || scene.operator_kind().is_some();
+fn required_aof_replay_seconds(scene: &Scene, server: &Container, startup: &StartupProbeDelay) -> u64 {
+    let has_deliberate_timing = startup.waits_for_load || scene.custom_resource_kind().is_some();
     if !has_deliberate_timing {
         return AOF_SECONDS;
     }
     // Under an older ruleset Plimsoll itself writes shorter `startupProbe`s, and an owned `startupProbe` is rewritten
     // at the next rollout, so neither case is reported.
-    let is_judged =
-        waits_for_append_only_files(scene.ruleset()) && !scene.context().owned.contains(&server.name, FIELD);
+    let is_judged = should_probes_wait_for_aof_load(scene.ruleset())
+        && !scene.context().owned.contains(&server.name, STARTUP_PROBE_FIELD);
     if is_judged { MIN_AOF_SECONDS } else { 0 }
 }
 
-fn loads_data(scene: &Scene, server: &Container) -> bool {
-    Scene::kept_persistence(server).is_some_and(|persistence| persistence != Persistence::None)
+fn may_load_data_at_startup(scene: &Scene, server: &Container) -> bool {
+    Scene::intended_persistence(server).is_some_and(|persistence| persistence != Persistence::None)
         || scene.workload().may_be_replica(server)
 }
 
 /// Returns the seconds from the container's start until a probe that never passes has failed.
-fn window(probe: &Probe) -> u64 {
+fn seconds_until_probe_fails(probe: &Probe) -> u64 {
     let tries = probe.period_seconds.saturating_mul(probe.failure_threshold);
     u64::try_from(probe.initial_delay_seconds.saturating_add(tries)).unwrap_or(0)
 }
 
 /// The time for which a `startupProbe` delays the liveness probe while the server loads its data.
-struct StartupWindow {
+struct StartupProbeDelay {
     seconds: u64,
     /// True if the `startupProbe` passes only after the server has loaded its data.
-    waits: bool,
+    waits_for_load: bool,
 }
 
 /// Returns the time for which the server's `startupProbe` delays the liveness probe; `None` if it is unknown whether
 /// the `startupProbe` passes while the server loads.
-fn startup_window(scene: &Scene, server: &Container) -> Option<StartupWindow> {
-    let Some(startup) = &server.probes.startup else { return Some(StartupWindow { seconds: 0, waits: false }) };
-    let script = scene.probe_script(server, startup);
+fn compute_startup_probe_delay(scene: &Scene, server: &Container) -> Option<StartupProbeDelay> {
+    let Some(startup) = &server.probes.startup else {
+        return Some(StartupProbeDelay { seconds: 0, waits_for_load: false });
+    };
+    let script = scene.parse_probe_script(server, startup);
     let only_pings = script.calls.iter().all(|call| call.command == "ping");
-    if startup.is_open || startup.declared.get("httpGet").is_some() || !script.is_understood() || !only_pings {
+    if startup.is_open || startup.declared.get("httpGet").is_some() || !script.runs_only_known_programs() || !only_pings
+    {
         return None;
     }
     // A script that mentions `LOADING` but not `PONG` is taken to wait until the server has finished loading.
-    let waits = script.fails_on_reply("loading") || (script.mentions("loading") && !script.mentions("pong"));
-    let seconds = if waits { window(startup) } else { u64::try_from(startup.initial_delay_seconds).ok()? };
-    Some(StartupWindow { seconds, waits })
+    let waits = script.fails_on_ping_error("loading")
+        || (script.contains_text_outside_echo("loading") && !script.contains_text_outside_echo("pong"));
+    let seconds =
+        if waits { seconds_until_probe_fails(startup) } else { u64::try_from(startup.initial_delay_seconds).ok()? };
+    Some(StartupProbeDelay { seconds, waits_for_load: waits })
 }
 
-fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait_seconds: u64) -> Proposal {
+fn propose_probe_that_waits_for_load(
+    scene: &Scene,
+    server: &Container,
+    liveness: &Probe,
+    wait_seconds: u64,
+) -> ProposedFix {
     let tries = wait_seconds.div_ceil(PERIOD_SECONDS).min(u64::from(u16::MAX));
     let seconds = tries * PERIOD_SECONDS;
-    if scene.operator_kind().is_some() {
+    if scene.custom_resource_kind().is_some() {
         let period = u64::try_from(liveness.period_seconds).unwrap_or(PERIOD_SECONDS).max(1);
-        return Step::field(liveness.at.key("failureThreshold"), seconds.div_ceil(period)).into();
+        return AdviceStep::set_workload_field(liveness.at.key("failureThreshold"), seconds.div_ceil(period)).into();
     }
     let exec = liveness.declared.get("exec").unwrap_or(&Value::Null);
     let may_hold_password = Redacted::probe(&liveness.declared).value().get("exec") != Some(exec);
     if server.probes.startup.is_some() || may_hold_password || exec.to_string().len() > MAX_COMMAND_BYTES {
-        return Remedy::decision(format!(
+        return AdviceOption::from_decision_text(format!(
             "let the livenessProbe accept LOADING, or give the container a startupProbe that waits for PONG for {seconds} s" )).into();
     }
     // The probe includes every field that the API server would default, so that the stored probe equals the owned
@@ -226,8 +238,8 @@ fn wait_for_load(scene: &Scene, server: &Container, liveness: &Probe, wait_secon
         "successThreshold": 1,
         "failureThreshold": tries,
     });
-    let step = Step::StartupProbe { at: server.at.key(FIELD), probe, seconds };
-    Proposal::of_step(scene.context().safe_on_create(&server.name, FIELD), step)
+    let step = AdviceStep::StartupProbe { at: server.at.key(STARTUP_PROBE_FIELD), probe, seconds };
+    ProposedFix::from_step(scene.context().safe_on_create(&server.name, STARTUP_PROBE_FIELD), step)
 }
 
 #[cfg(test)]

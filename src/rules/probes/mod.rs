@@ -14,13 +14,13 @@ use super::registry::Entry;
 
 /// The rules on probes, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_model::<probe_timeout_short::ProbeTimeoutShort>(),
-    Entry::with_model::<probe_delay_short::ProbeDelayShort>(),
-    Entry::with_scene::<probe_missing::ProbeMissing>(),
-    Entry::with_scene::<probe_cannot_pass::ProbeCannotPass>(),
-    Entry::with_scene::<liveness_fails_while_loading::LivenessFailsWhileLoading>(),
-    Entry::with_scene::<liveness_depends_on_others::LivenessDependsOnOthers>(),
-    Entry::with_scene::<readiness_ignores_sync::ReadinessIgnoresSync>(),
-    Entry::with_scene::<termination_grace_short::TerminationGraceShort>(),
-    Entry::with_scene::<password_mismatch::PasswordMismatch>(),
+    Entry::for_model_rule::<probe_timeout_short::ProbeTimeoutShort>(),
+    Entry::for_model_rule::<probe_delay_short::ProbeDelayShort>(),
+    Entry::for_scene_rule::<probe_missing::ProbeMissing>(),
+    Entry::for_scene_rule::<probe_cannot_pass::ProbeCannotPass>(),
+    Entry::for_scene_rule::<liveness_fails_while_loading::LivenessFailsWhileLoading>(),
+    Entry::for_scene_rule::<liveness_depends_on_others::LivenessDependsOnOthers>(),
+    Entry::for_scene_rule::<readiness_ignores_sync::ReadinessIgnoresSync>(),
+    Entry::for_scene_rule::<termination_grace_short::TerminationGraceShort>(),
+    Entry::for_scene_rule::<password_mismatch::PasswordMismatch>(),
 ];

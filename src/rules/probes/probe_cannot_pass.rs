@@ -8,14 +8,15 @@ use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{
-    Answer, ClientCall, Commands, Host, Port, ProbeScript, Refusal, Scene, Variable, runs_bitnami_script,
+    CommandScope, EnvValue, HostKind, LoginRefusal, Port, ProbeScript, RedisCliCall, Scene, Tristate,
+    runs_bitnami_probe_script,
 };
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -76,20 +77,20 @@ rule! {
 
 /// The reason why a probe fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fault {
+enum ProbeFault {
     ClosedPort(u16),
     UndeclaredPortName,
-    PlainToTls(u16),
-    TlsToPlain(u16),
-    Http(u16),
+    PlainTextToTlsPort(u16),
+    TlsToPlainTextPort(u16),
+    HttpToRedisPort(u16),
     NoPassword,
     NoCertificate,
-    UnfitUser,
+    UserCannotPing,
 }
 
-impl Fault {
-    fn is_of_login(self) -> bool {
-        matches!(self, Self::NoCertificate | Self::UnfitUser)
+impl ProbeFault {
+    fn is_certificate_or_acl_user_fault(self) -> bool {
+        matches!(self, Self::NoCertificate | Self::UserCannotPing)
     }
 }
 
@@ -99,11 +100,11 @@ struct FailingProbe<'a> {
     /// The probe's field in the container, such as `readinessProbe`.
     name: &'a str,
     probe: &'a Probe,
-    fault: Fault,
+    fault: ProbeFault,
 }
 
 /// The suffix of a finding's subject if the probe fails because of its client certificate or its ACL user.
-const LOGIN: &str = "/login";
+const LOGIN_SUBJECT_SUFFIX: &str = "/login";
 
 impl SceneRule for ProbeCannotPass {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -111,79 +112,94 @@ impl SceneRule for ProbeCannotPass {
         for redis in workload.redis_containers() {
             let mut failing = Vec::new();
             for (name, probe) in redis.probes.declared() {
-                failing.extend(find_fault(scene, redis, probe).map(|fault| FailingProbe { name, probe, fault }));
+                failing.extend(find_probe_fault(scene, redis, probe).map(|fault| FailingProbe { name, probe, fault }));
             }
             // Login faults sort last. The other faults belong to an older ruleset and may be denied, so they must not
             // be hidden.
-            failing.sort_by_key(|failure| failure.fault.is_of_login());
+            failing.sort_by_key(|failure| failure.fault.is_certificate_or_acl_user_fault());
             let Some(&FailingProbe { probe, fault, .. }) = failing.first() else { continue };
             let names: Vec<&str> =
                 failing.iter().filter(|other| other.fault == fault).map(|other| other.name).collect();
-            let restarts = names != ["readinessProbe"] && fault != Fault::UndeclaredPortName;
+            let restarts = names != ["readinessProbe"] && fault != ProbeFault::UndeclaredPortName;
             let outcome = if restarts { "the container is restarted in a loop" } else { "the Pod never gets ready" };
-            let (reason, fix) = describe(scene, redis, fault);
-            let message = Message::in_container(
+            let (reason, fix) = format_fault_reason_and_advice(scene, redis, fault);
+            let message = ViolationMessage::with_container_label(
                 &redis.name,
                 format!("{} can never pass: {reason}, so {outcome}", names.join(" and ")),
             );
-            let subject = format!("{}{}", redis.name, if fault.is_of_login() { LOGIN } else { "" });
+            let subject = format!(
+                "{}{}",
+                redis.name,
+                if fault.is_certificate_or_acl_user_fault() { LOGIN_SUBJECT_SUFFIX } else { "" }
+            );
             let mut finding = Self::finding(workload, &subject, workload.place(probe.at.clone()), message);
-            if fault.is_of_login() {
-                finding = finding.since(Ruleset::V0_3);
+            if fault.is_certificate_or_acl_user_fault() {
+                finding = finding.since_ruleset(Ruleset::V0_3);
             }
-            if matches!(fault, Fault::ClosedPort(_))
-                && workload.redis_containers().any(|container| scene.auth(container).port == Port::Unknown)
+            if matches!(fault, ProbeFault::ClosedPort(_))
+                && workload.redis_containers().any(|container| scene.ports_and_auth(container).port == Port::Unknown)
             {
-                finding = finding.since(Ruleset::V0_7);
+                finding = finding.since_ruleset(Ruleset::V0_7);
                 finding.is_never_denied = true;
             }
-            findings.push(finding.fix(suggest_port(scene, redis, &failing).unwrap_or_else(|| Remedy::decision(fix))));
+            findings.push(
+                finding.with_fix(
+                    suggest_server_port_for_tcp_probes(scene, redis, &failing)
+                        .unwrap_or_else(|| AdviceOption::from_decision_text(fix)),
+                ),
+            );
         }
     }
 }
 
 /// Returns true if a probe fails even on a server that has loaded its data.
-pub(super) fn always_fails(scene: &Scene, redis: &Container, probe: &Probe) -> bool {
-    find_fault(scene, redis, probe).is_some()
+pub(super) fn probe_always_fails(scene: &Scene, redis: &Container, probe: &Probe) -> bool {
+    find_probe_fault(scene, redis, probe).is_some()
 }
 
-fn find_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<Fault> {
+fn find_probe_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<ProbeFault> {
     // An operator passes the port and the password to its probes by means that its custom resource does not show.
-    if scene.operator_kind().is_some() {
+    if scene.custom_resource_kind().is_some() {
         return None;
     }
     for handler in ["tcpSocket", "httpGet"] {
         if let Some(target) = member(&probe.declared, handler).filter(|target| target.is_object()) {
-            return find_socket_fault(scene, redis, probe, target, handler == "httpGet");
+            return find_tcp_or_http_probe_fault(scene, redis, probe, target, handler == "httpGet");
         }
     }
     // Bitnami's probe scripts read the port and the password from the same variables as the server, so they match.
-    if runs_bitnami_script(probe) {
+    if runs_bitnami_probe_script(probe) {
         return None;
     }
-    let script = scene.probe_script(redis, probe);
-    if !script.is_understood() {
+    let script = scene.parse_probe_script(redis, probe);
+    if !script.runs_only_known_programs() {
         return None;
     }
     // One `redis-cli` call may be the fallback for another, so the probe fails only if all calls fail.
-    let faults: Option<Vec<Fault>> =
-        script.calls.iter().map(|call| find_call_fault(scene, redis, &script, call)).collect();
+    let faults: Option<Vec<ProbeFault>> =
+        script.calls.iter().map(|call| find_redis_cli_call_fault(scene, redis, &script, call)).collect();
     let faults = faults?;
-    faults.iter().find(|fault| fault.is_of_login()).or(faults.first()).copied()
+    faults.iter().find(|fault| fault.is_certificate_or_acl_user_fault()).or(faults.first()).copied()
 }
 
-fn find_socket_fault(scene: &Scene, redis: &Container, probe: &Probe, target: &Value, is_http: bool) -> Option<Fault> {
+fn find_tcp_or_http_probe_fault(
+    scene: &Scene,
+    redis: &Container,
+    probe: &Probe,
+    target: &Value,
+    is_http: bool,
+) -> Option<ProbeFault> {
     if !text(target, "/host").is_empty() || probe.mesh().is_some() {
         return None;
     }
     let number = match member(target, "port")? {
         Value::String(name) if name.parse::<u16>().is_err() => {
-            let ports = list(scene.container(redis), "/ports");
+            let ports = list(scene.container_json(redis), "/ports");
             let Some(port) = ports.iter().find(|port| text(port, "/name") == name) else {
                 // The kubelet ignores a liveness probe whose port name it can't resolve, so only other probes block the
                 // Pod.
                 let blocks = !probe.at.as_str().ends_with("livenessProbe") && !name.contains(['$', '{']);
-                return blocks.then_some(Fault::UndeclaredPortName);
+                return blocks.then_some(ProbeFault::UndeclaredPortName);
             };
             port["containerPort"].as_u64()?
         }
@@ -191,52 +207,66 @@ fn find_socket_fault(scene: &Scene, redis: &Container, probe: &Probe, target: &V
     };
     let port = u16::try_from(number).ok()?;
     if is_http {
-        return (scene.auth(redis).port == Port::Open(port)).then_some(Fault::Http(port));
+        return (scene.ports_and_auth(redis).port == Port::Open(port)).then_some(ProbeFault::HttpToRedisPort(port));
     }
-    is_closed(scene, port).then_some(Fault::ClosedPort(port))
+    is_port_closed_in_pod(scene, port).then_some(ProbeFault::ClosedPort(port))
 }
 
-fn find_call_fault(scene: &Scene, redis: &Container, script: &ProbeScript, call: &ClientCall) -> Option<Fault> {
-    if call.host != Host::OwnPod {
+fn find_redis_cli_call_fault(
+    scene: &Scene,
+    redis: &Container,
+    script: &ProbeScript,
+    call: &RedisCliCall,
+) -> Option<ProbeFault> {
+    if call.host != HostKind::OwnPod {
         return None;
     }
-    let (port, auth) = (call.port?, scene.auth(redis));
+    let (port, auth) = (call.port?, scene.ports_and_auth(redis));
     call.uses_tls?;
-    let is_open = auth.ports().any(|open| open == port);
-    let fault = match scene.refusal(redis, call.caller()) {
-        Some(Refusal::PlainToTls) => Fault::PlainToTls(port),
-        Some(Refusal::TlsToPlain) => Fault::TlsToPlain(port),
-        _ if is_open && lacks_password(scene, redis, script, call) => return Some(Fault::NoPassword),
-        Some(Refusal::NoCertificate) => Fault::NoCertificate,
-        Some(Refusal::DefaultUser(_) | Refusal::NamedUser(_)) => {
-            // `redis-cli` exits with 0 on an error reply. After a failed login, it continues as the user `default`.
-            let fails = ["noauth", "noperm", "wrongpass"].iter().all(|error| script.fails_on_reply(error));
-            return (fails && auth.password == Answer::Yes).then_some(Fault::UnfitUser);
+    let is_open = auth.open_ports().any(|open| open == port);
+    let fault = match scene.find_login_refusal(redis, call.to_login_attempt()) {
+        Some(LoginRefusal::PlainToTls) => ProbeFault::PlainTextToTlsPort(port),
+        Some(LoginRefusal::TlsToPlain) => ProbeFault::TlsToPlainTextPort(port),
+        _ if is_open && call_fails_for_missing_password(scene, redis, script, call) => {
+            return Some(ProbeFault::NoPassword);
         }
-        _ if is_closed(scene, port) => Fault::ClosedPort(port),
+        Some(LoginRefusal::NoCertificate) => ProbeFault::NoCertificate,
+        Some(LoginRefusal::DefaultUser(_) | LoginRefusal::NamedUser(_)) => {
+            // `redis-cli` exits with 0 on an error reply. After a failed login, it continues as the user `default`.
+            let fails = ["noauth", "noperm", "wrongpass"].iter().all(|error| script.fails_on_ping_error(error));
+            return (fails && auth.password == Tristate::Yes).then_some(ProbeFault::UserCannotPing);
+        }
+        _ if is_port_closed_in_pod(scene, port) => ProbeFault::ClosedPort(port),
         _ => return None,
     };
     // A script that tests for something other than `PONG` may accept the empty output of a failed call.
-    (script.demands("pong") || script.ends_with(call)).then_some(fault)
+    (script.requires_text_in_reply("pong") || script.takes_exit_status_from_call(call)).then_some(fault)
 }
 
-fn lacks_password(scene: &Scene, redis: &Container, script: &ProbeScript, call: &ClientCall) -> bool {
-    let is_refused = !call.may_authenticate && call.command == "ping" && script.fails_on_reply("noauth");
-    is_refused && scene.auth(redis).password == Answer::Yes && !may_have_password(scene, redis, script)
+fn call_fails_for_missing_password(
+    scene: &Scene,
+    redis: &Container,
+    script: &ProbeScript,
+    call: &RedisCliCall,
+) -> bool {
+    let is_refused = !call.may_authenticate && call.command == "ping" && script.fails_on_ping_error("noauth");
+    is_refused
+        && scene.ports_and_auth(redis).password == Tristate::Yes
+        && !may_get_password_from_environment(scene, redis, script)
 }
 
 /// Returns true if no container of the Pod can be listening on a port.
-fn is_closed(scene: &Scene, port: u16) -> bool {
+fn is_port_closed_in_pod(scene: &Scene, port: u16) -> bool {
     scene.pod_spec()["hostNetwork"] != true
-        && !scene.workload().containers.iter().any(|container| may_listen(scene, container, port))
+        && !scene.workload().containers.iter().any(|container| may_listen_on_port(scene, container, port))
 }
 
-fn may_listen(scene: &Scene, container: &Container, port: u16) -> bool {
-    let raw_container = scene.container(container);
+fn may_listen_on_port(scene: &Scene, container: &Container, port: u16) -> bool {
+    let raw_container = scene.container_json(container);
     match container.role {
-        Role::Sentinel if has_left_default_port(scene, container, port) => false,
+        Role::Sentinel if has_sentinel_moved_off_default_port(scene, container, port) => false,
         Role::Server | Role::Sentinel => {
-            let auth = scene.auth(container);
+            let auth = scene.ports_and_auth(container);
             // The Redis Cluster bus listens 10000 above the server's port, and `cluster-port` can move it to any port.
             let may_be_bus = matches!(scene.workload().topology, Topology::Cluster | Topology::Unknown) && port != 6379;
             may_be_bus
@@ -251,53 +281,55 @@ fn may_listen(scene: &Scene, container: &Container, port: u16) -> bool {
 }
 
 /// Returns true if `port` is 6379 or 26379, but the script that writes the Sentinel's configuration sets another port.
-fn has_left_default_port(scene: &Scene, sentinel: &Container, port: u16) -> bool {
+fn has_sentinel_moved_off_default_port(scene: &Scene, sentinel: &Container, port: u16) -> bool {
     [6379, 26379].contains(&port)
-        && scene.auth(sentinel).port == Port::Unknown
-        && scene.find_written_sentinel_port().is_some_and(|written| written != port)
-        && scene.scripts(Commands::All).lack(&["socat", "stunnel"])
+        && scene.ports_and_auth(sentinel).port == Port::Unknown
+        && scene.find_port_in_sentinel_sources().is_some_and(|written| written != port)
+        && scene.script_text(CommandScope::All).certainly_lacks_all(&["socat", "stunnel"])
 }
 
 /// Returns true if the probe's `redis-cli` may read a password from an environment variable such as `REDISCLI_AUTH`.
-fn may_have_password(scene: &Scene, redis: &Container, script: &ProbeScript) -> bool {
-    let container = scene.container(redis);
-    let is_valkey = redis.image.contains("valkey") || script.mentions("valkey-cli");
-    scene.variable(container, "REDISCLI_AUTH") != Variable::Unset
-        || (is_valkey && scene.variable(container, "VALKEYCLI_AUTH") != Variable::Unset)
-        || script.mentions("cli_auth")
-        || scene.is_injected()
+fn may_get_password_from_environment(scene: &Scene, redis: &Container, script: &ProbeScript) -> bool {
+    let container = scene.container_json(redis);
+    let is_valkey = redis.image.contains("valkey") || script.contains_text_outside_echo("valkey-cli");
+    scene.read_env_variable(container, "REDISCLI_AUTH") != EnvValue::Unset
+        || (is_valkey && scene.read_env_variable(container, "VALKEYCLI_AUTH") != EnvValue::Unset)
+        || script.contains_text_outside_echo("cli_auth")
+        || scene.has_injection_annotation()
 }
 
 /// Returns two texts for the finding: the reason why the probe fails, and the advice.
-fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) {
-    let auth = scene.auth(redis);
+fn format_fault_reason_and_advice(scene: &Scene, redis: &Container, fault: ProbeFault) -> (String, String) {
+    let auth = scene.ports_and_auth(redis);
     let port_advice = match (auth.port, auth.tls_port) {
         (Port::Open(port), _) => format!("probe port {port}"),
         (_, Port::Open(port)) => format!("probe port {port}; redis-cli needs --tls and the certificates there"),
-        _ => match scene.find_written_sentinel_port() {
+        _ => match scene.find_port_in_sentinel_sources() {
             Some(port) => format!("probe port {port}"),
             None => "probe the port or socket that the server listens on".to_owned(),
         },
     };
     match fault {
-        Fault::ClosedPort(port) => (format!("nothing listens on port {port}"), port_advice),
-        Fault::UndeclaredPortName => ("the container declares no port of that name".to_owned(), port_advice),
-        Fault::PlainToTls(port) => {
+        ProbeFault::ClosedPort(port) => (format!("nothing listens on port {port}"), port_advice),
+        ProbeFault::UndeclaredPortName => ("the container declares no port of that name".to_owned(), port_advice),
+        ProbeFault::PlainTextToTlsPort(port) => {
             (format!("port {port} takes only TLS"), "give redis-cli --tls and the certificates".to_owned())
         }
-        Fault::TlsToPlain(port) => {
+        ProbeFault::TlsToPlainTextPort(port) => {
             (format!("port {port} does not take TLS"), "remove --tls, or probe the TLS port".to_owned())
         }
-        Fault::Http(port) => (format!("port {port} does not speak HTTP"), "use an exec or tcpSocket probe".to_owned()),
-        Fault::NoPassword => (
+        ProbeFault::HttpToRedisPort(port) => {
+            (format!("port {port} does not speak HTTP"), "use an exec or tcpSocket probe".to_owned())
+        }
+        ProbeFault::NoPassword => (
             "PING without the password gets NOAUTH".to_owned(),
             "set the variable REDISCLI_AUTH in the container, from the Secret that holds the password".to_owned(),
         ),
-        Fault::NoCertificate => (
+        ProbeFault::NoCertificate => (
             "the server demands a client certificate, and redis-cli has no --cert".to_owned(),
             "give redis-cli --cert and --key, or set `tls-auth-clients optional`".to_owned(),
         ),
-        Fault::UnfitUser => (
+        ProbeFault::UserCannotPing => (
             "the user that it logs in as is off, undeclared or may not run PING".to_owned(),
             "give redis-cli --user and the password of a user that has `on +ping`".to_owned(),
         ),
@@ -305,12 +337,16 @@ fn describe(scene: &Scene, redis: &Container, fault: Fault) -> (String, String) 
 }
 
 /// Returns a suggestion that sets the failing probes to the server's port; `None` unless all are `tcpSocket` probes.
-fn suggest_port(scene: &Scene, redis: &Container, failing: &[FailingProbe]) -> Option<Remedy> {
-    let port = scene.auth(redis).ports().next()?;
+fn suggest_server_port_for_tcp_probes(
+    scene: &Scene,
+    redis: &Container,
+    failing: &[FailingProbe],
+) -> Option<AdviceOption> {
+    let port = scene.ports_and_auth(redis).open_ports().next()?;
     let mut steps = Vec::new();
     for FailingProbe { probe, .. } in failing {
         member(&probe.declared, "tcpSocket")?;
-        steps.push(Step::field(probe.at.join("tcpSocket/port"), port));
+        steps.push(AdviceStep::set_workload_field(probe.at.join("tcpSocket/port"), port));
     }
     Some(steps.into())
 }
@@ -318,7 +354,7 @@ fn suggest_port(scene: &Scene, redis: &Container, failing: &[FailingProbe]) -> O
 #[cfg(test)]
 mod tests {
     use super::ProbeCannotPass as Rule;
-    use crate::rules::replication_fixtures::searching_watchers;
+    use crate::rules::replication_fixtures::master_discovering_sentinels_yaml;
     use crate::rules::testing::{finds, passes};
 
     const PONG: &str = "redis-cli ping | grep -q PONG";
@@ -332,7 +368,7 @@ mod tests {
     fn a_sentinel_that_looks_its_master_up_listens_on_its_written_port() {
         let probed = |command: &str| {
             let probe = format!("readinessProbe: {{exec: {{command: [sh, -c, '{command}']}}}}, image:");
-            searching_watchers("cart", "").replace("image:", &probe)
+            master_discovering_sentinels_yaml("cart", "").replace("image:", &probe)
         };
         finds::<Rule>(&probed("redis-cli ping"), "nothing listens on port 6379");
         passes::<Rule>(&probed("redis-cli -p 5000 ping"));

@@ -9,11 +9,11 @@ use crate::rules::finding::{Applicability, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Workload;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -88,21 +88,21 @@ impl ModelRule for ProbeDelayShort {
                 continue;
             }
             let at = probe.at.join("initialDelaySeconds");
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &redis.name,
                 format!("livenessProbe starts after {delay} s, below {minimum} s, and there is no startupProbe"),
             );
-            let step = Step::ProbeTiming { at: at.clone(), seconds: minimum, command: None };
+            let step = AdviceStep::ProbeTiming { at: at.clone(), seconds: minimum, command: None };
             let is_declared = probe.declared.get("initialDelaySeconds").is_some_and(|value| !value.is_null());
-            let fix = Proposal::of_step(Applicability::Safe, step).replacing(is_declared);
+            let fix = ProposedFix::from_step(Applicability::Safe, step).with_replaces_user_value(is_declared);
             #[expect(clippy::cast_precision_loss, reason = "delays are small")]
             let gap = (minimum - delay) as f64 / minimum.max(1) as f64;
             let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));
             let severity = if delay.saturating_add(retries) >= minimum { Severity::Low } else { Severity::Medium };
             let finding = Self::finding(workload, &redis.name, workload.place(at), message)
-                .effect("a slow start counts as a failure")
-                .severity(severity);
-            findings.push(finding.fix(fix).gap(gap));
+                .with_consequence("a slow start counts as a failure")
+                .with_severity(severity);
+            findings.push(finding.with_fix(fix).with_gap_to_allowed_value(gap));
         }
     }
 }

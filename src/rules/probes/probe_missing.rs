@@ -5,13 +5,13 @@ use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Container, Fact, Role};
 
 rule! {
@@ -68,44 +68,46 @@ const SENTINEL_PORT: u16 = 26379;
 impl SceneRule for ProbeMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if scene.operator_kind().is_some() {
+        if scene.custom_resource_kind().is_some() {
             return;
         }
         let role = if workload.servers().next().is_some() { Role::Server } else { Role::Sentinel };
         for redis in workload.containers.iter().filter(|redis| redis.role == role && redis.probes.readiness.is_none()) {
-            let port = scene.auth(redis).ports().next().filter(|_| binds_pod_address(redis));
+            let port = scene.ports_and_auth(redis).open_ports().next().filter(|_| listens_on_pod_ip(redis));
             let applicability = if port.is_some() { Applicability::Unsafe } else { Applicability::Display };
-            let known_port = find_plain_port(scene, redis);
+            let known_port = find_non_tls_port(scene, redis);
             let is_guessed = port.is_none() && known_port.is_none() && role == Role::Sentinel;
             let ping_port =
                 if is_guessed { Some(SENTINEL_PORT) } else { known_port.filter(|port| *port != SERVER_PORT) };
-            let step = Step::ReadinessProbe { at: redis.at.key("readinessProbe"), port, ping_port };
-            let mut fix = Proposal::of_step(applicability, step);
+            let step = AdviceStep::ReadinessProbe { at: redis.at.key("readinessProbe"), port, ping_port };
+            let mut fix = ProposedFix::from_step(applicability, step);
             if is_guessed {
-                fix = fix.remark(Remark::FixAssumption("if that is its port".to_owned()));
+                fix = fix.with_remark(ViolationRemark::FixAssumption("if that is its port".to_owned()));
             }
-            let message =
-                Message::of_container(&redis.name, "has no readinessProbe: it gets clients before it can answer them");
+            let message = ViolationMessage::with_container_as_subject(
+                &redis.name,
+                "has no readinessProbe: it gets clients before it can answer them",
+            );
             let section = ChartRelease::of(scene.object(), &redis.name).and_then(|release| release.section(false));
             let severity =
                 if section.is_some_and(|keys| keys.probes.is_none()) { Severity::Info } else { Severity::Low };
             let finding = Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message);
-            findings.push(finding.severity(severity).fix(fix));
+            findings.push(finding.with_severity(severity).with_fix(fix));
         }
     }
 }
 
 /// Returns the non-TLS port from the Redis configuration, or else the container's only declared `containerPort`.
-fn find_plain_port(scene: &Scene, redis: &Container) -> Option<u16> {
-    if let Some(port) = scene.auth(redis).port.number().or_else(|| scene.find_written_sentinel_port()) {
+fn find_non_tls_port(scene: &Scene, redis: &Container) -> Option<u16> {
+    if let Some(port) = scene.ports_and_auth(redis).port.number().or_else(|| scene.find_port_in_sentinel_sources()) {
         return Some(port);
     }
-    let [declared] = list(scene.container(redis), "/ports") else { return None };
+    let [declared] = list(scene.container_json(redis), "/ports") else { return None };
     u16::try_from(declared["containerPort"].as_u64()?).ok()
 }
 
 /// Returns true if Redis is known to listen on the Pod's IP address, to which the kubelet connects for a TCP probe.
-fn binds_pod_address(redis: &Container) -> bool {
+fn listens_on_pod_ip(redis: &Container) -> bool {
     match redis.config.as_ref().map(|config| config.directive("bind")) {
         Some(Fact::Set(addresses)) => addresses.value.split(' ').any(|address| matches!(address, "*" | "0.0.0.0")),
         Some(Fact::Unset) => true,
@@ -116,7 +118,7 @@ fn binds_pod_address(redis: &Container) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ProbeMissing;
-    use crate::rules::replication_fixtures::searching_watchers;
+    use crate::rules::replication_fixtures::master_discovering_sentinels_yaml;
     use crate::rules::testing::{advises, finds, passes, shows};
 
     #[test]
@@ -139,7 +141,7 @@ mod tests {
         advises::<ProbeMissing>("args: [--bind, 127.0.0.1]", "`redis-cli ping`");
         advises::<ProbeMissing>("args: [--bind, 127.0.0.1, --port, '6380']", "`redis-cli -p 6380 ping`");
         advises::<ProbeMissing>("{args: [/unseen/redis.conf], ports: [{containerPort: 7000}]}", "-p 7000 ping");
-        advises::<ProbeMissing>(&searching_watchers("cart", ""), "5000");
+        advises::<ProbeMissing>(&master_discovering_sentinels_yaml("cart", ""), "5000");
         advises::<ProbeMissing>(
             "command: [redis-sentinel, /unseen.conf]",
             "-p 26379 ping` and expects PONG, if that is",

@@ -11,13 +11,13 @@ use crate::rules::finding::{Applicability, Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{InnerTimeout, Probe, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -109,7 +109,7 @@ impl ModelRule for ProbeTimeoutShort {
                     Some(mesh) => format!(" in the sidecar of {mesh}"),
                     None => " in its own command".to_owned(),
                 };
-                let message = Message::in_container(
+                let message = ViolationMessage::with_container_label(
                     &redis.name,
                     format!("{kind} times out after {effective}s{timeout_source}; the minimum is {minimum}s"),
                 );
@@ -117,12 +117,16 @@ impl ModelRule for ProbeTimeoutShort {
                 #[expect(clippy::cast_precision_loss, reason = "timeouts are small")]
                 let gap = (minimum - effective) as f64 / minimum.max(1) as f64;
                 let place = workload.place(probe.at.join("timeoutSeconds"));
-                let finding =
-                    Self::finding(workload, &subject, place, message).effect("a short pause fails the probe").gap(gap);
+                let finding = Self::finding(workload, &subject, place, message)
+                    .with_consequence("a short pause fails the probe")
+                    .with_gap_to_allowed_value(gap);
                 let script = probe.inner.as_ref().and_then(InnerTimeout::script).filter(|path| path.starts_with('/'));
-                let finding = finding.quoting(script.map(str::to_owned));
-                findings
-                    .push(finding.severity(choose_severity(kind, probe, effective)).fix(raise_timeout(probe, minimum)));
+                let finding = finding.with_quoted_text_to_redact(script.map(str::to_owned));
+                findings.push(
+                    finding
+                        .with_severity(choose_severity(kind, probe, effective))
+                        .with_fix(propose_longer_probe_timeout(probe, minimum)),
+                );
             }
         }
     }
@@ -137,7 +141,7 @@ fn choose_severity(probe_kind: &str, probe: &Probe, timeout_seconds: i64) -> Sev
     }
 }
 
-fn raise_timeout(probe: &Probe, minimum_seconds: i64) -> Proposal {
+fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> ProposedFix {
     if let Some(mesh) = probe.mesh() {
         return Fix::display(&format!(
             "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum_seconds} before the sidecar is \
@@ -152,25 +156,27 @@ fn raise_timeout(probe: &Probe, minimum_seconds: i64) -> Proposal {
     let is_declared = probe.declared.get("timeoutSeconds").is_some_and(|value| !value.is_null());
     let raise = |command: Option<(Pointer, Value)>| {
         let replaces = is_declared || command.is_some();
-        let step = Step::ProbeTiming { at: probe.at.join("timeoutSeconds"), seconds: wanted, command };
-        Proposal::of_step(Applicability::Safe, step).replacing(replaces)
+        let step = AdviceStep::ProbeTiming { at: probe.at.join("timeoutSeconds"), seconds: wanted, command };
+        ProposedFix::from_step(Applicability::Safe, step).with_replaces_user_value(replaces)
     };
     if let Some(script) = short_inner.and_then(InnerTimeout::script) {
         let manual_step = format!("raise the `timeout` in {script} to {minimum_seconds} s");
         if probe.timeout_seconds >= minimum_seconds {
             return Fix::display(&manual_step).into();
         }
-        return raise(None).remark(Remark::Caveat(format!("the script keeps its own timeout: {manual_step}")));
+        return raise(None)
+            .with_remark(ViolationRemark::Caveat(format!("the script keeps its own timeout: {manual_step}")));
     }
     match short_inner.map(|inner| (inner.at.clone(), Value::from(inner.raised(minimum_seconds)))) {
         // `timeoutSeconds` is already long enough, so only the timeout inside the probe's command is raised.
         Some((at, text)) if probe.timeout_seconds >= wanted => {
             let both = raise(Some((at.clone(), text.clone())));
-            Fix::safe(&both.fix.description).taking(Step::field(at, text)).replacing(true)
+            Fix::safe(&both.fix.description)
+                .with_step(AdviceStep::set_workload_field(at, text))
+                .with_replaces_user_value(true)
         }
-        None if probe.script_unknown => {
-            raise(None).remark(Remark::Caveat("a timeout inside its script, if any, is not changed".to_owned()))
-        }
+        None if probe.script_unknown => raise(None)
+            .with_remark(ViolationRemark::Caveat("a timeout inside its script, if any, is not changed".to_owned())),
         command => raise(command),
     }
 }

@@ -1,22 +1,22 @@
 //! The rule that reports a replica which becomes ready before it has synced the master's data.
 
 use crate::kubernetes::{json, text};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_script};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_probe_script};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Container, Fact, Topology, tag_numbers};
 
 /// The shortest `minReadySeconds` that is taken to give a replica time to sync before a rollout continues.
-const SHORTEST_PAUSE: u64 = 30;
+const MIN_SYNC_PAUSE_SECONDS: u64 = 30;
 
 rule! {
     /// A replica is ready before it has the master's data
@@ -71,14 +71,14 @@ rule! {
     }
 }
 
-const CHECK_LINK: &str =
+const CHECK_MASTER_LINK_ADVICE: &str =
     "make the readinessProbe check for `role:master` or `master_link_status:up` in `redis-cli info replication`";
 
 impl SceneRule for ReadinessIgnoresSync {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let rolls_by_itself =
-            scene.operator_kind().is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
+            scene.custom_resource_kind().is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
         let Some(&pods) = workload.replicas.value() else { return };
         if !rolls_by_itself || !matches!(workload.topology, Topology::Replication | Topology::Sentinel) {
             return;
@@ -92,9 +92,12 @@ impl SceneRule for ReadinessIgnoresSync {
                 continue;
             }
             let Some(readiness) = &server.probes.readiness else { continue };
-            let script = scene.probe_script(server, readiness);
-            let ignores_link = readiness.declared.get("httpGet").is_none() && only_pings(&script);
-            if !ignores_link || refuses_stale_ping(server, &script) || waits_otherwise(scene, server) {
+            let script = scene.parse_probe_script(server, readiness);
+            let ignores_link = readiness.declared.get("httpGet").is_none() && probe_only_pings_or_connects(&script);
+            if !ignores_link
+                || may_fail_on_unsynced_replica(server, &script)
+                || startup_probe_or_min_ready_seconds_covers_sync(scene, server)
+            {
                 continue;
             }
             let outcome = if workload.is_plain_replica(server) {
@@ -102,76 +105,89 @@ impl SceneRule for ReadinessIgnoresSync {
             } else {
                 "a rollout may stop the last Pod that has the data"
             };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("readinessProbe passes before a replica has synced: {outcome}"),
             );
-            let mut options = vec![Remedy::decision(CHECK_LINK)];
+            let mut options = vec![AdviceOption::from_decision_text(CHECK_MASTER_LINK_ADVICE)];
             // `replica-serve-stale-data no` is advised only if the resulting `MASTERDOWN` reply passes the liveness
             // probe.
-            let liveness = server.probes.liveness.as_ref().filter(|probe| !runs_bitnami_script(probe));
-            let restarts = liveness.is_some_and(|probe| scene.probe_script(server, probe).fails_on_reply("masterdown"));
-            if fails_on_stale_ping(server, &script) && !restarts {
+            let liveness = server.probes.liveness.as_ref().filter(|probe| !runs_bitnami_probe_script(probe));
+            let restarts =
+                liveness.is_some_and(|probe| scene.parse_probe_script(server, probe).fails_on_ping_error("masterdown"));
+            if would_fail_on_masterdown_reply(server, &script) && !restarts {
                 options.push(
-                    Step::directive("replica-serve-stale-data", "no")
-                        .only_if("a replica without its master may refuse reads")
+                    AdviceStep::set_directive("replica-serve-stale-data", "no")
+                        .suggest_with_condition("a replica without its master may refuse reads")
                         .into(),
                 );
             }
-            let fix = Proposal::by_hand(options);
+            let fix = ProposedFix::manual_from_options(options);
             let is_of_chart =
-                runs_bitnami_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();
+                runs_bitnami_probe_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
-            let finding = finding.severity(if is_of_chart { Severity::Info } else { Severity::Low }).fix(fix);
-            let lines = lines::wait_for_sync(scene, server).unwrap_or_default();
-            findings.push(finding.lines(lines).risk("replicas then leave their Services while the master is away"));
+            let finding = finding.with_severity(if is_of_chart { Severity::Info } else { Severity::Low }).with_fix(fix);
+            let lines = lines::build_replica_readiness_probe_snippets(scene, server).unwrap_or_default();
+            findings.push(
+                finding
+                    .with_example_lines(lines)
+                    .with_risk_of_advice("replicas then leave their Services while the master is away"),
+            );
         }
     }
 }
 
-fn only_pings(script: &ProbeScript) -> bool {
+fn probe_only_pings_or_connects(script: &ProbeScript) -> bool {
     // A script that never calls `redis-cli` may test a file that a sidecar writes, so it may detect the sync.
     let asks_server = script.is_empty() || !script.calls.is_empty();
     asks_server
-        && script.is_understood()
+        && script.runs_only_known_programs()
         && script.calls.iter().all(|call| call.command == "ping")
-        && !["link_status", "sync_in_progress", "role"].iter().any(|word| script.mentions(word))
+        && !["link_status", "sync_in_progress", "role"].iter().any(|word| script.contains_text_outside_echo(word))
 }
 
 /// Returns true if the probe fails, or may fail, on a replica that has no link to its master.
-fn refuses_stale_ping(server: &Container, script: &ProbeScript) -> bool {
+fn may_fail_on_unsynced_replica(server: &Container, script: &ProbeScript) -> bool {
     let refuses = match server.config.as_ref().map(|config| config.directive("replica-serve-stale-data")) {
         Some(Fact::Set(setting)) => setting.value == "no",
         Some(Fact::Unset) => false,
         Some(Fact::Unknown(_)) | None => true,
     };
-    refuses && fails_on_stale_ping(server, script)
+    refuses && would_fail_on_masterdown_reply(server, script)
 }
 
 /// Returns true if `replica-serve-stale-data no` would make the probe fail on a replica without a link to its master.
 /// Before Redis 7.0, such a replica still answers `PING`.
-fn fails_on_stale_ping(server: &Container, script: &ProbeScript) -> bool {
-    script.fails_on_reply("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
+fn would_fail_on_masterdown_reply(server: &Container, script: &ProbeScript) -> bool {
+    script.fails_on_ping_error("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
 }
 
 /// Returns true if the `startupProbe` or `minReadySeconds` may delay a rollout until the replica has synced.
-fn waits_otherwise(scene: &Scene, server: &Container) -> bool {
+fn startup_probe_or_min_ready_seconds_covers_sync(scene: &Scene, server: &Container) -> bool {
     let pause = json::at(scene.object(), "/spec/minReadySeconds").and_then(serde_json::Value::as_u64).unwrap_or(0);
-    let sync = scene.full_data_set(server).map_or(0, |bytes| scene.disk_speed(server).seconds_for(bytes));
-    pause >= sync.max(SHORTEST_PAUSE)
-        || server.probes.startup.as_ref().is_some_and(|startup| !only_pings(&scene.probe_script(server, startup)))
+    let sync = scene
+        .max_data_set_bytes(server)
+        .map_or(0, |bytes| scene.estimate_load_and_save_speed(server).seconds_to_save_or_load(bytes));
+    pause >= sync.max(MIN_SYNC_PAUSE_SECONDS)
+        || server
+            .probes
+            .startup
+            .as_ref()
+            .is_some_and(|startup| !probe_only_pings_or_connects(&scene.parse_probe_script(server, startup)))
 }
 
 /// Returns the Helm values that keep a replica unready until it has synced, for charts with Bitnami's probe scripts.
-fn advise_chart_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
     if !chart.keys.chart.has_probe_scripts {
         return None;
     }
     // Bitnami's liveness probe accepts the reply `MASTERDOWN`, which would restart the replicas of other charts.
-    if let Some(advice) = chart.finding.remedies.iter().find_map(|option| chart.advise(option.clone())) {
+    if let Some(advice) =
+        chart.finding.remedies.iter().find_map(|option| chart.translate_suggestion_to_helm_advice(option.clone()))
+    {
         return Some(advice);
     }
-    Some(chart.point_to(&format!("{}customReadinessProbe", chart.keys.section.probes?)))
+    Some(chart.note_referring_to_key(&format!("{}customReadinessProbe", chart.keys.section.probes?)))
 }
 
 #[cfg(test)]

@@ -2,18 +2,18 @@
 
 use crate::kubernetes::member;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::{disk, size};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Persistence};
 
-const FIELD: &str = "terminationGracePeriodSeconds";
+const GRACE_PERIOD_FIELD: &str = "terminationGracePeriodSeconds";
 
 rule! {
     /// The grace period ends before the server has stopped
@@ -63,19 +63,21 @@ rule! {
 impl SceneRule for TerminationGraceShort {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let written = member(scene.pod_spec(), FIELD).filter(|seconds| !seconds.is_null());
+        let written = member(scene.pod_spec(), GRACE_PERIOD_FIELD).filter(|seconds| !seconds.is_null());
         let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };
         for server in workload.servers() {
             // An operator writes its own `preStop` hook, so no sleep is counted for its workloads.
-            let sleep = if scene.operator_kind().is_some() { 0 } else { scene.pre_stop_sleep(server) };
-            let saved = final_snapshot(scene, server);
-            let speed = scene.disk_speed(server);
-            let (save, slowed) = (saved.map_or(0, |bytes| speed.seconds_for(bytes)), speed.describe_limit());
+            let sleep =
+                if scene.custom_resource_kind().is_some() { 0 } else { scene.longest_pre_stop_sleep_seconds(server) };
+            let saved = estimate_shutdown_snapshot_bytes(scene, server);
+            let speed = scene.estimate_load_and_save_speed(server);
+            let (save, slowed) =
+                (saved.map_or(0, |bytes| speed.seconds_to_save_or_load(bytes)), speed.describe_cpu_limit());
             let needed = sleep.saturating_add(save);
             if needed <= grace {
                 continue;
             }
-            let fault = match saved.map(size::about) {
+            let fault = match saved.map(size::format_mb_rounded_up) {
                 None => format!("its preStop hook sleeps for {sleep} s: it is killed before the hook ends"),
                 Some(data) if sleep == 0 => {
                     format!(
@@ -87,27 +89,36 @@ impl SceneRule for TerminationGraceShort {
                      writes since the last snapshot are at risk"
                 ),
             };
-            let message = Message::of_container(&server.name, format!("gets {grace} s to stop, but {fault}"));
-            let fix =
-                Step::field(scene.pod_pointer("spec").key(FIELD), sleep.saturating_add(disk::grace_seconds_for(save)));
-            let at = if written.is_some() { scene.pod_pointer("spec").key(FIELD) } else { server.at.clone() };
+            let message = ViolationMessage::with_container_as_subject(
+                &server.name,
+                format!("gets {grace} s to stop, but {fault}"),
+            );
+            let fix = AdviceStep::set_workload_field(
+                scene.pointer_in_pod_template("spec").key(GRACE_PERIOD_FIELD),
+                sleep.saturating_add(disk::recommended_grace_period_seconds(save)),
+            );
+            let at = if written.is_some() {
+                scene.pointer_in_pod_template("spec").key(GRACE_PERIOD_FIELD)
+            } else {
+                server.at.clone()
+            };
             let finding = Self::finding(workload, &server.name, workload.place(at), message);
-            findings.push(finding.gap(share(needed - grace, needed)).fix(fix));
+            findings.push(finding.with_gap_to_allowed_value(fraction_of(needed - grace, needed)).with_fix(fix));
         }
     }
 }
 
 /// Returns the size in bytes of the snapshot that a full server saves on SIGTERM; `None` if the server saves none, or
 /// if that is unknown.
-fn final_snapshot(scene: &Scene, server: &Container) -> Option<u64> {
-    let has_save_points = matches!(Scene::kept_persistence(server)?, Persistence::Rdb | Persistence::Both);
+fn estimate_shutdown_snapshot_bytes(scene: &Scene, server: &Container) -> Option<u64> {
+    let has_save_points = matches!(Scene::intended_persistence(server)?, Persistence::Rdb | Persistence::Both);
     let saves = has_save_points
         && match server.config.as_ref()?.directive("shutdown-on-sigterm") {
             Fact::Set(flags) => !flags.value.to_ascii_lowercase().contains("nosave"),
             Fact::Unset => true,
             Fact::Unknown(_) => false,
         };
-    scene.full_data_set(server).filter(|_| saves)
+    scene.max_data_set_bytes(server).filter(|_| saves)
 }
 
 #[cfg(test)]

@@ -75,9 +75,9 @@ impl SceneRule for FluxVariableUndefined {
         let workload = scene.workload();
         let mut names = Vec::new();
         let mut first_place = None;
-        for variable in scene.rendering().iter().flat_map(|facts| &facts.undefined_variables) {
+        for variable in scene.rendering_facts().iter().flat_map(|facts| &facts.undefined_variables) {
             let name = format!("`${{{}}}`", variable.name);
-            if let Some(place) = locate(scene, variable)
+            if let Some(place) = locate_first_variable_use(scene, variable)
                 && !names.contains(&name)
             {
                 names.push(name);
@@ -92,13 +92,13 @@ impl SceneRule for FluxVariableUndefined {
         );
         let fix =
             Fix::display("write `$${NAME}` for a variable of the container, and define any other under postBuild");
-        findings.push(Self::finding(workload, "variables", place, message).fix(fix).risk(RISK));
+        findings.push(Self::finding(workload, "variables", place, message).with_fix(fix).with_risk_of_advice(RISK));
     }
 }
 
 /// Returns the first place that uses a Flux variable: in the workload, in its ConfigMaps, or in the Helm values of a
 /// chart that installs only Redis servers.
-fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
+fn locate_first_variable_use(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
     let workload = scene.workload();
     let mut objects = vec![(&workload.object, scene.object())];
     for reference in &workload.references {
@@ -110,7 +110,7 @@ fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
     }
     let is_in_release = variable.object.is_none();
     if is_in_release
-        && let Some(release) = &scene.rendering()?.values
+        && let Some(release) = &scene.rendering_facts()?.values
         && release
             .find_chart(scene.object(), &workload.servers().next()?.name)
             .is_some_and(ChartRelease::installs_only_servers)
@@ -118,22 +118,23 @@ fn locate(scene: &Scene, variable: &UndefinedVariable) -> Option<Place> {
         let keys = release.prefix.split_terminator('.');
         let at = keys.clone().fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
         let chart_values = keys.fold(&release.values, |values, key| &values[key]);
-        return find_use(chart_values, &at, &variable.name).map(|at| workload.place(at));
+        return find_pointer_to_variable_use(chart_values, &at, &variable.name).map(|at| workload.place(at));
     }
     objects.retain(|(name, _)| is_in_release || variable.is_in(name));
     objects.into_iter().find_map(|(name, object)| {
-        let at = find_use(object, &Pointer::root(), &variable.name)?;
+        let at = find_pointer_to_variable_use(object, &Pointer::root(), &variable.name)?;
         Some(Place { object: name.clone(), at, line: None, column: None })
     })
 }
 
-fn find_use(value: &Value, pointer: &Pointer, variable_name: &str) -> Option<Pointer> {
+fn find_pointer_to_variable_use(value: &Value, pointer: &Pointer, variable_name: &str) -> Option<Pointer> {
     match value {
-        Value::Array(items) => {
-            items.iter().enumerate().find_map(|(index, item)| find_use(item, &pointer.key(index), variable_name))
-        }
+        Value::Array(items) => items
+            .iter()
+            .enumerate()
+            .find_map(|(index, item)| find_pointer_to_variable_use(item, &pointer.key(index), variable_name)),
         Value::Object(fields) => {
-            fields.iter().find_map(|(key, field)| find_use(field, &pointer.key(key), variable_name))
+            fields.iter().find_map(|(key, field)| find_pointer_to_variable_use(field, &pointer.key(key), variable_name))
         }
         Value::String(text) => {
             let mut names = text

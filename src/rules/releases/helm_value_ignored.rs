@@ -8,7 +8,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Answer, Scene};
+use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, ForeignValue, HELM_VALUES, Intent, ReleaseValues, Topology, find_preset};
 
@@ -74,12 +74,12 @@ impl SceneRule for HelmValueIgnored {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
-        let Some(values) = scene.rendering().and_then(|facts| facts.values.as_ref()) else { return };
+        let Some(values) = scene.rendering_facts().and_then(|facts| facts.values.as_ref()) else { return };
         let Some(release) = values.find_chart(scene.object(), &server.name) else { return };
         let mut ignored: Vec<ForeignValue> = Vec::new();
         let mut effects = Vec::new();
         for value in release.list_foreign_values(values) {
-            let Some(effect) = find_effect(scene, server, values, &value.intent) else { continue };
+            let Some(effect) = find_unmet_helm_value_intent(scene, server, values, &value.intent) else { continue };
             if ignored.iter().all(|earlier| earlier.key != value.key) {
                 ignored.push(value);
             }
@@ -91,16 +91,20 @@ impl SceneRule for HelmValueIgnored {
         let is_high = ignored.iter().any(|value| value.is_stray)
             || effects.iter().any(|effect| effect.severity == Severity::High);
         let keys: Vec<String> = ignored.iter().map(|value| format!("`{}`", value.key)).collect();
-        let effects: Vec<String> = effects.into_iter().map(|effect| effect.lack).collect();
+        let effects: Vec<String> = effects.into_iter().map(|effect| effect.description).collect();
         let chart = match values.prefix.strip_suffix('.') {
             Some(dependency) => format!("the dependency {dependency}"),
             None => format!("chart {}", release.chart.name),
         };
-        let message = format!("{chart} ignores {}, so the server has {}", enumerate(&keys), enumerate(&effects));
+        let message = format!(
+            "{chart} ignores {}, so the server has {}",
+            format_as_english_list(&keys),
+            format_as_english_list(&effects)
+        );
         let at = first.key.split('.').fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
-        let mut advice = advise(&ignored);
+        let mut advice = format_advice_for_ignored_values(&ignored);
         if let Some(switch) = release.claim_switch().map(|key| format!("{}{key}", values.prefix))
-            && !scene.may_have_lasting_volume()
+            && !scene.may_have_durable_volume()
             && ignored.iter().any(|value| {
                 matches!(value.intent, Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_))
             })
@@ -110,57 +114,70 @@ impl SceneRule for HelmValueIgnored {
         }
         findings.push(
             Self::finding(workload, "values", workload.place(at), message)
-                .severity(if is_high { Severity::High } else { Severity::Medium })
-                .gap(f64::from(u32::try_from(ignored.len()).unwrap_or(u32::MAX)))
-                .fix(Fix::display(&advice))
-                .risk(RISK),
+                .with_severity(if is_high { Severity::High } else { Severity::Medium })
+                .with_gap_to_allowed_value(f64::from(u32::try_from(ignored.len()).unwrap_or(u32::MAX)))
+                .with_fix(Fix::display(&advice))
+                .with_risk_of_advice(RISK),
         );
     }
 }
 
 /// A difference between the rendered server and the server that an ignored Helm value was meant to produce.
 #[derive(PartialEq)]
-struct Effect {
+struct UnmetIntent {
     /// The text that follows "so the server has" in the finding's message, such as "no password".
-    lack: String,
+    description: String,
     severity: Severity,
 }
 
-impl Effect {
+impl UnmetIntent {
     fn with_high_severity(description: &str) -> Self {
-        Self { lack: description.to_owned(), severity: Severity::High }
+        Self { description: description.to_owned(), severity: Severity::High }
     }
 
     fn with_medium_severity(description: &str) -> Self {
-        Self { lack: description.to_owned(), severity: Severity::Medium }
+        Self { description: description.to_owned(), severity: Severity::Medium }
     }
 }
 
 /// Returns how the rendered server differs from the intent of a Helm value; `None` if it matches, or may match.
-fn find_effect(scene: &Scene, server: &Container, values: &ReleaseValues, intent: &Intent) -> Option<Effect> {
+fn find_unmet_helm_value_intent(
+    scene: &Scene,
+    server: &Container,
+    values: &ReleaseValues,
+    intent: &Intent,
+) -> Option<UnmetIntent> {
     find_unmet_storage_intent(scene, intent)
         .or_else(|| find_unmet_password_intent(scene, server, values, intent))
         .or_else(|| find_unmet_memory_directive_or_topology_intent(scene, server, intent))
 }
 
-fn find_unmet_storage_intent(scene: &Scene, intent: &Intent) -> Option<Effect> {
+fn find_unmet_storage_intent(scene: &Scene, intent: &Intent) -> Option<UnmetIntent> {
     match intent {
         Intent::Claim(true) | Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_)
-            if !scene.may_have_lasting_volume() =>
+            if !scene.may_have_durable_volume() =>
         {
-            Some(Effect::with_high_severity("no claim for its data"))
+            Some(UnmetIntent::with_high_severity("no claim for its data"))
         }
-        Intent::Claim(false) if find_claim(scene).is_some() => Some(Effect::with_medium_severity("a claim")),
-        Intent::ClaimSize(size) if differs(size, text(find_claim(scene)?, "/spec/resources/requests/storage")) => {
-            Some(Effect::with_medium_severity("a claim of another size"))
+        Intent::Claim(false) if find_volume_claim_or_template(scene).is_some() => {
+            Some(UnmetIntent::with_medium_severity("a claim"))
+        }
+        Intent::ClaimSize(size)
+            if quantities_differ(
+                size,
+                text(find_volume_claim_or_template(scene)?, "/spec/resources/requests/storage"),
+            ) =>
+        {
+            Some(UnmetIntent::with_medium_severity("a claim of another size"))
         }
         Intent::StorageClass(class)
-            if class.trim_start_matches('-') != text(find_claim(scene)?, "/spec/storageClassName") =>
+            if class.trim_start_matches('-')
+                != text(find_volume_claim_or_template(scene)?, "/spec/storageClassName") =>
         {
-            Some(Effect::with_medium_severity("a claim without that storage class"))
+            Some(UnmetIntent::with_medium_severity("a claim without that storage class"))
         }
-        Intent::ExistingClaim(name) if !refers_to(scene.pod_spec(), &["/claimName"], name) => {
-            Some(Effect::with_high_severity("another claim"))
+        Intent::ExistingClaim(name) if !contains_name_at_any_depth(scene.pod_spec(), &["/claimName"], name) => {
+            Some(UnmetIntent::with_high_severity("another claim"))
         }
         _ => None,
     }
@@ -171,21 +188,25 @@ fn find_unmet_password_intent(
     server: &Container,
     values: &ReleaseValues,
     intent: &Intent,
-) -> Option<Effect> {
-    let password = scene.auth(server).password;
+) -> Option<UnmetIntent> {
+    let password = scene.ports_and_auth(server).password;
     match intent {
-        Intent::Login(true) | Intent::Password | Intent::Secret(_) if password == Answer::No => {
-            Some(Effect::with_high_severity("no password"))
+        Intent::Login(true) | Intent::Password | Intent::Secret(_) if password == Tristate::No => {
+            Some(UnmetIntent::with_high_severity("no password"))
         }
-        Intent::Login(false) if password == Answer::Yes => Some(Effect::with_medium_severity("a password")),
-        Intent::Password if values.makes_secret => Some(Effect::with_medium_severity("another password")),
+        Intent::Login(false) if password == Tristate::Yes => Some(UnmetIntent::with_medium_severity("a password")),
+        Intent::Password if values.makes_secret => Some(UnmetIntent::with_medium_severity("another password")),
         Intent::Secret(name)
-            if !refers_to(scene.pod_spec(), &["/secretName", "/secretKeyRef/name", "/secretRef/name"], name) =>
+            if !contains_name_at_any_depth(
+                scene.pod_spec(),
+                &["/secretName", "/secretKeyRef/name", "/secretRef/name"],
+                name,
+            ) =>
         {
-            Some(Effect::with_medium_severity("another password"))
+            Some(UnmetIntent::with_medium_severity("another password"))
         }
         Intent::SecretKey(key) if !json::holds(scene.pod_spec(), key) => {
-            Some(Effect::with_medium_severity("its password from another key of the Secret"))
+            Some(UnmetIntent::with_medium_severity("its password from another key of the Secret"))
         }
         _ => None,
     }
@@ -195,45 +216,45 @@ fn find_unmet_memory_directive_or_topology_intent(
     scene: &Scene,
     server: &Container,
     intent: &Intent,
-) -> Option<Effect> {
-    let resources = &scene.container(server)["resources"];
+) -> Option<UnmetIntent> {
+    let resources = &scene.container_json(server)["resources"];
     let topology = scene.workload().topology;
     match intent {
         Intent::Resources(wanted)
             if ["limits", "requests"]
                 .iter()
-                .any(|kind| differs(&plain(&wanted[kind]["memory"]), &plain(&resources[kind]["memory"]))) =>
+                .any(|kind| quantities_differ(&plain(&wanted[kind]["memory"]), &plain(&resources[kind]["memory"]))) =>
         {
-            Some(Effect::with_high_severity("the chart's default memory"))
+            Some(UnmetIntent::with_high_severity("the chart's default memory"))
         }
         Intent::Preset if resources["limits"].is_null() || find_preset(resources, false) == Some("nano") => {
-            Some(Effect::with_high_severity("the chart's default memory"))
+            Some(UnmetIntent::with_high_severity("the chart's default memory"))
         }
         Intent::Directive { name, argument } => match server.config.as_ref()?.directive(name) {
             // An unset directive is no difference if the wanted argument is one of these Redis defaults.
             Fact::Unset if !["no", "0", "noeviction", "everysec"].contains(&argument.as_str()) => {
-                Some(Effect::with_medium_severity(&format!("no `{name}`")))
+                Some(UnmetIntent::with_medium_severity(&format!("no `{name}`")))
             }
-            Fact::Set(set) if is_other_word(name, argument, &set.value) => {
-                Some(Effect::with_medium_severity(&format!("another `{name}`")))
+            Fact::Set(set) if keyword_argument_differs(name, argument, &set.value) => {
+                Some(UnmetIntent::with_medium_severity(&format!("another `{name}`")))
             }
             _ => None,
         },
         Intent::Replication(true) if topology == Topology::Standalone => {
-            Some(Effect::with_medium_severity("no replicas"))
+            Some(UnmetIntent::with_medium_severity("no replicas"))
         }
         Intent::Replication(false) if topology == Topology::Replication => {
-            Some(Effect::with_medium_severity("replicas"))
+            Some(UnmetIntent::with_medium_severity("replicas"))
         }
         Intent::Sentinels if matches!(topology, Topology::Standalone | Topology::Replication) => {
-            Some(Effect::with_medium_severity("no Sentinels"))
+            Some(UnmetIntent::with_medium_severity("no Sentinels"))
         }
         _ => None,
     }
 }
 
 /// Returns the workload's first volume claim template, or else the first PersistentVolumeClaim among its volumes.
-fn find_claim<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
+fn find_volume_claim_or_template<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     if let Some(template) = list(scene.object(), "/spec/volumeClaimTemplates").first() {
         return Some(template);
     }
@@ -247,47 +268,47 @@ fn find_claim<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
 }
 
 /// Returns true if `wanted` is a Kubernetes quantity and `rendered` is not an equal quantity.
-fn differs(wanted: &str, rendered: &str) -> bool {
+fn quantities_differ(wanted: &str, rendered: &str) -> bool {
     let bytes = |text: &str| Quantity::parse(text).ok().and_then(Quantity::bytes);
     bytes(wanted).is_some() && bytes(wanted) != bytes(rendered)
 }
 
 /// Returns true if a directive that takes a single keyword has different arguments in `wanted` and `rendered`. Other
 /// directives are not compared, because one value has many spellings.
-fn is_other_word(directive: &str, wanted: &str, rendered: &str) -> bool {
+fn keyword_argument_differs(directive: &str, wanted: &str, rendered: &str) -> bool {
     ["appendonly", "appendfsync", "maxmemory-policy"].contains(&directive)
         && wanted.starts_with(char::is_alphabetic)
         && !wanted.eq_ignore_ascii_case(rendered)
 }
 
 /// Returns true if `value`, or any object nested in it, has the string `name` at one of the JSON pointers.
-fn refers_to(value: &Value, pointers: &[&str], name: &str) -> bool {
+fn contains_name_at_any_depth(value: &Value, pointers: &[&str], name: &str) -> bool {
     match value {
-        Value::Array(items) => items.iter().any(|item| refers_to(item, pointers, name)),
+        Value::Array(items) => items.iter().any(|item| contains_name_at_any_depth(item, pointers, name)),
         Value::Object(fields) => {
             pointers.iter().any(|pointer| text(value, pointer) == name)
-                || fields.values().any(|field| refers_to(field, pointers, name))
+                || fields.values().any(|field| contains_name_at_any_depth(field, pointers, name))
         }
         _ => false,
     }
 }
 
-fn advise(ignored: &[ForeignValue]) -> String {
+fn format_advice_for_ignored_values(ignored: &[ForeignValue]) -> String {
     let mut replacements = Vec::new();
     let mut steps = Vec::new();
-    for ForeignValue { key, home, .. } in ignored {
+    for ForeignValue { key, correct_key: home, .. } in ignored {
         match home {
             Some(home) => replacements.push(format!("{home} for `{key}`")),
             None => steps.push(format!("remove `{key}`, or take a chart that has it")),
         }
     }
     if !replacements.is_empty() {
-        steps.insert(0, format!("use {}", enumerate(&replacements)));
+        steps.insert(0, format!("use {}", format_as_english_list(&replacements)));
     }
     steps.join("; ")
 }
 
-fn enumerate(items: &[String]) -> String {
+fn format_as_english_list(items: &[String]) -> String {
     match items.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
         _ => items.concat(),

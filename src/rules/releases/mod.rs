@@ -8,7 +8,7 @@ use super::registry::Entry;
 
 /// The rules on Helm, Flux and Argo CD releases, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<helm_value_ignored::HelmValueIgnored>(),
-    Entry::with_scene::<password_regenerated::PasswordRegenerated>(),
-    Entry::with_scene::<flux_variable_undefined::FluxVariableUndefined>(),
+    Entry::for_scene_rule::<helm_value_ignored::HelmValueIgnored>(),
+    Entry::for_scene_rule::<password_regenerated::PasswordRegenerated>(),
+    Entry::for_scene_rule::<flux_variable_undefined::FluxVariableUndefined>(),
 ];

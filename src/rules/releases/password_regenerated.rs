@@ -8,7 +8,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Answer, Scene};
+use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::Violation;
 use crate::workload::SecretKey;
 
@@ -74,16 +74,18 @@ const RISK: &str = "another password than the present one cuts the clients off";
 impl SceneRule for PasswordRegenerated {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let (Some(server), Some(facts)) = (workload.servers().next(), scene.rendering()) else { return };
-        if facts.random_keys.is_empty() || scene.auth(server).password == Answer::No {
+        let (Some(server), Some(facts)) = (workload.servers().next(), scene.rendering_facts()) else { return };
+        if facts.random_keys.is_empty() || scene.ports_and_auth(server).password == Tristate::No {
             return;
         }
         // Init containers are searched too, because they often write the password into the Redis configuration.
-        let mut containers = vec![scene.container(server)];
+        let mut containers = vec![scene.container_json(server)];
         if workload.containers.first().is_some_and(|first| first.name == server.name) {
             containers.extend(list(scene.pod_spec(), "/initContainers"));
         }
-        let is_used = |key: &&SecretKey| containers.iter().any(|container| takes_password(scene, container, key));
+        let is_used = |key: &&SecretKey| {
+            containers.iter().any(|container| reads_secret_key_as_redis_password(scene, container, key))
+        };
         let Some(SecretKey { secret, key }) = facts.random_keys.iter().find(is_used) else { return };
         let value = facts.values.as_ref().and_then(|values| {
             let key = values.find_chart(scene.object(), &server.name)?.chart.password_keys.secret?;
@@ -100,15 +102,15 @@ impl SceneRule for PasswordRegenerated {
         );
         findings.push(
             Self::finding(workload, &server.name, workload.place(Pointer::root()), message)
-                .fix(Fix::display(&advice))
-                .risk(RISK),
+                .with_fix(Fix::display(&advice))
+                .with_risk_of_advice(RISK),
         );
     }
 }
 
 /// Returns true if a container reads this key of a Secret as its Redis password. The Secret may also contain
 /// certificates and other passwords.
-fn takes_password(scene: &Scene, container: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
+fn reads_secret_key_as_redis_password(scene: &Scene, container: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
     let has_word = |name: &str, words: &[&str]| words.iter().any(|word| name.to_ascii_lowercase().contains(word));
     let is_password = |name: &str| has_word(name, &["pass", "pw", "auth", "secret", ".acl", ".conf"]);
     let is_in_variable = list(container, "/env").iter().any(|variable| {

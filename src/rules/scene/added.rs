@@ -4,17 +4,17 @@ use super::lists::Scene;
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::directive::DirectiveValue;
 use crate::rules::finding::Applicability;
-use crate::rules::maxmemory::resilient::{Buffer, has_room_for_buffers};
-use crate::rules::proposal::Proposal;
+use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
+use crate::rules::proposal::ProposedFix;
 use crate::workload::Container;
 
 impl Scene<'_> {
     /// Returns true if a server is being created, or already had this directive. The policy's `existing` setting does
     /// not give the directive to any other server.
-    pub(crate) fn is_new_or_had(&self, server: &Container, directive_name: &str) -> bool {
+    pub(crate) fn is_new_server_or_had_directive(&self, server: &Container, directive_name: &str) -> bool {
         let Context { lifecycle, owned, .. } = self.context();
         let last_run =
-            self.last_run.and_then(|previous| previous.servers().find(|previous| previous.name == server.name));
+            self.deleted_workload.and_then(|previous| previous.servers().find(|previous| previous.name == server.name));
         *lifecycle == Lifecycle::Creating
             || owned.contains(&server.name, directive_name)
             || owned.is_waiting(&server.name, directive_name)
@@ -24,26 +24,36 @@ impl Scene<'_> {
     }
 
     /// Returns the fix that adds a directive to a server, treating the server as if it were being created.
-    pub(crate) fn add_directive(&self, server: &Container, directive_name: &str, value: DirectiveValue) -> Proposal {
+    pub(crate) fn propose_directive_as_for_new_server(
+        &self,
+        server: &Container,
+        directive_name: &str,
+        value: DirectiveValue,
+    ) -> ProposedFix {
         let context = self.context();
         let as_new = Context::new(context.door, Lifecycle::Creating, context.derivation);
-        Proposal::directive(&as_new, server, directive_name, value, Vec::new())
+        ProposedFix::for_setting_directive(&as_new, server, directive_name, value, Vec::new())
     }
 
     /// Returns the safe fix that sizes a Redis buffer as a share of the memory limit; `None` if the buffer's directive
     /// is already set, or if Plimsoll may not set it.
-    pub(crate) fn size_buffer(&self, server: &Container, buffer: Buffer) -> Option<Proposal> {
-        let name = buffer.directive();
-        let (value, derived) = buffer.derive(server)?;
-        let goes_with_maxmemory = self.context().derivation.is_resilient() && has_room_for_buffers(server);
+    pub(crate) fn propose_buffer_size_from_memory_limit(
+        &self,
+        server: &Container,
+        buffer: OutputBufferClass,
+    ) -> Option<ProposedFix> {
+        let name = buffer.directive_name();
+        let (value, derived) = buffer.derive_directive_value(server)?;
+        let goes_with_maxmemory =
+            self.context().derivation.is_resilient() && has_spare_memory_for_output_buffers(server);
         if !server.config.as_ref()?.directive(name).is_unset()
-            || !(goes_with_maxmemory || self.is_new_or_had(server, name))
+            || !(goes_with_maxmemory || self.is_new_server_or_had_directive(server, name))
         {
             return None;
         }
-        let share = format!("1/{} of the limit", buffer.divisor());
+        let share = format!("1/{} of the limit", buffer.memory_limit_divisor());
         let value = DirectiveValue::from(value).because(share).derived(derived.limit, derived.by);
-        Some(self.add_directive(server, name, value))
+        Some(self.propose_directive_as_for_new_server(server, name, value))
             .filter(|proposed| proposed.fix.applicability == Applicability::Safe)
     }
 }

@@ -3,20 +3,20 @@
 
 use serde_json::Value;
 
-use super::clients::Connection;
+use super::clients::ClientConnection;
 use super::lists::Scene;
-use super::variables::Variable;
+use super::variables::EnvValue;
 use crate::kubernetes::{Client, Mention, NamedClient, Place, Pointer, list, text, words};
 
 /// Substrings which suggest that an environment variable or a command-line option contains an address.
 const ADDRESS_WORDS: [&str; 7] = ["host", "addr", "url", "uri", "server", "endpoint", "connection"];
 
 /// The address of a Service, as it is configured in one container of a client workload.
-pub(crate) struct Address<'a> {
+pub(crate) struct ConfiguredAddress<'a> {
     pub(crate) service: String,
     pub(crate) port: Option<u16>,
     /// True if the name of the setting, the URL scheme, the host name or the port suggests Redis.
-    pub(crate) is_of_redis: bool,
+    pub(crate) looks_like_redis: bool,
     pub(crate) at: Place,
     /// The client's container and its JSON pointer; `None` in an audit, which keeps only a summary of each client.
     pub(crate) container: Option<(Pointer, &'a Value)>,
@@ -31,18 +31,23 @@ struct HostSetting {
 }
 
 impl<'a> Scene<'a> {
-    pub(crate) fn addresses_of(&self, connection: &Connection) -> Vec<Address<'a>> {
-        connection.mentions.iter().filter_map(|mention| self.read_address(&connection.from, mention)).collect()
+    pub(crate) fn list_configured_addresses(&self, connection: &ClientConnection) -> Vec<ConfiguredAddress<'a>> {
+        connection
+            .mentions
+            .iter()
+            .filter_map(|mention| self.read_address_from_host_mention(&connection.from, mention))
+            .collect()
     }
 
-    fn read_address(&self, client: &NamedClient, mention: &Mention) -> Option<Address<'a>> {
+    fn read_address_from_host_mention(&self, client: &NamedClient, mention: &Mention) -> Option<ConfiguredAddress<'a>> {
         let object = self.inventory().object(&client.name).found()?;
         let at = client.place_of(mention);
         let service = mention.host.service.clone();
         if Client::is_summary(object) {
             // A low number may be an image tag, as in `redis:7`, rather than a port.
             let port = mention.host.port.filter(|port| *port > 1024 && *port != 26379)?;
-            let address = Address { service, port: Some(port), is_of_redis: port == 6379, at, container: None };
+            let address =
+                ConfiguredAddress { service, port: Some(port), looks_like_redis: port == 6379, at, container: None };
             return (address.at.object == client.name).then_some(address);
         }
         let lists =
@@ -51,9 +56,9 @@ impl<'a> Scene<'a> {
         for (index, container) in list(object, containers).iter().enumerate() {
             let container_at = Pointer::new(containers).key(index);
             let setting = if at.at.parent().as_ref() == Some(&container_at) {
-                find_option(container, &service)
+                find_host_command_line_option(container, &service)
             } else {
-                self.find_variable(&client.name.namespace, container, &at)
+                self.find_host_env_variable(&client.name.namespace, container, &at)
             };
             let Some(HostSetting { name, value, port }) = setting else { continue };
             let name = name.to_ascii_lowercase();
@@ -68,14 +73,25 @@ impl<'a> Scene<'a> {
             let port = if value.contains(':') { mention.host.port } else { port };
             let is_of_redis = port == Some(6379)
                 || ["redis", "valkey"].iter().any(|word| name.contains(word) || value.contains(word));
-            return Some(Address { service, port, is_of_redis, at, container: Some((container_at, container)) });
+            return Some(ConfiguredAddress {
+                service,
+                port,
+                looks_like_redis: is_of_redis,
+                at,
+                container: Some((container_at, container)),
+            });
         }
         None
     }
 
     /// Returns the container's environment variable whose value is written at `value_place`, which is an `env` entry or
     /// a key of a ConfigMap.
-    fn find_variable(&self, namespace: &str, container: &'a Value, value_place: &Place) -> Option<HostSetting> {
+    fn find_host_env_variable(
+        &self,
+        namespace: &str,
+        container: &'a Value,
+        value_place: &Place,
+    ) -> Option<HostSetting> {
         let written = value_place.at.find(self.inventory().object(&value_place.object).found()?)?;
         let value = written.as_str().unwrap_or(text(written, "/value"));
         let name = if written.is_string() {
@@ -87,11 +103,13 @@ impl<'a> Scene<'a> {
             text(written, "/name").to_owned()
         };
         let is_own = list(container, "/env").iter().rfind(|entry| entry["name"] == name) == Some(written);
-        if !is_own && self.variable_in(namespace, container, &name) != Variable::Text(value) {
+        if !is_own && self.read_env_variable_in_namespace(namespace, container, &name) != EnvValue::Text(value) {
             return None;
         }
-        let port = match name_port_setting(&name).map(|name| self.variable_in(namespace, container, &name)) {
-            Some(Variable::Text(port)) => port.parse().ok(),
+        let port = match derive_port_setting_name(&name)
+            .map(|name| self.read_env_variable_in_namespace(namespace, container, &name))
+        {
+            Some(EnvValue::Text(port)) => port.parse().ok(),
             _ => None,
         };
         Some(HostSetting { name, value: value.to_owned(), port })
@@ -99,7 +117,7 @@ impl<'a> Scene<'a> {
 }
 
 /// Returns the container's command-line option whose value names a Service, as `--host=NAME` or `--host NAME`.
-fn find_option(container: &Value, service_name: &str) -> Option<HostSetting> {
+fn find_host_command_line_option(container: &Value, service_name: &str) -> Option<HostSetting> {
     let line = [words(container, "/command"), words(container, "/args")].concat().join(" ");
     let words: Vec<&str> = line.split([' ', '\n', '=']).collect();
     let options = || {
@@ -107,14 +125,14 @@ fn find_option(container: &Value, service_name: &str) -> Option<HostSetting> {
     };
     let (name, value) =
         options().find(|(_, value)| value.split(['/', '@', ':', '.']).any(|part| part == service_name))?;
-    let port_option = name_port_setting(name).unwrap_or_default();
+    let port_option = derive_port_setting_name(name).unwrap_or_default();
     let port = options().find(|(name, _)| **name == port_option).and_then(|(_, port)| port.parse().ok());
     Some(HostSetting { name: (*name).to_owned(), value: (*value).to_owned(), port })
 }
 
 /// Returns the name of the port setting that matches a host setting, such as `REDIS_PORT` for `REDIS_HOST`. Returns
 /// `None` for a bare `HOST`, because a bare `PORT` is the client's own listening port.
-fn name_port_setting(host_setting: &str) -> Option<String> {
+fn derive_port_setting_name(host_setting: &str) -> Option<String> {
     for (host, port) in [("HOST", "PORT"), ("HOSTNAME", "PORT"), ("Host", "Port"), ("host", "port")] {
         if let Some(prefix) = host_setting.strip_suffix(host).filter(|prefix| prefix.contains(char::is_alphabetic)) {
             return Some(format!("{prefix}{port}"));

@@ -1,10 +1,10 @@
 //! Types for the ports, passwords and TLS settings of a server, each of which may be unknown.
 
-use super::ways::Written;
+use super::ways::ConfiguredValue;
 
 /// A boolean that may be unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum Tristate {
     Yes,
     No,
     Unknown,
@@ -40,13 +40,13 @@ impl Port {
 #[expect(clippy::struct_field_names, reason = "`masterauth` is the name of the directive")]
 pub(crate) struct Auth {
     /// `Yes` if a client that does not log in gets `NOAUTH`, because of `requirepass` or an ACL.
-    pub(crate) password: Answer,
+    pub(crate) password: Tristate,
     /// `Yes` if the server or Sentinel has a password for its master: `masterauth`, or a Sentinel's `auth-pass`.
-    pub(crate) master_auth: Answer,
+    pub(crate) master_auth: Tristate,
     /// `Yes` if the server or Sentinel has a TLS port.
-    pub(crate) tls: Answer,
+    pub(crate) tls: Tristate,
     /// `Yes` if the TLS port requires a certificate from clients.
-    pub(crate) client_certificates: Answer,
+    pub(crate) client_certificates: Tristate,
     /// The port without TLS.
     pub(crate) port: Port,
     pub(crate) tls_port: Port,
@@ -54,43 +54,49 @@ pub(crate) struct Auth {
 
 impl Auth {
     pub(super) const UNKNOWN: Self = Self {
-        password: Answer::Unknown,
-        master_auth: Answer::Unknown,
-        tls: Answer::Unknown,
-        client_certificates: Answer::Unknown,
+        password: Tristate::Unknown,
+        master_auth: Tristate::Unknown,
+        tls: Tristate::Unknown,
+        client_certificates: Tristate::Unknown,
         port: Port::Unknown,
         tls_port: Port::Unknown,
     };
 
     /// Lists the ports that are known to be open.
-    pub(crate) fn ports(self) -> impl Iterator<Item = u16> {
+    pub(crate) fn open_ports(self) -> impl Iterator<Item = u16> {
         [self.port, self.tls_port].into_iter().filter_map(Port::number)
     }
 
     /// Returns the settings on which `self` and `other` agree; every other field becomes unknown.
-    pub(super) fn shared_with(self, other: Self) -> Self {
+    pub(super) fn keep_common_settings(self, other: Self) -> Self {
         Self {
-            password: same_or(self.password, other.password, Answer::Unknown),
-            master_auth: same_or(self.master_auth, other.master_auth, Answer::Unknown),
-            tls: same_or(self.tls, other.tls, Answer::Unknown),
-            client_certificates: same_or(self.client_certificates, other.client_certificates, Answer::Unknown),
-            port: same_or(self.port, other.port, Port::Unknown),
-            tls_port: same_or(self.tls_port, other.tls_port, Port::Unknown),
+            password: value_if_equal_or(self.password, other.password, Tristate::Unknown),
+            master_auth: value_if_equal_or(self.master_auth, other.master_auth, Tristate::Unknown),
+            tls: value_if_equal_or(self.tls, other.tls, Tristate::Unknown),
+            client_certificates: value_if_equal_or(
+                self.client_certificates,
+                other.client_certificates,
+                Tristate::Unknown,
+            ),
+            port: value_if_equal_or(self.port, other.port, Port::Unknown),
+            tls_port: value_if_equal_or(self.tls_port, other.tls_port, Port::Unknown),
         }
     }
 }
 
-fn same_or<T: Copy + PartialEq>(first: T, second: T, unknown: T) -> T {
+fn value_if_equal_or<T: Copy + PartialEq>(first: T, second: T, unknown: T) -> T {
     if first == second { first } else { unknown }
 }
 
 /// Returns whether clients need a certificate, given whether TLS is on and the value of `tls-auth-clients`, which is
 /// `yes` by default.
-pub(super) fn demands_certificates(has_tls: Answer, tls_auth_clients: Written) -> Answer {
+pub(super) fn requires_client_certificates(has_tls: Tristate, tls_auth_clients: ConfiguredValue) -> Tristate {
     match (has_tls, tls_auth_clients) {
-        (Answer::No, _) => Answer::No,
-        (Answer::Unknown, _) | (_, Written::Open(_) | Written::Unknown) => Answer::Unknown,
-        (Answer::Yes, value) if value == Written::Unset || value.is("yes") => Answer::Yes,
-        (Answer::Yes, _) => Answer::No,
+        (Tristate::No, _) => Tristate::No,
+        (Tristate::Unknown, _) | (_, ConfiguredValue::WithPlaceholder(_) | ConfiguredValue::Unknown) => {
+            Tristate::Unknown
+        }
+        (Tristate::Yes, value) if value == ConfiguredValue::Unset || value.equals_ignoring_case("yes") => Tristate::Yes,
+        (Tristate::Yes, _) => Tristate::No,
     }
 }

@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use super::answers::{Answer, Auth, Port, demands_certificates};
-use super::auth_variables::ImageVariables;
+use super::answers::{Auth, Port, Tristate, requires_client_certificates};
+use super::auth_variables::ImageEnvironment;
 use super::lists::Scene;
-use super::ways::{StartVariant, Written};
+use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::json;
 use crate::redis::{Anonymous, Applied, Password, anonymous_rights, read_acl_file};
 use crate::workload::{Container, Role};
@@ -13,44 +13,49 @@ use crate::workload::{Container, Role};
 impl<'a> Scene<'a> {
     /// Returns the ports, password and TLS settings of a server or Sentinel. A setting is unknown if it differs between
     /// the execution paths of the start script.
-    pub(crate) fn auth(&self, redis: &Container) -> Auth {
+    pub(crate) fn ports_and_auth(&self, redis: &Container) -> Auth {
         let containers = &self.workload().containers;
-        let auths = self.auths.get_or_init(|| containers.iter().map(|container| self.read_auth(container)).collect());
+        let auths = self
+            .auths
+            .get_or_init(|| containers.iter().map(|container| self.read_ports_and_auth_uncached(container)).collect());
         let cached = containers.iter().zip(auths).find(|(container, _)| std::ptr::eq(*container, redis));
-        cached.map_or_else(|| self.read_auth(redis), |(_, auth)| *auth)
+        cached.map_or_else(|| self.read_ports_and_auth_uncached(redis), |(_, auth)| *auth)
     }
 
-    fn read_auth(&self, redis: &Container) -> Auth {
-        StartVariant::all(redis)
-            .map(|variant| self.auth_of_way(redis, variant))
-            .reduce(Auth::shared_with)
+    fn read_ports_and_auth_uncached(&self, redis: &Container) -> Auth {
+        StartVariant::list_for_container(redis)
+            .map(|variant| self.read_ports_and_auth_of_variant(redis, variant))
+            .reduce(Auth::keep_common_settings)
             .unwrap_or(Auth::UNKNOWN)
     }
 
     /// Returns the ports, password and TLS settings for one execution path of the container's start script.
-    pub(crate) fn auth_of_way(&self, redis: &Container, variant: StartVariant) -> Auth {
-        let container = self.container(redis);
+    pub(crate) fn read_ports_and_auth_of_variant(&self, redis: &Container, variant: StartVariant) -> Auth {
+        let container = self.container_json(redis);
         let is_sentinel = redis.role == Role::Sentinel;
-        let tls_port = read_port(variant.value("tls-port"), Port::Closed);
+        let tls_port = parse_port_or_default(variant.directive_value("tls-port"), Port::Closed);
         let tls = match tls_port {
-            Port::Open(_) => Answer::Yes,
-            Port::Closed => Answer::No,
-            Port::Unknown => Answer::Unknown,
+            Port::Open(_) => Tristate::Yes,
+            Port::Closed => Tristate::No,
+            Port::Unknown => Tristate::Unknown,
         };
         let written = Auth {
-            password: self.wants_password(container, variant),
+            password: self.requires_client_password(container, variant),
             master_auth: if is_sentinel {
-                self.has_auth_pass(variant)
+                self.has_sentinel_auth_pass(variant)
             } else {
-                self.has_password(variant, "masterauth")
+                self.directive_sets_password(variant, "masterauth")
             },
             tls,
-            client_certificates: demands_certificates(tls, variant.value("tls-auth-clients")),
-            port: read_port(variant.value("port"), Port::Open(if is_sentinel { 26379 } else { 6379 })),
+            client_certificates: requires_client_certificates(tls, variant.directive_value("tls-auth-clients")),
+            port: parse_port_or_default(
+                variant.directive_value("port"),
+                Port::Open(if is_sentinel { 26379 } else { 6379 }),
+            ),
             tls_port,
         };
-        if variant.is_scripted_by_image(container) {
-            ImageVariables::of(self, redis, variant).apply(written)
+        if variant.is_started_by_image_script(container) {
+            ImageEnvironment::for_container(self, redis, variant).apply_variables_to_auth(written)
         } else {
             written
         }
@@ -58,43 +63,47 @@ impl<'a> Scene<'a> {
 
     /// Reads the file that `aclfile` names as `user` directives; `None` if there is no such file, or if its text is
     /// unknown.
-    pub(crate) fn acl_file(&self, container: &'a Value, variant: StartVariant) -> Option<Vec<Applied>> {
-        let Written::Text(path) = variant.value("aclfile") else { return None };
-        self.read_users(container, path)
+    pub(crate) fn read_configured_acl_file(&self, container: &'a Value, variant: StartVariant) -> Option<Vec<Applied>> {
+        let ConfiguredValue::Text(path) = variant.directive_value("aclfile") else { return None };
+        self.read_mounted_acl_file(container, path)
     }
 
     /// Reads the ACL file that is mounted at `path` as `user` directives; `None` if its text is unknown.
-    pub(super) fn read_users(&self, container: &'a Value, path: &str) -> Option<Vec<Applied>> {
-        let file = self.mounted_files(container).into_iter().rfind(|file| file.path == path)?;
-        Some(read_acl_file(path, file.text()?))
+    pub(super) fn read_mounted_acl_file(&self, container: &'a Value, path: &str) -> Option<Vec<Applied>> {
+        let file = self.list_mounted_files(container).into_iter().rfind(|file| file.path == path)?;
+        Some(read_acl_file(path, file.contents()?))
     }
 
-    fn wants_password(&self, container: &'a Value, variant: StartVariant) -> Answer {
-        let rights = match variant.value("aclfile") {
+    fn requires_client_password(&self, container: &'a Value, variant: StartVariant) -> Tristate {
+        let rights = match variant.directive_value("aclfile") {
             // An ACL file resets the user `default` even if the file does not declare that user, so `requirepass` is
             // lost.
-            Written::Text(path) if !path.is_empty() => match self.acl_file(container, variant) {
-                Some(users) => anonymous_rights(users.iter()).or(Some(Anonymous::Admitted)),
-                None => Some(Anonymous::Unclear),
-            },
-            Written::Open(_) => Some(Anonymous::Unclear),
-            Written::Text(_) | Written::Unset | Written::Unknown => variant.lines("user").and_then(anonymous_rights),
+            ConfiguredValue::Text(path) if !path.is_empty() => {
+                match self.read_configured_acl_file(container, variant) {
+                    Some(users) => anonymous_rights(users.iter()).or(Some(Anonymous::Admitted)),
+                    None => Some(Anonymous::Unclear),
+                }
+            }
+            ConfiguredValue::WithPlaceholder(_) => Some(Anonymous::Unclear),
+            ConfiguredValue::Text(_) | ConfiguredValue::Unset | ConfiguredValue::Unknown => {
+                variant.directive_lines("user").and_then(anonymous_rights)
+            }
         };
         let answer = match rights {
-            Some(Anonymous::Refused) => Answer::Yes,
-            Some(Anonymous::Admitted) => Answer::No,
-            Some(Anonymous::Unclear) => Answer::Unknown,
-            None => match self.has_password(variant, "requirepass") {
-                Answer::No if variant.lines("user").is_none() => Answer::Unknown,
+            Some(Anonymous::Refused) => Tristate::Yes,
+            Some(Anonymous::Admitted) => Tristate::No,
+            Some(Anonymous::Unclear) => Tristate::Unknown,
+            None => match self.directive_sets_password(variant, "requirepass") {
+                Tristate::No if variant.directive_lines("user").is_none() => Tristate::Unknown,
                 answer => answer,
             },
         };
-        if answer == Answer::No && self.sets_users_later() { Answer::Unknown } else { answer }
+        if answer == Tristate::No && self.may_run_acl_setuser() { Tristate::Unknown } else { answer }
     }
 
     /// Returns true if a lifecycle hook or a container's command mentions `ACL SETUSER`. Of the commands that change a
     /// running server, the model detects only `CONFIG SET`.
-    fn sets_users_later(&self) -> bool {
+    fn may_run_acl_setuser(&self) -> bool {
         let fields =
             self.all_containers().flat_map(|container| ["lifecycle", "command", "args"].map(|name| &container[name]));
         fields
@@ -102,36 +111,38 @@ impl<'a> Scene<'a> {
             .any(|field| ["setuser", "SETUSER"].iter().any(|word| json::mentions(field, word)))
     }
 
-    fn has_password(&self, variant: StartVariant, directive_name: &str) -> Answer {
-        variant.lines(directive_name).map_or(Answer::Unknown, |lines| self.gives_password(lines.last()))
+    fn directive_sets_password(&self, variant: StartVariant, directive_name: &str) -> Tristate {
+        variant
+            .directive_lines(directive_name)
+            .map_or(Tristate::Unknown, |lines| self.line_sets_nonempty_password(lines.last()))
     }
 
-    fn has_auth_pass(&self, variant: StartVariant) -> Answer {
-        let Some(mut lines) = variant.lines("sentinel") else { return Answer::Unknown };
-        self.gives_password(lines.find(|line| line.is_sentinel("auth-pass")))
+    fn has_sentinel_auth_pass(&self, variant: StartVariant) -> Tristate {
+        let Some(mut lines) = variant.directive_lines("sentinel") else { return Tristate::Unknown };
+        self.line_sets_nonempty_password(lines.find(|line| line.is_sentinel("auth-pass")))
     }
 
-    fn gives_password(&self, line: Option<&Applied>) -> Answer {
+    fn line_sets_nonempty_password(&self, line: Option<&Applied>) -> Tristate {
         match line.and_then(Applied::password) {
-            None | Some(Password::Empty) => Answer::No,
-            Some(Password::Literal | Password::Template) => Answer::Yes,
-            Some(Password::Variable) if self.takes_secrets() => Answer::Yes,
-            Some(Password::Variable) => Answer::Unknown,
+            None | Some(Password::Empty) => Tristate::No,
+            Some(Password::Literal | Password::Template) => Tristate::Yes,
+            Some(Password::Variable) if self.uses_required_secret() => Tristate::Yes,
+            Some(Password::Variable) => Tristate::Unknown,
         }
     }
 }
 
-fn read_port(written: Written, default: Port) -> Port {
+fn parse_port_or_default(written: ConfiguredValue, default: Port) -> Port {
     match written {
-        Written::Unset => default,
-        Written::Text(text) => Port::parse(text),
-        Written::Open(_) | Written::Unknown => Port::Unknown,
+        ConfiguredValue::Unset => default,
+        ConfiguredValue::Text(text) => Port::parse(text),
+        ConfiguredValue::WithPlaceholder(_) | ConfiguredValue::Unknown => Port::Unknown,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Answer::{No, Unknown, Yes};
+    use super::Tristate::{No, Unknown, Yes};
     use super::{Auth, Port};
     use crate::rules::context::{Context, Lifecycle};
     use crate::rules::info::Door;
@@ -146,7 +157,7 @@ mod tests {
         let fixture = Fixture::new(objects);
         let workload = Workload::read(&fixture.objects[0], &fixture.inventory).unwrap();
         let context = Context::new(Door::Files, Lifecycle::Creating, Derivation::default());
-        Scene::new(&context, &workload, &fixture.objects[0], &fixture.inventory).auth(&workload.containers[0])
+        Scene::new(&context, &workload, &fixture.objects[0], &fixture.inventory).ports_and_auth(&workload.containers[0])
     }
 
     #[test]

@@ -9,50 +9,59 @@ use crate::kubernetes::{Kind, ObjectRef, Quantity, json, list, plain, text};
 use crate::workload::Container;
 
 /// A VerticalPodAutoscaler that sets a container's memory.
-pub(crate) struct MemoryScaler<'a> {
+pub(crate) struct MemoryAutoscaler<'a> {
     pub(crate) autoscaler: &'a Value,
     /// The lowest memory request that the VerticalPodAutoscaler sets (`minAllowed`), in bytes.
-    pub(crate) floor: Option<u64>,
+    pub(crate) min_request_bytes: Option<u64>,
     /// True if the VerticalPodAutoscaler scales the memory limit along with the request.
-    pub(crate) moves_limit: bool,
+    pub(crate) scales_limit: bool,
 }
 
 impl<'a> Scene<'a> {
     /// Returns the HorizontalPodAutoscaler of the workload, with its `minReplicas`.
-    pub(crate) fn horizontal_autoscaler(&self) -> Option<(&'a Value, u64)> {
-        let autoscalers = self.list(&Kind::HORIZONTAL_POD_AUTOSCALER)?;
-        let autoscaler = autoscalers
-            .iter()
-            .find(|autoscaler| is_target(autoscaler, "/spec/scaleTargetRef", &self.workload().object))?;
+    pub(crate) fn find_hpa_with_min_replicas(&self) -> Option<(&'a Value, u64)> {
+        let autoscalers = self.list_in_own_namespace(&Kind::HORIZONTAL_POD_AUTOSCALER)?;
+        let autoscaler = autoscalers.iter().find(|autoscaler| {
+            autoscaler_targets_workload(autoscaler, "/spec/scaleTargetRef", &self.workload().object)
+        })?;
         let min_replicas = json::at(autoscaler, "/spec/minReplicas").filter(|min_replicas| !min_replicas.is_null());
         Some((autoscaler, min_replicas.map_or(Some(1), Value::as_u64)?))
     }
 
     /// Returns the VerticalPodAutoscaler that sets a container's memory.
-    pub(crate) fn memory_scaler(&self, container: &Container) -> Option<MemoryScaler<'a>> {
+    pub(crate) fn find_memory_autoscaler(&self, container: &Container) -> Option<MemoryAutoscaler<'a>> {
         let workload = std::slice::from_ref(&self.workload().object);
-        MemoryScaler::find(self.list(&Kind::VERTICAL_POD_AUTOSCALER)?, workload, &container.name)
+        MemoryAutoscaler::find_for_container(
+            self.list_in_own_namespace(&Kind::VERTICAL_POD_AUTOSCALER)?,
+            workload,
+            &container.name,
+        )
     }
 }
 
-impl<'a> MemoryScaler<'a> {
+impl<'a> MemoryAutoscaler<'a> {
     /// Returns the VerticalPodAutoscaler that sets the memory of the named container in any of these workloads. An
     /// autoscaler whose `minAllowed.memory` is not a valid quantity is skipped.
-    pub(crate) fn find(autoscalers: &'a [Arc<Value>], workloads: &[ObjectRef], container_name: &str) -> Option<Self> {
+    pub(crate) fn find_for_container(
+        autoscalers: &'a [Arc<Value>],
+        workloads: &[ObjectRef],
+        container_name: &str,
+    ) -> Option<Self> {
         let mut active = autoscalers.iter().filter(|autoscaler| {
-            workloads.iter().any(|workload| is_target(autoscaler, "/spec/targetRef", workload))
-                && !is_off(autoscaler, "/spec/updatePolicy/updateMode")
+            workloads.iter().any(|workload| autoscaler_targets_workload(autoscaler, "/spec/targetRef", workload))
+                && !is_mode_off(autoscaler, "/spec/updatePolicy/updateMode")
         });
-        active.find_map(|autoscaler| Self::read(autoscaler, container_name))
+        active.find_map(|autoscaler| Self::from_vpa(autoscaler, container_name))
     }
 
-    fn read(autoscaler: &'a Value, container_name: &str) -> Option<Self> {
+    fn from_vpa(autoscaler: &'a Value, container_name: &str) -> Option<Self> {
         // A container policy with the container's name takes precedence over the policy for `*`.
         let policies = list(autoscaler, "/spec/resourcePolicy/containerPolicies");
         let named = [container_name, "*"].map(|name| policies.iter().find(|policy| policy["containerName"] == name));
         let policy = named.into_iter().flatten().next().unwrap_or(&Value::Null);
         let controlled = policy["controlledResources"].as_array();
-        if is_off(policy, "/mode") || controlled.is_some_and(|resources| !resources.iter().any(|name| name == "memory"))
+        if is_mode_off(policy, "/mode")
+            || controlled.is_some_and(|resources| !resources.iter().any(|name| name == "memory"))
         {
             return None;
         }
@@ -60,16 +69,20 @@ impl<'a> MemoryScaler<'a> {
             Some(floor) => Some(Quantity::parse(&plain(floor)).ok()?.bytes()?),
             None => None,
         };
-        Some(Self { autoscaler, floor, moves_limit: text(policy, "/controlledValues") != "RequestsOnly" })
+        Some(Self {
+            autoscaler,
+            min_request_bytes: floor,
+            scales_limit: text(policy, "/controlledValues") != "RequestsOnly",
+        })
     }
 }
 
-fn is_target(autoscaler: &Value, pointer: &str, workload: &ObjectRef) -> bool {
+fn autoscaler_targets_workload(autoscaler: &Value, pointer: &str, workload: &ObjectRef) -> bool {
     json::at(autoscaler, pointer)
         .is_some_and(|target| text(target, "/name") == workload.name && text(target, "/kind") == workload.kind)
 }
 
 /// Returns true if the autoscaler mode at `pointer` is `Off`. YAML 1.1 parses an unquoted `Off` as `false`.
-fn is_off(object: &Value, pointer: &str) -> bool {
+fn is_mode_off(object: &Value, pointer: &str) -> bool {
     json::at(object, pointer).is_some_and(|mode| mode == "Off" || mode == false)
 }

@@ -6,38 +6,38 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{ObjectRef, is_same_namespace, list, text};
-use crate::rules::before::Before;
+use crate::rules::before::WorkloadBeforeChange;
 
 impl<'a> Scene<'a> {
-    pub(crate) fn changed_from(mut self, before: Option<Before<'a>>) -> Self {
+    pub(crate) fn with_state_before_change(mut self, before: Option<WorkloadBeforeChange<'a>>) -> Self {
         self.before = before;
         self
     }
 
     /// Returns the scene of the workload before the change; `None` if no change is being evaluated.
-    pub(crate) fn old_scene(&self) -> Option<Scene<'a>> {
+    pub(crate) fn scene_before_change(&self) -> Option<Scene<'a>> {
         let before = self.before?;
         Some(Scene::new(self.context(), before.workload, before.object, before.inventory))
     }
 
-    pub(crate) fn is_removed(&self) -> bool {
+    pub(crate) fn is_workload_removed(&self) -> bool {
         self.before.is_some_and(|before| before.is_removed)
     }
 
     /// Returns true if the change updates the stored workload, and neither removes, renames nor moves it.
-    pub(crate) fn is_updated(&self) -> bool {
+    pub(crate) fn is_workload_updated_in_place(&self) -> bool {
         let Some(before) = self.before else { return false };
         let old = &before.workload.object;
         let new = &self.workload().object;
         !before.is_removed
-            && self.relocation().is_none()
+            && self.workload_relocation().is_none()
             && old.kind == new.kind
             && old.name == new.name
             && is_same_namespace(&old.namespace, &new.namespace)
     }
 
     /// Finds this scene's version of an object from the other side of a change. Either side may omit the namespace.
-    pub(crate) fn find_counterpart(&self, object_ref: &ObjectRef) -> Option<&'a Value> {
+    pub(crate) fn find_own_version_of_object(&self, object_ref: &ObjectRef) -> Option<&'a Value> {
         let mut name = object_ref.clone();
         let own_namespace = &self.workload().object.namespace;
         if is_same_namespace(&name.namespace, own_namespace) {
@@ -48,7 +48,7 @@ impl<'a> Scene<'a> {
 
     /// Lists the ConfigMaps and claims that the Pods use, and the Services, NetworkPolicies and PodDisruptionBudgets
     /// that select the Pods.
-    pub(crate) fn name_neighbours(&self) -> BTreeSet<ObjectRef> {
+    pub(crate) fn list_related_object_refs(&self) -> BTreeSet<ObjectRef> {
         let namespace = &self.workload().object.namespace;
         let mut names = BTreeSet::new();
         let mut add = |kind: &str, name: &str| {
@@ -70,8 +70,10 @@ impl<'a> Scene<'a> {
                 add("ConfigMap", text(variable, "/valueFrom/configMapKeyRef/name"));
             }
         }
-        names.extend(self.services().iter().copied().chain(self.single_pod_services()).map(ObjectRef::of));
-        names.extend(self.ingress_policies().into_iter().flatten().map(ObjectRef::of));
+        names.extend(
+            self.selecting_services().iter().copied().chain(self.list_single_pod_services()).map(ObjectRef::of),
+        );
+        names.extend(self.list_ingress_network_policies().into_iter().flatten().map(ObjectRef::of));
         names.extend(self.workload().disruption_budgets.value().into_iter().flatten().cloned());
         names
     }

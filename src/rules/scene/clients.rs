@@ -10,22 +10,22 @@ use crate::kubernetes::{
 };
 
 /// A client workload, with the settings in which the client names the address of this Redis.
-pub(crate) struct Connection {
+pub(crate) struct ClientConnection {
     pub(crate) from: NamedClient,
     pub(crate) mentions: Vec<Mention>,
 }
 
 impl<'a> Scene<'a> {
     /// Returns the clients that connect in `role`, from every namespace that was read. The list is empty at admission.
-    pub(crate) fn connections(&self, role: ClientRole) -> Vec<Connection> {
-        self.connections_among(&self.list_clients(), &[role])
+    pub(crate) fn list_client_connections(&self, role: ClientRole) -> Vec<ClientConnection> {
+        self.select_connections_to_workload(&self.list_client_summaries(), &[role])
     }
 
     /// Lists the workload's clients of all roles, without duplicates.
     pub(crate) fn list_all_clients(&self) -> Vec<NamedClient> {
         let roles = [ClientRole::Application, ClientRole::Gateway, ClientRole::Exporter, ClientRole::Backup];
         let mut clients: Vec<NamedClient> =
-            self.connections_anywhere(&roles).into_iter().map(|connection| connection.from).collect();
+            self.list_connections_from_all_sources(&roles).into_iter().map(|connection| connection.from).collect();
         clients.sort_by(|first, second| first.name.cmp(&second.name));
         clients.dedup_by(|first, second| first.name == second.name);
         clients
@@ -33,13 +33,14 @@ impl<'a> Scene<'a> {
 
     /// Returns the clients that connect in one of `roles`, including clients in the repository's other releases and
     /// files. Applications that connect to the workload's Sentinels are included too.
-    pub(crate) fn connections_anywhere(&self, roles: &[ClientRole]) -> Vec<Connection> {
-        let mut summaries = self.list_clients();
+    pub(crate) fn list_connections_from_all_sources(&self, roles: &[ClientRole]) -> Vec<ClientConnection> {
+        let mut summaries = self.list_client_summaries();
         summaries.extend(self.repository.iter().flat_map(|repository| &repository.clients));
-        let mut connections = self.connections_among(&summaries, roles);
+        let mut connections = self.select_connections_to_workload(&summaries, roles);
         if self.workload().servers().next().is_some() {
-            for partner in self.sentinel_partners() {
-                connections.extend(self.of(&partner).connections(ClientRole::Application));
+            for partner in self.list_watching_sentinel_workloads() {
+                connections
+                    .extend(self.scene_for_peer_workload(&partner).list_client_connections(ClientRole::Application));
             }
         }
         connections
@@ -47,55 +48,67 @@ impl<'a> Scene<'a> {
 
     /// Returns the applications that refer to a Service of the workload's namespace, even if the Service does not
     /// exist.
-    pub(crate) fn connections_to(&self, service_name: &str) -> Vec<Connection> {
+    pub(crate) fn list_connections_to_service(&self, service_name: &str) -> Vec<ClientConnection> {
         let namespace = &self.workload().object.namespace;
         let mut connections = Vec::new();
-        for summary in self.list_in(&Kind::CLIENTS, &service_key(namespace, service_name)).unwrap_or_default() {
+        for summary in self.list_in_namespace(&Kind::CLIENTS, &service_key(namespace, service_name)).unwrap_or_default()
+        {
             let from = NamedClient::read(summary);
             let mut mentions = from.client.mentions.clone();
             mentions.retain(|Mention { host, role, .. }| {
                 *role == ClientRole::Application && host.namespace == *namespace && host.service == service_name
             });
-            connections.push(Connection { from, mentions });
+            connections.push(ClientConnection { from, mentions });
         }
         connections
     }
 
     /// Returns the names of the Services that select the workload's Pods.
-    pub(crate) fn service_names(&self) -> Vec<&'a str> {
-        self.services().iter().map(|service| text(service, "/metadata/name")).collect()
+    pub(crate) fn selecting_service_names(&self) -> Vec<&'a str> {
+        self.selecting_services().iter().map(|service| text(service, "/metadata/name")).collect()
     }
 
     /// Lists the inventory's summaries of the clients that refer to a Service that selects the workload's Pods.
-    pub(super) fn list_clients(&self) -> Vec<&'a Arc<Value>> {
+    pub(super) fn list_client_summaries(&self) -> Vec<&'a Arc<Value>> {
         let mut summaries = Vec::new();
-        for service in self.service_names() {
+        for service in self.selecting_service_names() {
             let key = service_key(&self.workload().object.namespace, service);
-            summaries.extend(self.list_in(&Kind::CLIENTS, &key).unwrap_or_default());
+            summaries.extend(self.list_in_namespace(&Kind::CLIENTS, &key).unwrap_or_default());
         }
         summaries
     }
 
     /// Returns the names of the Services that select all of the workload's Pods or a single Pod. A proxy that searches
     /// for the master addresses each Pod by its own Service.
-    pub(crate) fn all_service_names(&self) -> Vec<&'a str> {
-        let mut names = self.service_names();
-        names.extend(self.single_pod_services().map(|service| text(service, "/metadata/name")));
+    pub(crate) fn service_names_including_single_pod(&self) -> Vec<&'a str> {
+        let mut names = self.selecting_service_names();
+        names.extend(self.list_single_pod_services().map(|service| text(service, "/metadata/name")));
         names
     }
 
     /// Lists the clients that reach this Redis through a proxy and use it as a queue or a store.
     pub(super) fn list_proxied_clients(&self) -> Vec<ProxiedClient> {
-        find_proxied_clients(&self.workload().object.namespace, &self.all_service_names(), |namespace, service| {
-            self.list_in(&Kind::CLIENTS, &service_key(namespace, service)).unwrap_or_default().iter().collect()
-        })
+        find_proxied_clients(
+            &self.workload().object.namespace,
+            &self.service_names_including_single_pod(),
+            |namespace, service| {
+                self.list_in_namespace(&Kind::CLIENTS, &service_key(namespace, service))
+                    .unwrap_or_default()
+                    .iter()
+                    .collect()
+            },
+        )
     }
 
     /// Selects the clients in `summaries` that connect to this workload in one of `roles`.
-    pub(super) fn connections_among(&self, client_summaries: &[&Arc<Value>], roles: &[ClientRole]) -> Vec<Connection> {
+    pub(super) fn select_connections_to_workload(
+        &self,
+        client_summaries: &[&Arc<Value>],
+        roles: &[ClientRole],
+    ) -> Vec<ClientConnection> {
         let own = &self.workload().object;
-        let services = self.service_names();
-        let mut connections: Vec<Connection> = Vec::new();
+        let services = self.selecting_service_names();
+        let mut connections: Vec<ClientConnection> = Vec::new();
         for summary in client_summaries {
             let from = NamedClient::read(summary);
             let mut mentions = from.client.mentions.clone();
@@ -107,7 +120,7 @@ impl<'a> Scene<'a> {
             });
             let is_new = connections.iter().all(|known| known.from.name != from.name);
             if !mentions.is_empty() && from.name != *own && is_new {
-                connections.push(Connection { from, mentions });
+                connections.push(ClientConnection { from, mentions });
             }
         }
         connections

@@ -3,22 +3,22 @@
 //! Source: redis/redis, pull request 15722 and its tests. The protection is on by default from Redis 8.12.
 
 use super::lists::Scene;
-use super::ways::{StartVariant, Written};
+use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::Place;
 use crate::redis::{BUS_PROTECTION, Reaches, reaches_redis};
 use crate::workload::Container;
 
-const PROTECTED_BY_DEFAULT: [u16; 3] = [8, 12, 0];
+const FIRST_RELEASE_WITH_BUS_PROTECTION: [u16; 3] = [8, 12, 0];
 
 /// A Redis Cluster node that exits at startup, or may exit, because `tls-cluster` is off.
-pub(crate) struct RefusedBus {
-    pub(crate) cause: BusProtection,
+pub(crate) struct ClusterBusStartFailure {
+    pub(crate) cause: BusProtectionCause,
     pub(crate) place: Place,
 }
 
 /// The reason why Redis requires TLS on the cluster bus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BusProtection {
+pub(crate) enum BusProtectionCause {
     /// The configuration turns the bus protection on explicitly.
     Written,
     /// The bus protection is on by default in the image's release.
@@ -30,32 +30,34 @@ pub(crate) enum BusProtection {
 impl Scene<'_> {
     /// Returns the failure if every execution path starts a server that exits over its unencrypted cluster bus. Returns
     /// `None` if a script may correct the configuration or start another server.
-    pub(crate) fn find_refused_bus(&self, server: &Container) -> Option<RefusedBus> {
+    pub(crate) fn find_cluster_bus_start_failure(&self, server: &Container) -> Option<ClusterBusStartFailure> {
         // An operator adds directives that its custom resource does not show.
-        if self.operator_kind().is_some() {
+        if self.custom_resource_kind().is_some() {
             return None;
         }
-        let mut failure: Option<RefusedBus> = None;
-        for variant in StartVariant::all(server) {
-            let tls = variant.value("tls-cluster");
-            let is_plain_node = variant.value("cluster-enabled").is("yes") && (tls == Written::Unset || tls.is("no"));
-            if !is_plain_node || !(variant.is_main_process() || variant.is_awaited()) {
+        let mut failure: Option<ClusterBusStartFailure> = None;
+        for variant in StartVariant::list_for_container(server) {
+            let tls = variant.directive_value("tls-cluster");
+            let is_plain_node = variant.directive_value("cluster-enabled").equals_ignoring_case("yes")
+                && (tls == ConfiguredValue::Unset || tls.equals_ignoring_case("no"));
+            if !is_plain_node || !(variant.is_main_process() || variant.runs_in_script_foreground()) {
                 return None;
             }
-            let reaches = reaches_redis(&server.image, PROTECTED_BY_DEFAULT);
+            let reaches = reaches_redis(&server.image, FIRST_RELEASE_WITH_BUS_PROTECTION);
             // The entrypoint of a private image is unknown, so the tag of such an image causes at most a warning.
-            if variant.is_scripted_by_image(self.container(server)) && reaches != Reaches::IfNumberedAlike {
+            if variant.is_started_by_image_script(self.container_json(server)) && reaches != Reaches::IfNumberedAlike {
                 return None;
             }
-            let (cause, directive) = match (variant.value(BUS_PROTECTION), reaches) {
-                (written, _) if written.is("yes") => (BusProtection::Written, BUS_PROTECTION),
-                (Written::Unset, Reaches::Always) => (BusProtection::ByDefault, "cluster-enabled"),
-                (Written::Unset, Reaches::ByMovingTag | Reaches::IfNumberedAlike) => {
-                    (BusProtection::PerhapsByDefault, "cluster-enabled")
+            let (cause, directive) = match (variant.directive_value(BUS_PROTECTION), reaches) {
+                (written, _) if written.equals_ignoring_case("yes") => (BusProtectionCause::Written, BUS_PROTECTION),
+                (ConfiguredValue::Unset, Reaches::Always) => (BusProtectionCause::ByDefault, "cluster-enabled"),
+                (ConfiguredValue::Unset, Reaches::ByMovingTag | Reaches::IfNumberedAlike) => {
+                    (BusProtectionCause::PerhapsByDefault, "cluster-enabled")
                 }
                 _ => return None,
             };
-            failure.get_or_insert_with(|| RefusedBus { cause, place: variant.place_of(directive) });
+            failure
+                .get_or_insert_with(|| ClusterBusStartFailure { cause, place: variant.place_of_directive(directive) });
         }
         failure
     }

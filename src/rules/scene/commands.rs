@@ -10,7 +10,7 @@ use crate::shell::{Link, Stmt, base_name, outline};
 use crate::workload::{Container, Probe};
 
 /// The maximum number of scripts that are parsed for one command, including nested scripts.
-const MAX_SCRIPTS: usize = 8;
+const MAX_SCRIPTS_PER_COMMAND: usize = 8;
 const MAX_SCRIPT_BYTES: usize = 16 << 10;
 
 /// The file names of Bitnami's probe scripts, each with an equivalent command. The scripts are recognised by name, so
@@ -28,49 +28,53 @@ const BITNAMI_SCRIPTS: [(&[&str], &str); 4] = [
     ),
 ];
 
-static BITNAMI_STEPS: LazyLock<[Option<Vec<Stmt>>; 4]> =
+static PARSED_BITNAMI_SCRIPTS: LazyLock<[Option<Vec<Stmt>>; 4]> =
     LazyLock::new(|| BITNAMI_SCRIPTS.map(|(_, script)| outline(script)));
 
 impl Scene<'_> {
     /// Lists the shell statements that `command` runs, with each script call replaced by the script's statements. A
     /// call is not expanded if the script can't be read, or if it is a mounted script that lacks `required_text`.
-    pub(super) fn steps_of(
+    pub(super) fn expand_command_to_statements(
         &self,
         container: &Container,
         command: Vec<String>,
         required_text: &'static str,
     ) -> Vec<Stmt> {
-        let mut reader = StepReader {
+        let mut reader = StatementExpander {
             scene: self,
-            container: self.container(container),
-            wanted: required_text,
-            scripts_left: MAX_SCRIPTS,
+            container: self.container_json(container),
+            required_text,
+            remaining_scripts: MAX_SCRIPTS_PER_COMMAND,
         };
         let mut statements = Vec::new();
-        reader.add(&mut statements, Stmt { words: command, link: Link::Sequence, is_substituted: false }, "");
+        reader.push_expanded_statement(
+            &mut statements,
+            Stmt { words: command, link: Link::Sequence, is_substituted: false },
+            "",
+        );
         statements
     }
 }
 
 /// Returns true if a probe runs one of the scripts of Bitnami's charts.
-pub(crate) fn runs_bitnami_script(probe: &Probe) -> bool {
+pub(crate) fn runs_bitnami_probe_script(probe: &Probe) -> bool {
     let mut words = said(&probe.declared, "/exec/command").filter(|word| word.contains("/ping_"));
     words.any(|word| BITNAMI_SCRIPTS.iter().any(|(names, _)| names.iter().any(|name| word.contains(name))))
 }
 
-struct StepReader<'s, 'a> {
+struct StatementExpander<'s, 'a> {
     scene: &'s Scene<'a>,
     container: &'a Value,
-    wanted: &'static str,
-    scripts_left: usize,
+    required_text: &'static str,
+    remaining_scripts: usize,
 }
 
-impl StepReader<'_, '_> {
+impl StatementExpander<'_, '_> {
     /// Appends `statement` to `statements`, or the statements of the script that it calls. `script_folder` is the
     /// folder of the script that contains `statement`.
-    fn add(&mut self, statements: &mut Vec<Stmt>, mut statement: Stmt, script_folder: &str) {
-        statement.words.drain(..count_wrapper_words(&statement.words));
-        let Some((inner, script_folder)) = self.read_script(&statement.words, script_folder) else {
+    fn push_expanded_statement(&mut self, statements: &mut Vec<Stmt>, mut statement: Stmt, script_folder: &str) {
+        statement.words.drain(..count_leading_exec_and_timeout_words(&statement.words));
+        let Some((inner, script_folder)) = self.read_invoked_script(&statement.words, script_folder) else {
             statements.push(statement);
             return;
         };
@@ -80,43 +84,44 @@ impl StepReader<'_, '_> {
             if Some(index) == first {
                 inner.link = statement.link;
             }
-            self.add(statements, inner, &script_folder);
+            self.push_expanded_statement(statements, inner, &script_folder);
         }
     }
 
     /// Returns the statements and the folder of the script that a command runs; `None` if it runs no readable script.
-    fn read_script(&mut self, command_words: &[String], caller_folder: &str) -> Option<(Vec<Stmt>, String)> {
+    fn read_invoked_script(&mut self, command_words: &[String], caller_folder: &str) -> Option<(Vec<Stmt>, String)> {
         let (program, arguments) = command_words.split_first()?;
         let mut path = program;
         if matches!(base_name(program), "sh" | "bash" | "dash" | "ash" | "." | "source") {
             let operand = arguments.iter().position(|word| !word.starts_with('-') && word != "pipefail")?;
             path = arguments.get(operand)?;
             if arguments.iter().take(operand).any(|option| !option.starts_with("--") && option.contains('c')) {
-                return Some((self.parse(path)?, caller_folder.to_owned()));
+                return Some((self.parse_script_within_limits(path)?, caller_folder.to_owned()));
             }
         }
         let (directory, name) = path.rsplit_once('/')?;
         if let Some(index) = BITNAMI_SCRIPTS.iter().position(|(names, _)| names.contains(&name)) {
-            return Some((BITNAMI_STEPS.get(index)?.clone()?, String::new()));
+            return Some((PARSED_BITNAMI_SCRIPTS.get(index)?.clone()?, String::new()));
         }
         // Scripts usually call another script in their own folder as `"$(dirname "$0")/other.sh"`.
         let directory = if directory.starts_with('$') { caller_folder } else { directory };
         let path = format!("{directory}/{name}");
-        let script = self.scene.mounted_files(self.container).into_iter().rfind(|file| file.path == path)?.text()?;
-        if !script.contains(self.wanted) {
+        let script =
+            self.scene.list_mounted_files(self.container).into_iter().rfind(|file| file.path == path)?.contents()?;
+        if !script.contains(self.required_text) {
             return None;
         }
-        Some((self.parse(script)?, directory.to_owned()))
+        Some((self.parse_script_within_limits(script)?, directory.to_owned()))
     }
 
-    fn parse(&mut self, script: &str) -> Option<Vec<Stmt>> {
-        self.scripts_left = self.scripts_left.checked_sub(1)?;
+    fn parse_script_within_limits(&mut self, script: &str) -> Option<Vec<Stmt>> {
+        self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
         if script.len() > MAX_SCRIPT_BYTES { None } else { outline(script) }
     }
 }
 
 /// Counts the leading words of a command that only wrap the real program, such as `exec timeout -s 15 5`.
-fn count_wrapper_words(words: &[String]) -> usize {
+fn count_leading_exec_and_timeout_words(words: &[String]) -> usize {
     let mut index = 0;
     while let Some(word) = words.get(index) {
         match base_name(word) {

@@ -30,7 +30,7 @@ impl fmt::Display for Millicores {
 
 /// The CPU request and limit of a container.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Cpu {
+pub(crate) struct CpuResources {
     pub(crate) request: Option<Millicores>,
     pub(crate) limit: Option<Millicores>,
     /// True if a LimitRange that was not looked up may give the container a default CPU request.
@@ -39,26 +39,26 @@ pub(crate) struct Cpu {
 
 impl Scene<'_> {
     /// Returns a container's CPU request and limit after defaulting; `None` if an amount is not a valid quantity.
-    pub(crate) fn cpu(&self, container: &Container) -> Option<Cpu> {
-        let own = read_resources(self.container(container))?;
-        let pod = read_resources(self.pod_spec())?;
+    pub(crate) fn effective_cpu_resources(&self, container: &Container) -> Option<CpuResources> {
+        let own = read_cpu_resources(self.container_json(container))?;
+        let pod = read_cpu_resources(self.pod_spec())?;
         // If only a limit is set, the API server copies it to the request before any LimitRange applies.
-        let mut cpu = Cpu { request: own.request.or(own.limit), ..own };
+        let mut cpu = CpuResources { request: own.request.or(own.limit), ..own };
         if cpu.limit.is_none() {
             let lookup = Lookup::All(&Kind::LIMIT_RANGE, self.workload().object.namespace.clone());
             match self.inventory().look(&lookup) {
-                Seen::Found(ranges) => ranges.iter().for_each(|range| add_defaults(&mut cpu, range)),
+                Seen::Found(ranges) => ranges.iter().for_each(|range| apply_limit_range_defaults(&mut cpu, range)),
                 Seen::Unknown(_) => cpu.may_get_default = cpu.request.is_none(),
                 Seen::Absent => {}
             }
         }
-        Some(Cpu { request: cpu.request.or(pod.request).or(pod.limit), limit: cpu.limit.or(pod.limit), ..cpu })
+        Some(CpuResources { request: cpu.request.or(pod.request).or(pod.limit), limit: cpu.limit.or(pod.limit), ..cpu })
     }
 }
 
 /// Reads the CPU request and limit from the `resources` of a container or a Pod spec.
-fn read_resources(container_or_pod: &Value) -> Option<Cpu> {
-    let mut cpu = Cpu::default();
+fn read_cpu_resources(container_or_pod: &Value) -> Option<CpuResources> {
+    let mut cpu = CpuResources::default();
     for (pointer, amount) in [("/resources/requests/cpu", &mut cpu.request), ("/resources/limits/cpu", &mut cpu.limit)]
     {
         if let Some(written) = json::at(container_or_pod, pointer).filter(|written| !written.is_null()) {
@@ -71,14 +71,18 @@ fn read_resources(container_or_pod: &Value) -> Option<Cpu> {
 }
 
 /// Fills in a missing CPU request or limit from a LimitRange, with the same fallbacks as the API server.
-fn add_defaults(cpu: &mut Cpu, limit_range: &Value) {
+fn apply_limit_range_defaults(cpu: &mut CpuResources, limit_range: &Value) {
     for item in list(limit_range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
-        let limit = amount_at(item, "/default/cpu").or(amount_at(item, "/max/cpu"));
+        let limit = read_millicores_at(item, "/default/cpu").or(read_millicores_at(item, "/max/cpu"));
         cpu.limit = cpu.limit.or(limit);
-        cpu.request = cpu.request.or(amount_at(item, "/defaultRequest/cpu")).or(limit).or(amount_at(item, "/min/cpu"));
+        cpu.request = cpu
+            .request
+            .or(read_millicores_at(item, "/defaultRequest/cpu"))
+            .or(limit)
+            .or(read_millicores_at(item, "/min/cpu"));
     }
 }
 
-fn amount_at(item: &Value, pointer: &str) -> Option<Millicores> {
+fn read_millicores_at(item: &Value, pointer: &str) -> Option<Millicores> {
     Millicores::parse(&plain(json::at(item, pointer)?))
 }

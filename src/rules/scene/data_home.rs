@@ -10,19 +10,19 @@ use crate::rules::transition::Relocation;
 use crate::workload::{Container, Fact};
 
 /// The keys of a `volumes` entry that are no persistent source: `name`, and the sources that are deleted with the Pod.
-const PASSING: [&str; 8] =
+const NON_DURABLE_VOLUME_KEYS: [&str; 8] =
     ["name", "configMap", "secret", "projected", "downwardAPI", "emptyDir", "ephemeral", "image"];
 
 /// A folder on a volume that outlives the Pod.
 #[derive(Debug, Clone)]
-pub(crate) struct DataHome {
-    pub(crate) volume: LastingVolume,
+pub(crate) struct DataLocation {
+    pub(crate) volume: DurableVolume,
     /// The folder in the volume, without leading and trailing slashes; `None` if the folder is unknown.
     pub(crate) folder: Option<String>,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum LastingVolume {
+pub(crate) enum DurableVolume {
     /// A PersistentVolumeClaim; for a claim template, the first Pod's claim. `bound_to` is the claim's `volumeName`, or
     /// empty.
     Claim {
@@ -37,43 +37,44 @@ pub(crate) enum LastingVolume {
     },
 }
 
-impl DataHome {
-    pub(crate) fn is_on_volume_of(&self, other: &Self) -> bool {
+impl DataLocation {
+    pub(crate) fn is_on_same_volume_as(&self, other: &Self) -> bool {
         match (&self.volume, &other.volume) {
             (
-                LastingVolume::Claim { claim, bound_to },
-                LastingVolume::Claim { claim: other, bound_to: other_bound_to },
+                DurableVolume::Claim { claim, bound_to },
+                DurableVolume::Claim { claim: other, bound_to: other_bound_to },
             ) => {
                 (claim.name == other.name && is_same_namespace(&claim.namespace, &other.namespace))
                     || (!bound_to.is_empty() && bound_to == other_bound_to)
             }
-            (LastingVolume::HostPath(path), LastingVolume::HostPath(other)) => path == other,
-            (LastingVolume::Inline { source, .. }, LastingVolume::Inline { source: other, .. }) => source == other,
+            (DurableVolume::HostPath(path), DurableVolume::HostPath(other)) => path == other,
+            (DurableVolume::Inline { source, .. }, DurableVolume::Inline { source: other, .. }) => source == other,
             _ => false,
         }
     }
 
     /// Returns true if the workload may still reach this volume after a move to another namespace or cluster.
-    pub(crate) fn is_shared_with(&self, relocation: Relocation) -> bool {
+    pub(crate) fn may_be_reachable_after_relocation(&self, relocation: Relocation) -> bool {
         match &self.volume {
-            LastingVolume::Claim { bound_to, .. } => !bound_to.is_empty() && relocation == Relocation::Namespace,
-            LastingVolume::HostPath(_) => relocation == Relocation::Namespace,
-            LastingVolume::Inline { .. } => true,
+            DurableVolume::Claim { bound_to, .. } => !bound_to.is_empty() && relocation == Relocation::Namespace,
+            DurableVolume::HostPath(_) => relocation == Relocation::Namespace,
+            DurableVolume::Inline { .. } => true,
         }
     }
 
     /// Returns true if both locations are on the same volume, and their folders are equal or unknown.
-    pub(crate) fn may_be(&self, other: &Self) -> bool {
-        self.is_on_volume_of(other) && (self.folder == other.folder || self.folder.is_none() || other.folder.is_none())
+    pub(crate) fn may_be_same_location_as(&self, other: &Self) -> bool {
+        self.is_on_same_volume_as(other)
+            && (self.folder == other.folder || self.folder.is_none() || other.folder.is_none())
     }
 }
 
-impl fmt::Display for DataHome {
+impl fmt::Display for DataLocation {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.volume {
-            LastingVolume::Claim { claim, .. } => write!(formatter, "claim {}", claim.name),
-            LastingVolume::HostPath(path) => write!(formatter, "the node's folder {path}"),
-            LastingVolume::Inline { name, .. } => write!(formatter, "volume {name}"),
+            DurableVolume::Claim { claim, .. } => write!(formatter, "claim {}", claim.name),
+            DurableVolume::HostPath(path) => write!(formatter, "the node's folder {path}"),
+            DurableVolume::Inline { name, .. } => write!(formatter, "volume {name}"),
         }
     }
 }
@@ -81,7 +82,7 @@ impl fmt::Display for DataHome {
 impl Scene<'_> {
     /// Lists the persistent locations that may contain a server's files. If the server's data directory is unknown,
     /// every writable claim counts, and so does a persistent volume with `data` in its mount path.
-    pub(crate) fn data_homes(&self, server: &Container) -> Vec<DataHome> {
+    pub(crate) fn list_data_locations(&self, server: &Container) -> Vec<DataLocation> {
         let mut locations = Vec::new();
         match server.storage.as_ref().map(|storage| &storage.volume) {
             Some(Fact::Unset) => {}
@@ -90,15 +91,15 @@ impl Scene<'_> {
                 let folder = volume.folder.trim_end_matches("appendonlydir").trim_matches('/');
                 let per_pod = volume.mount.find(self.object()).map_or("", |mount| text(mount, "/subPathExpr"));
                 let folder = Some(format!("{per_pod}/{folder}").trim_matches('/').to_owned());
-                locations.extend(self.find_lasting_volume(&volume.name).map(|volume| DataHome { volume, folder }));
+                locations.extend(self.find_durable_volume(&volume.name).map(|volume| DataLocation { volume, folder }));
             }
             Some(Fact::Unknown(_)) | None => {
-                for mount in list(self.container(server), "/volumeMounts") {
-                    let Some(volume) = self.find_lasting_volume(text(mount, "/name")) else { continue };
+                for mount in list(self.container_json(server), "/volumeMounts") {
+                    let Some(volume) = self.find_durable_volume(text(mount, "/name")) else { continue };
                     let may_hold_data =
-                        matches!(volume, LastingVolume::Claim { .. }) || text(mount, "/mountPath").contains("data");
+                        matches!(volume, DurableVolume::Claim { .. }) || text(mount, "/mountPath").contains("data");
                     if may_hold_data && mount["readOnly"] != true {
-                        locations.push(DataHome { volume, folder: None });
+                        locations.push(DataLocation { volume, folder: None });
                     }
                 }
             }
@@ -106,29 +107,31 @@ impl Scene<'_> {
         locations
     }
 
-    fn find_lasting_volume(&self, volume_name: &str) -> Option<LastingVolume> {
+    fn find_durable_volume(&self, volume_name: &str) -> Option<DurableVolume> {
         let templates = list(self.object(), "/spec/volumeClaimTemplates");
         if let Some(template) = templates.iter().find(|template| text(template, "/metadata/name") == volume_name) {
             let first = json::at(self.object(), "/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0);
-            let claim = self.name_claim(&format!("{volume_name}-{}-{first}", self.workload().object.name));
-            return Some(LastingVolume::Claim { claim, bound_to: text(template, "/spec/volumeName").to_owned() });
+            let claim =
+                self.claim_ref_in_own_namespace(&format!("{volume_name}-{}-{first}", self.workload().object.name));
+            return Some(DurableVolume::Claim { claim, bound_to: text(template, "/spec/volumeName").to_owned() });
         }
         let volume = list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == volume_name)?;
         let mut sources = volume.as_object()?.iter();
-        let (kind, source) = sources.find(|(kind, source)| !PASSING.contains(&kind.as_str()) && !source.is_null())?;
+        let (kind, source) =
+            sources.find(|(kind, source)| !NON_DURABLE_VOLUME_KEYS.contains(&kind.as_str()) && !source.is_null())?;
         Some(match kind.as_str() {
             "persistentVolumeClaim" => {
-                let claim = self.name_claim(text(source, "/claimName"));
+                let claim = self.claim_ref_in_own_namespace(text(source, "/claimName"));
                 let bound_to =
                     self.inventory().object(&claim).found().map_or("", |claim| text(claim, "/spec/volumeName"));
-                LastingVolume::Claim { claim, bound_to: bound_to.to_owned() }
+                DurableVolume::Claim { claim, bound_to: bound_to.to_owned() }
             }
-            "hostPath" => LastingVolume::HostPath(text(source, "/path").trim_end_matches('/').to_owned()),
-            _ => LastingVolume::Inline { name: volume_name.to_owned(), source: without_defaults(source) },
+            "hostPath" => DurableVolume::HostPath(text(source, "/path").trim_end_matches('/').to_owned()),
+            _ => DurableVolume::Inline { name: volume_name.to_owned(), source: without_defaults(source) },
         })
     }
 
-    fn name_claim(&self, claim_name: &str) -> ObjectRef {
+    fn claim_ref_in_own_namespace(&self, claim_name: &str) -> ObjectRef {
         ObjectRef::new("v1", "PersistentVolumeClaim", &self.workload().object.namespace, claim_name)
     }
 }

@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::data_home::{DataHome, LastingVolume};
+use super::data_home::{DataLocation, DurableVolume};
 use super::lists::Scene;
-use super::refusals::Removal;
+use super::refusals::RemovalCause;
 use crate::kubernetes::{ObjectRef, list, text};
 use crate::workload::Topology;
 
@@ -21,21 +21,21 @@ pub(crate) struct ClaimDeletion {
 
 #[derive(Debug, Clone)]
 pub(crate) enum DeletionCause {
-    Claim(Removal),
-    Namespace(Removal),
+    Claim(RemovalCause),
+    Namespace(RemovalCause),
     /// The StatefulSet is deleted under `whenDeleted: Delete`.
-    WithStatefulSet(Removal),
+    WithStatefulSet(RemovalCause),
     /// The StatefulSet is scaled in under `whenScaled: Delete`, which deletes the claims of the removed Pods.
     Scaling,
     /// An operator's custom resource is deleted, and the operator may delete the claims too.
-    WithResource(Removal),
+    WithResource(RemovalCause),
 }
 
 impl ClaimDeletion {
     pub(crate) fn is_certain(&self) -> bool {
         match &self.cause {
             // A StatefulSet that was removed from the manifests is deleted eventually, even without automatic pruning.
-            DeletionCause::Scaling | DeletionCause::WithStatefulSet(Removal::Pruned { .. }) => true,
+            DeletionCause::Scaling | DeletionCause::WithStatefulSet(RemovalCause::Pruned { .. }) => true,
             DeletionCause::Claim(removal)
             | DeletionCause::Namespace(removal)
             | DeletionCause::WithStatefulSet(removal) => removal.is_certain(),
@@ -47,11 +47,11 @@ impl ClaimDeletion {
 impl fmt::Display for ClaimDeletion {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.cause {
-            DeletionCause::Claim(removal) | DeletionCause::Namespace(removal @ Removal::Pruned { .. }) => {
+            DeletionCause::Claim(removal) | DeletionCause::Namespace(removal @ RemovalCause::Pruned { .. }) => {
                 write!(formatter, "{removal}")
             }
             DeletionCause::Namespace(removal) => write!(formatter, "{removal}, and the Namespace goes too"),
-            DeletionCause::WithStatefulSet(Removal::Pruned { .. }) => {
+            DeletionCause::WithStatefulSet(RemovalCause::Pruned { .. }) => {
                 formatter.write_str("the old StatefulSet has `whenDeleted: Delete`")
             }
             DeletionCause::WithStatefulSet(removal) => {
@@ -67,12 +67,12 @@ impl fmt::Display for ClaimDeletion {
 
 impl Scene<'_> {
     /// Finds out whether the change deletes the claim of `location`. Of several causes, a certain cause is preferred.
-    pub(super) fn find_deletion(&self, old_scene: &Scene, location: &DataHome) -> Option<ClaimDeletion> {
-        let transition = self.transition()?;
-        let LastingVolume::Claim { claim, .. } = &location.volume else { return None };
-        let mut causes = Vec::from_iter(self.find_removal_of(old_scene, claim).map(DeletionCause::Claim));
-        for dropped in &transition.dropped {
-            let removal = Removal::by_pruning(dropped.applier, &dropped.object);
+    pub(super) fn find_claim_deletion(&self, old_scene: &Scene, location: &DataLocation) -> Option<ClaimDeletion> {
+        let transition = self.deployment_facts_of_change()?;
+        let DurableVolume::Claim { claim, .. } = &location.volume else { return None };
+        let mut causes = Vec::from_iter(self.find_removal_of_claim(old_scene, claim).map(DeletionCause::Claim));
+        for dropped in &transition.dropped_objects {
+            let removal = RemovalCause::from_pruning(dropped.applier, &dropped.object);
             if dropped.name.kind == "Namespace" {
                 causes.extend(removal.map(DeletionCause::Namespace));
             } else if dropped.name == *claim {
@@ -81,44 +81,44 @@ impl Scene<'_> {
         }
         let namespace = old_scene.inventory().object(&ObjectRef::new("v1", "Namespace", "", &claim.namespace)).found();
         if let (Some(teardown), Some(namespace)) = (&transition.teardown, namespace)
-            && !teardown.tool.spares_at_teardown(namespace)
+            && !teardown.tool.keeps_object_when_uninstalling(namespace)
         {
-            causes.push(DeletionCause::Namespace(Removal::Teardown(teardown.clone())));
+            causes.push(DeletionCause::Namespace(RemovalCause::Teardown(teardown.clone())));
         }
         let mut deletions = Vec::new();
-        if let Some(prefix) = find_template_prefix(old_scene.object(), &claim.name) {
-            causes.extend(self.find_deletion_with_owner(old_scene));
-            deletions.extend(self.find_scaling(old_scene, prefix));
+        if let Some(prefix) = strip_ordinal_of_template_claim(old_scene.object(), &claim.name) {
+            causes.extend(self.find_claim_deletion_with_owner(old_scene));
+            deletions.extend(self.find_claim_deletion_by_scale_in(old_scene, prefix));
         }
         deletions.extend(causes.into_iter().map(|cause| ClaimDeletion { claims: location.to_string(), cause }));
         deletions.into_iter().max_by_key(ClaimDeletion::is_certain)
     }
 
-    fn find_removal_of(&self, old_scene: &Scene, claim: &ObjectRef) -> Option<Removal> {
-        let old = old_scene.find_counterpart(claim)?;
-        let new = self.find_counterpart(claim).filter(|_| self.relocation().is_none());
+    fn find_removal_of_claim(&self, old_scene: &Scene, claim: &ObjectRef) -> Option<RemovalCause> {
+        let old = old_scene.find_own_version_of_object(claim)?;
+        let new = self.find_own_version_of_object(claim).filter(|_| self.workload_relocation().is_none());
         // A cluster dump also contains claims that were never in a manifest, so their absence is no removal.
         if new.is_none() && !text(old, "/metadata/uid").is_empty() {
             return None;
         }
-        self.find_removal(old, new)
+        self.find_removal_by_deployer(old, new)
     }
 
-    fn find_deletion_with_owner(&self, old_scene: &Scene) -> Option<DeletionCause> {
-        let removal = self.find_own_removal()?;
-        if deletes_claims(old_scene.object(), "whenDeleted") {
+    fn find_claim_deletion_with_owner(&self, old_scene: &Scene) -> Option<DeletionCause> {
+        let removal = self.find_removal_of_old_workload()?;
+        if retention_policy_deletes_claims(old_scene.object(), "whenDeleted") {
             return Some(DeletionCause::WithStatefulSet(removal));
         }
-        self.operator_kind().map(|_| DeletionCause::WithResource(removal))
+        self.custom_resource_kind().map(|_| DeletionCause::WithResource(removal))
     }
 
-    fn find_scaling(&self, old_scene: &Scene, claim_prefix: &str) -> Option<ClaimDeletion> {
-        if !self.is_updated() || !deletes_claims(self.object(), "whenScaled") {
+    fn find_claim_deletion_by_scale_in(&self, old_scene: &Scene, claim_prefix: &str) -> Option<ClaimDeletion> {
+        if !self.is_workload_updated_in_place() || !retention_policy_deletes_claims(self.object(), "whenScaled") {
             return None;
         }
-        let old = old_scene.ordinals()?;
-        let new = self.ordinals()?;
-        let removed = find_gone(&old, &new);
+        let old = old_scene.pod_ordinal_range()?;
+        let new = self.pod_ordinal_range()?;
+        let removed = find_removed_ordinals(&old, &new);
         let keeps_a_copy =
             removed != old && !matches!(old_scene.workload().topology, Topology::Standalone | Topology::Cluster);
         let claims = match removed.end.saturating_sub(removed.start) {
@@ -130,14 +130,14 @@ impl Scene<'_> {
         Some(ClaimDeletion { claims, cause: DeletionCause::Scaling })
     }
 
-    fn ordinals(&self) -> Option<Range<u64>> {
+    fn pod_ordinal_range(&self) -> Option<Range<u64>> {
         let first = self.object()["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
         Some(first..first.saturating_add(*self.workload().replicas.value()?))
     }
 }
 
 /// Returns the first contiguous range of Pod ordinals that are in `old` but not in `new`.
-fn find_gone(old: &Range<u64>, new: &Range<u64>) -> Range<u64> {
+fn find_removed_ordinals(old: &Range<u64>, new: &Range<u64>) -> Range<u64> {
     if new.is_empty() {
         old.clone()
     } else if new.start > old.start {
@@ -147,12 +147,12 @@ fn find_gone(old: &Range<u64>, new: &Range<u64>) -> Range<u64> {
     }
 }
 
-fn deletes_claims(statefulset: &Value, policy_field: &str) -> bool {
+fn retention_policy_deletes_claims(statefulset: &Value, policy_field: &str) -> bool {
     statefulset["spec"]["persistentVolumeClaimRetentionPolicy"][policy_field] == "Delete"
 }
 
 /// Returns a claim's name without the Pod ordinal; `None` unless the claim comes from a claim template of `workload`.
-fn find_template_prefix<'n>(workload: &Value, claim_name: &'n str) -> Option<&'n str> {
+fn strip_ordinal_of_template_claim<'n>(workload: &Value, claim_name: &'n str) -> Option<&'n str> {
     let (prefix, _) = claim_name.rsplit_once('-')?;
     let name = prefix.strip_suffix(text(workload, "/metadata/name"))?.strip_suffix('-')?;
     list(workload, "/spec/volumeClaimTemplates")
@@ -163,13 +163,13 @@ fn find_template_prefix<'n>(workload: &Value, claim_name: &'n str) -> Option<&'n
 
 #[cfg(test)]
 mod tests {
-    use super::find_gone;
+    use super::find_removed_ordinals;
 
     #[test]
     fn finds_removed_ordinals_at_either_end_of_the_range() {
-        assert_eq!(find_gone(&(0..3), &(0..1)), 1..3);
-        assert_eq!(find_gone(&(0..3), &(1..4)), 0..1);
-        assert_eq!(find_gone(&(5..8), &(0..3)), 5..8);
-        assert!(find_gone(&(0..3), &(0..5)).is_empty());
+        assert_eq!(find_removed_ordinals(&(0..3), &(0..1)), 1..3);
+        assert_eq!(find_removed_ordinals(&(0..3), &(1..4)), 0..1);
+        assert_eq!(find_removed_ordinals(&(5..8), &(0..3)), 5..8);
+        assert!(find_removed_ordinals(&(0..3), &(0..5)).is_empty());
     }
 }

@@ -11,12 +11,12 @@ use crate::kubernetes::{list, text};
 use crate::workload::{Container, Role, Topology};
 
 /// The maximum number of Pods of a Redis Cluster that are listed as seed addresses for a client.
-const SEEDS: u64 = 3;
+const MAX_SEED_PODS: u64 = 3;
 
 /// Where a client connects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(deny_unknown_fields, rename = "endpoint")]
-pub(crate) struct Endpoint {
+pub(crate) struct ClientEndpoint {
     /// The kind of client: `sentinel`, `cluster` or `standalone`.
     client: &'static str,
     /// Each as `host:port`: the Sentinels' Service, the seeds of a Cluster, or the server's Service.
@@ -25,7 +25,7 @@ pub(crate) struct Endpoint {
     master: Option<String>,
 }
 
-impl fmt::Display for Endpoint {
+impl fmt::Display for ClientEndpoint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{} client at {}", self.client, self.addresses.join(", "))?;
         self.master.as_ref().map_or(Ok(()), |master| write!(formatter, ", master name {master}"))
@@ -35,55 +35,59 @@ impl fmt::Display for Endpoint {
 impl Scene<'_> {
     /// Returns the addresses that clients should use; `None` if there is no Service, or if clients must not connect to
     /// these servers directly.
-    pub(crate) fn endpoint(&self) -> Option<Endpoint> {
+    pub(crate) fn find_client_endpoint(&self) -> Option<ClientEndpoint> {
         let workload = self.workload();
         if let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) {
             let master = workload.sentinels.as_ref()?.masters.first().map(|master| master.name.clone());
-            return Some(Endpoint { client: "sentinel", addresses: vec![self.service_address(sentinel)?], master });
+            return Some(ClientEndpoint {
+                client: "sentinel",
+                addresses: vec![self.find_service_address(sentinel)?],
+                master,
+            });
         }
         let server = workload.servers().next().filter(|_| workload.watched_by.is_none())?;
-        let mut addresses: Vec<String> = self.service_address(server).into_iter().collect();
+        let mut addresses: Vec<String> = self.find_service_address(server).into_iter().collect();
         let client = match workload.topology {
             Topology::Cluster => {
-                addresses.extend(self.pod_addresses(server).unwrap_or_default());
+                addresses.extend(self.list_seed_pod_addresses(server).unwrap_or_default());
                 "cluster"
             }
             Topology::Standalone => "standalone",
             Topology::Replication | Topology::Sentinel | Topology::Unknown => return None,
         };
-        (!addresses.is_empty()).then_some(Endpoint { client, addresses, master: None })
+        (!addresses.is_empty()).then_some(ClientEndpoint { client, addresses, master: None })
     }
 
     /// Returns `host:port` of a Service that forwards to the container. A Service with a cluster IP is preferred.
-    fn service_address(&self, container: &Container) -> Option<String> {
+    fn find_service_address(&self, container: &Container) -> Option<String> {
         let target = self.client_port(container);
-        let mut services = self.services().to_vec();
+        let mut services = self.selecting_services().to_vec();
         services.sort_by_key(|service| is_headless(service));
         for service in services {
             if let Some(entry) =
-                list(service, "/spec/ports").iter().find(|entry| self.target_port(entry) == Some(target))
+                list(service, "/spec/ports").iter().find(|entry| self.resolve_target_port(entry) == Some(target))
             {
                 let port = if is_headless(service) { target.into() } else { entry["port"].as_u64()? };
-                return Some(format!("{}:{port}", self.qualify(text(service, "/metadata/name"))));
+                return Some(format!("{}:{port}", self.qualify_with_namespace(text(service, "/metadata/name"))));
             }
         }
         None
     }
 
-    fn pod_addresses(&self, server: &Container) -> Option<Vec<String>> {
+    fn list_seed_pod_addresses(&self, server: &Container) -> Option<Vec<String>> {
         let (workload, port) = (self.workload(), self.client_port(server));
-        let domain = self.qualify(text(self.governing_service()?, "/metadata/name"));
-        let pods = 0..SEEDS.min(*workload.replicas.value()?);
+        let domain = self.qualify_with_namespace(text(self.governing_service()?, "/metadata/name"));
+        let pods = 0..MAX_SEED_PODS.min(*workload.replicas.value()?);
         Some(pods.map(|index| format!("{}-{index}.{domain}:{port}", workload.object.name)).collect())
     }
 
     fn client_port(&self, container: &Container) -> u16 {
-        let auth = self.auth(container);
+        let auth = self.ports_and_auth(container);
         let default = if container.role == Role::Sentinel { 26379 } else { 6379 };
         auth.tls_port.number().or(auth.port.number()).unwrap_or(default)
     }
 
-    fn qualify(&self, service_name: &str) -> String {
+    fn qualify_with_namespace(&self, service_name: &str) -> String {
         match self.workload().object.namespace.as_str() {
             "" => service_name.to_owned(),
             namespace => format!("{service_name}.{namespace}.svc"),

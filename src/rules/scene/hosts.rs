@@ -7,47 +7,47 @@ use crate::kubernetes::{Kind, json, service_selects, text};
 
 /// A host name, resolved to the objects in the inventory that it may refer to.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Host<'a, 'h> {
+pub(crate) struct ResolvedHost<'a, 'h> {
     /// The Service whose name or cluster IP is the host.
     pub(crate) service: Option<&'a Value>,
     /// The Service name in the host name, even if no such Service was found.
     service_name: Option<&'h str>,
     /// The StatefulSet's name if the host looks like a Pod name: `cart` for `cart-0.cart`.
-    pub(super) set: Option<&'h str>,
+    pub(super) statefulset_name: Option<&'h str>,
 }
 
-impl Host<'_, '_> {
+impl ResolvedHost<'_, '_> {
     /// Returns true if the host may resolve to a Pod of `workload`.
-    pub(crate) fn reaches(&self, workload: &Value) -> bool {
+    pub(crate) fn may_refer_to_workload(&self, workload: &Value) -> bool {
         if let Some(service) = self.service {
             return service_selects(service, pod_labels_of(workload));
         }
-        self.set == Some(text(workload, "/metadata/name"))
+        self.statefulset_name == Some(text(workload, "/metadata/name"))
             || self.service_name.is_some_and(|name| name == text(workload, "/spec/serviceName"))
     }
 }
 
 impl<'a> Scene<'a> {
     /// Resolves a host name as the workload's Pods would. A host in another namespace resolves to no object.
-    pub(crate) fn resolve_host<'h>(&self, host: &'h str) -> Host<'a, 'h> {
-        if let Some(service) = self.service_by_address(host) {
-            return Host { service: Some(service), ..Host::default() };
+    pub(crate) fn resolve_host<'h>(&self, host: &'h str) -> ResolvedHost<'a, 'h> {
+        if let Some(service) = self.find_service_by_cluster_ip(host) {
+            return ResolvedHost { service: Some(service), ..ResolvedHost::default() };
         }
         let labels: Vec<&str> = host.trim_end_matches('.').split('.').collect();
-        let Some((first, rest)) = labels.split_first() else { return Host::default() };
-        let service_name = self.is_own_domain(rest).then_some(*first);
-        let is_pod_name = rest.split_first().is_none_or(|(_, domain)| self.is_own_domain(domain));
+        let Some((first, rest)) = labels.split_first() else { return ResolvedHost::default() };
+        let service_name = self.is_dns_suffix_of_own_namespace(rest).then_some(*first);
+        let is_pod_name = rest.split_first().is_none_or(|(_, domain)| self.is_dns_suffix_of_own_namespace(domain));
         let set = first.rsplit_once('-').filter(|(_, ordinal)| is_pod_name && ordinal.parse::<u32>().is_ok());
-        Host {
-            service: service_name.and_then(|name| self.service_named(name)),
+        ResolvedHost {
+            service: service_name.and_then(|name| self.find_service_by_name(name)),
             service_name,
-            set: set.map(|name_and_ordinal| name_and_ordinal.0),
+            statefulset_name: set.map(|name_and_ordinal| name_and_ordinal.0),
         }
     }
 
     /// Returns true if the DNS labels after a Service's name refer to the workload's namespace, as `shop` or
     /// `shop.svc.cluster.local` do. An empty list also counts.
-    fn is_own_domain(&self, dns_labels: &[&str]) -> bool {
+    fn is_dns_suffix_of_own_namespace(&self, dns_labels: &[&str]) -> bool {
         let namespace = self.workload().object.namespace.as_str();
         match dns_labels {
             [] => true,
@@ -58,20 +58,20 @@ impl<'a> Scene<'a> {
         }
     }
 
-    fn service_named(&self, name: &str) -> Option<&'a Value> {
-        if self.knows_partners() {
+    fn find_service_by_name(&self, name: &str) -> Option<&'a Value> {
+        if self.can_list_other_workloads() {
             return self.inventory().service(&self.workload().object.namespace, name).found();
         }
         self.governing_service().filter(|service| text(service, "/metadata/name") == name)
     }
 
     /// Finds a Service by its cluster IP, or by the kubelet's variable for that IP, such as `${CART_SERVICE_HOST}`.
-    fn service_by_address(&self, host: &str) -> Option<&'a Value> {
+    fn find_service_by_cluster_ip(&self, host: &str) -> Option<&'a Value> {
         if let Some(name) = host.strip_prefix("${").and_then(|rest| rest.strip_suffix("_SERVICE_HOST}")) {
-            return self.service_named(&name.to_ascii_lowercase().replace('_', "-"));
+            return self.find_service_by_name(&name.to_ascii_lowercase().replace('_', "-"));
         }
         host.parse::<std::net::IpAddr>().ok()?;
-        let mut services = self.list(&Kind::SERVICE)?.iter();
+        let mut services = self.list_in_own_namespace(&Kind::SERVICE)?.iter();
         services.find(|service| text(service, "/spec/clusterIP") == host).map(|service| &**service)
     }
 }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::answers::Auth;
-use super::script_text::Scripts;
+use super::script_text::ScriptText;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::operators::Component;
 use crate::purpose::{KnownPurpose, RepositoryEvidence};
-use crate::rules::before::Before;
+use crate::rules::before::WorkloadBeforeChange;
 use crate::rules::context::Context;
 use crate::rules::info::Door;
 use crate::rules::maxmemory::headroom::Writes;
@@ -39,14 +39,14 @@ pub struct Scene<'a> {
     ruleset: Option<Ruleset>,
     pub(super) purpose: Option<KnownPurpose>,
     /// The model of a deleted workload that last ran on the same data.
-    pub(super) last_run: Option<&'a Workload>,
+    pub(super) deleted_workload: Option<&'a Workload>,
     /// The state of the workload before the change that is being evaluated.
-    pub(super) before: Option<Before<'a>>,
+    pub(super) before: Option<WorkloadBeforeChange<'a>>,
     /// The cached port and credential settings, with one entry for each container of the workload.
     pub(super) auths: OnceCell<Vec<Auth>>,
     pub(super) services: OnceCell<Vec<&'a Value>>,
     /// The cached script texts, with one entry for each variant of `CommandScope`.
-    pub(super) scripts: [OnceCell<Scripts>; 3],
+    pub(super) scripts: [OnceCell<ScriptText>; 3],
 }
 
 impl<'a> Scene<'a> {
@@ -71,7 +71,7 @@ impl<'a> Scene<'a> {
             may_go_back: false,
             ruleset: None,
             purpose: None,
-            last_run: None,
+            deleted_workload: None,
             before: None,
             auths: OnceCell::new(),
             services: OnceCell::new(),
@@ -80,14 +80,14 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns the same scene with another model of the workload.
-    pub(crate) fn with_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
+    pub(crate) fn with_workload_model<'b>(&'b self, workload: &'b Workload) -> Scene<'b> {
         let scene = Scene::new(self.context, workload, self.object, self.inventory);
         Scene {
             component: self.component,
             rendering: self.rendering,
             repository: self.repository,
             may_go_back: self.may_go_back,
-            last_run: self.last_run,
+            deleted_workload: self.deleted_workload,
             before: self.before,
             purpose: self.purpose.clone(),
             ..scene
@@ -95,55 +95,55 @@ impl<'a> Scene<'a> {
     }
 
     /// Marks the scene's workload as a component of an operator's custom resource.
-    pub(crate) fn in_resource(self, component: &'a Component) -> Self {
+    pub(crate) fn with_operator_component(self, component: &'a Component) -> Self {
         Self { component: Some(component), ..self }
     }
 
-    pub(crate) fn rendered_with(self, rendering: Option<&'a RenderingFacts>) -> Self {
+    pub(crate) fn with_rendering_facts(self, rendering: Option<&'a RenderingFacts>) -> Self {
         Self { rendering, ..self }
     }
 
     /// Sets the related objects from the repository's other files. They are dropped at admission, even if the `check`
     /// command only simulates admission.
-    pub(crate) fn in_repository(self, repository: Option<&'a RepositoryEvidence>) -> Self {
+    pub(crate) fn with_repository_evidence(self, repository: Option<&'a RepositoryEvidence>) -> Self {
         let repository = if self.context.door == Door::Admission { None } else { repository };
         Self { repository, ..self }
     }
 
     /// Returns the facts about how the manifest was rendered; `None` unless the workload was read from files.
-    pub(crate) fn rendering(&self) -> Option<&'a RenderingFacts> {
+    pub(crate) fn rendering_facts(&self) -> Option<&'a RenderingFacts> {
         self.rendering
     }
 
     /// Records whether the request may restore an earlier state of the workload, as a rollback does.
-    pub(crate) fn going_back(self, may_restore_earlier_state: bool) -> Self {
+    pub(crate) fn with_may_restore_earlier_state(self, may_restore_earlier_state: bool) -> Self {
         Self { may_go_back: may_restore_earlier_state, ..self }
     }
 
-    pub(crate) fn may_go_back(&self) -> bool {
+    pub(crate) fn may_restore_earlier_state(&self) -> bool {
         self.may_go_back
     }
 
     /// Sets the write load that the policy expects while the server saves a snapshot.
-    pub(crate) fn with_writes(self, writes: Option<Writes>) -> Self {
+    pub(crate) fn with_expected_writes(self, writes: Option<Writes>) -> Self {
         Self { writes, ..self }
     }
 
     /// Returns the write load that the policy expects while the server saves a snapshot; `None` if the policy sets
     /// none.
-    pub(crate) fn writes(&self) -> Option<Writes> {
+    pub(crate) fn expected_writes(&self) -> Option<Writes> {
         self.writes
     }
 
-    pub(crate) fn with_default_memory(self, default_memory: Option<u64>) -> Self {
+    pub(crate) fn with_default_memory_limit(self, default_memory: Option<u64>) -> Self {
         Self { default_memory, ..self }
     }
 
-    pub(crate) fn default_memory(&self) -> Option<u64> {
+    pub(crate) fn default_memory_limit(&self) -> Option<u64> {
         self.default_memory
     }
 
-    pub(crate) fn under_ruleset(self, ruleset: Option<Ruleset>) -> Self {
+    pub(crate) fn with_ruleset(self, ruleset: Option<Ruleset>) -> Self {
         Self { ruleset, ..self }
     }
 
@@ -172,30 +172,30 @@ impl<'a> Scene<'a> {
     ///
     /// The calling rule must declare the kind in [`RuleInfo::needs`](crate::rules::RuleInfo::needs). The list is empty
     /// if the kind is not installed.
-    pub(crate) fn list(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
-        self.list_in(kind, &self.workload.object.namespace)
+    pub(crate) fn list_in_own_namespace(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
+        self.list_in_namespace(kind, &self.workload.object.namespace)
     }
 
     /// Lists the objects of a kind in all namespaces; `None` at admission, or if only some namespaces were read.
-    pub(crate) fn list_everywhere(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
-        let objects = self.list_in(kind, Lookup::ALL_NAMESPACES);
+    pub(crate) fn list_in_all_namespaces(&self, kind: &'static Kind) -> Option<&'a [Arc<Value>]> {
+        let objects = self.list_in_namespace(kind, Lookup::ALL_NAMESPACES);
         if self.context.door == Door::Admission { None } else { objects }
     }
 
     /// Returns the workloads of the namespace that may run Redis, including this workload. The list is empty at
     /// admission.
-    pub(crate) fn workloads_at_hand(&self) -> &'a [Arc<Value>] {
-        self.list(&Kind::REDIS_CANDIDATES).unwrap_or_default()
+    pub(crate) fn redis_candidates_in_namespace(&self) -> &'a [Arc<Value>] {
+        self.list_in_own_namespace(&Kind::REDIS_CANDIDATES).unwrap_or_default()
     }
 
     /// Returns true if the inventory comes from a cluster or a cluster dump, so that a missing object does not exist.
     /// An object that is missing from manifest files may still be deployed by other means.
-    pub(crate) fn is_whole_cluster(&self) -> bool {
+    pub(crate) fn has_complete_inventory(&self) -> bool {
         let namespace = ObjectRef::new("v1", "Namespace", "", &self.workload.object.namespace);
         self.context.door == Door::Cluster && self.inventory.object(&namespace) != Seen::Absent
     }
 
-    pub(super) fn list_in(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
+    pub(super) fn list_in_namespace(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
         // The `check` command simulates admission with all files loaded, and must not see more than the webhook would.
         if self.context.door == Door::Admission && !(kind.listed && kind.role == KindRole::Neighbour) {
             return None;

@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::answers::{Answer, Port};
-use super::auth_variables::ImageVariables;
+use super::answers::{Port, Tristate};
+use super::auth_variables::ImageEnvironment;
 use super::lists::Scene;
-use super::scripts::Commands;
-use super::ways::{StartVariant, Written};
+use super::scripts::CommandScope;
+use super::ways::{ConfiguredValue, StartVariant};
 use crate::redis::{Applied, Denial, Job, Product, find_denial, release_of};
 use crate::workload::{Config, Container, Role, is_known_image};
 
@@ -15,12 +15,12 @@ pub(super) const DEFAULT_USER: &[u8] = b"default";
 
 /// The known properties of a client that connects to a server: its port, its use of TLS and its user.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Caller<'a> {
+pub(crate) struct LoginAttempt<'a> {
     pub(super) job: Job,
     /// The port on the server's Pod that the client connects to.
     pub(super) port: Option<u16>,
-    pub(super) uses_tls: Answer,
-    pub(super) has_certificate: Answer,
+    pub(super) uses_tls: Tristate,
+    pub(super) has_certificate: Tristate,
     /// The ACL user that the client logs in as; `None` if the user is unknown, or if the client may lack a required
     /// password.
     pub(super) user: Option<&'a [u8]>,
@@ -28,7 +28,7 @@ pub(crate) struct Caller<'a> {
 
 /// The reason why a server refuses a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub(crate) enum LoginRefusal {
     PlainToTls,
     TlsToPlain,
     NoCertificate,
@@ -40,54 +40,71 @@ pub(crate) enum Refusal {
 
 impl<'a> Scene<'a> {
     /// Returns the reason why a server or Sentinel refuses a client; `None` unless it refuses on every execution path.
-    pub(crate) fn refusal(&self, redis: &Container, attempt: Caller) -> Option<Refusal> {
-        shared(StartVariant::all(redis).map(|variant| self.refusal_in(redis, variant, attempt)))
+    pub(crate) fn find_login_refusal(&self, redis: &Container, attempt: LoginAttempt) -> Option<LoginRefusal> {
+        first_refusal_if_all_refuse(
+            StartVariant::list_for_container(redis)
+                .map(|variant| self.find_login_refusal_in_variant(redis, variant, attempt)),
+        )
     }
 
     /// Returns the reason why the workload's master refuses a client. If no server is known to start as a master, all
     /// servers are checked.
-    pub(super) fn refusal_by_master(&self, attempt: Caller) -> Option<Refusal> {
+    pub(super) fn find_login_refusal_by_master(&self, attempt: LoginAttempt) -> Option<LoginRefusal> {
         let (mut masters, mut replicas) = (Vec::new(), Vec::new());
         for server in self.workload().servers() {
-            for (variant, host) in StartVariant::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
+            for (variant, host) in
+                StartVariant::list_for_container(server).zip(server.config.iter().flat_map(Config::master_hosts))
+            {
                 let refusals = if host.is_none() { &mut masters } else { &mut replicas };
-                refusals.push(self.refusal_in(server, variant, attempt));
+                refusals.push(self.find_login_refusal_in_variant(server, variant, attempt));
             }
         }
         let refusals = if masters.is_empty() { replicas } else { masters };
-        shared(refusals.into_iter())
+        first_refusal_if_all_refuse(refusals.into_iter())
     }
 
-    fn refusal_in(&self, redis: &Container, variant: StartVariant, attempt: Caller) -> Option<Refusal> {
-        let auth = self.auth_of_way(redis, variant);
+    fn find_login_refusal_in_variant(
+        &self,
+        redis: &Container,
+        variant: StartVariant,
+        attempt: LoginAttempt,
+    ) -> Option<LoginRefusal> {
+        let auth = self.read_ports_and_auth_of_variant(redis, variant);
         let is_tls_port = match attempt.port {
-            Some(port) if auth.tls_port == Port::Open(port) => Answer::Yes,
-            Some(port) if auth.port == Port::Open(port) => Answer::No,
+            Some(port) if auth.tls_port == Port::Open(port) => Tristate::Yes,
+            Some(port) if auth.port == Port::Open(port) => Tristate::No,
             Some(_) => return None,
             // A proxy sidecar may accept TLS for a plaintext server, or the reverse.
-            None if self.has_sidecar() => return None,
-            None if auth.tls == Answer::No => Answer::No,
+            None if self.may_have_proxy_sidecar() => return None,
+            None if auth.tls == Tristate::No => Tristate::No,
             None if auth.port == Port::Closed => auth.tls,
-            None => Answer::Unknown,
+            None => Tristate::Unknown,
         };
         match (attempt.uses_tls, is_tls_port) {
-            (Answer::No, Answer::Yes) => return Some(Refusal::PlainToTls),
-            (Answer::Yes, Answer::No) => return Some(Refusal::TlsToPlain),
-            (Answer::Yes, _) if (attempt.has_certificate, auth.client_certificates) == (Answer::No, Answer::Yes) => {
-                return Some(Refusal::NoCertificate);
+            (Tristate::No, Tristate::Yes) => return Some(LoginRefusal::PlainToTls),
+            (Tristate::Yes, Tristate::No) => return Some(LoginRefusal::TlsToPlain),
+            (Tristate::Yes, _)
+                if (attempt.has_certificate, auth.client_certificates) == (Tristate::No, Tristate::Yes) =>
+            {
+                return Some(LoginRefusal::NoCertificate);
             }
             _ => {}
         }
         let user = attempt.user?;
-        let denial = find_denial(&self.users(redis, variant)?, user, attempt.job, may_give_channels(redis, variant))?;
-        if self.may_change_users(variant) {
+        let denial = find_denial(
+            &self.read_acl_user_lines(redis, variant)?,
+            user,
+            attempt.job,
+            may_grant_channels_by_default(redis, variant),
+        )?;
+        if self.may_change_users_at_runtime(variant) {
             return None;
         }
-        Some(if user == DEFAULT_USER { Refusal::DefaultUser(denial) } else { Refusal::NamedUser(denial) })
+        Some(if user == DEFAULT_USER { LoginRefusal::DefaultUser(denial) } else { LoginRefusal::NamedUser(denial) })
     }
 
     /// Returns true if the Pod has a container that may accept connections for Redis.
-    pub(crate) fn has_sidecar(&self) -> bool {
+    pub(crate) fn may_have_proxy_sidecar(&self) -> bool {
         let workload = self.workload();
         let mut others = workload
             .containers
@@ -98,37 +115,41 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns the `user` lines that the server starts with, from its ACL file or its configuration.
-    fn users(&self, redis: &Container, variant: StartVariant) -> Option<Vec<Applied>> {
-        let container: &'a Value = self.container(redis);
-        match variant.value("aclfile") {
-            Written::Unset if variant.is_scripted_by_image(container) => {
-                self.read_users(container, ImageVariables::of(self, redis, variant).acl_path()?)
+    fn read_acl_user_lines(&self, redis: &Container, variant: StartVariant) -> Option<Vec<Applied>> {
+        let container: &'a Value = self.container_json(redis);
+        match variant.directive_value("aclfile") {
+            ConfiguredValue::Unset if variant.is_started_by_image_script(container) => self.read_mounted_acl_file(
+                container,
+                ImageEnvironment::for_container(self, redis, variant).acl_file_path()?,
+            ),
+            ConfiguredValue::Unset | ConfiguredValue::Text("") => {
+                Some(variant.directive_lines("user")?.cloned().collect())
             }
-            Written::Unset | Written::Text("") => Some(variant.lines("user")?.cloned().collect()),
-            Written::Text(_) => self.acl_file(container, variant),
-            Written::Open(_) | Written::Unknown => None,
+            ConfiguredValue::Text(_) => self.read_configured_acl_file(container, variant),
+            ConfiguredValue::WithPlaceholder(_) | ConfiguredValue::Unknown => None,
         }
     }
 
     /// Returns true if a module may authenticate clients, or a script of the Pod may change the users.
-    fn may_change_users(&self, variant: StartVariant) -> bool {
-        let scripts = self.scripts(Commands::All);
-        variant.lines_read().iter().any(|line| line.name == "loadmodule") || !scripts.lack(&["setuser", "acl load"])
+    fn may_change_users_at_runtime(&self, variant: StartVariant) -> bool {
+        let scripts = self.script_text(CommandScope::All);
+        variant.known_config_lines().iter().any(|line| line.name == "loadmodule")
+            || !scripts.certainly_lacks_all(&["setuser", "acl load"])
     }
 }
 
 /// Returns false if a declared ACL user is known to get no Pub/Sub channels by default, as in Redis 7.0 and later.
-fn may_give_channels(redis: &Container, variant: StartVariant) -> bool {
-    match variant.value("acl-pubsub-default") {
-        Written::Unset => {
+fn may_grant_channels_by_default(redis: &Container, variant: StartVariant) -> bool {
+    match variant.directive_value("acl-pubsub-default") {
+        ConfiguredValue::Unset => {
             release_of(&redis.image).is_none_or(|(product, numbers)| product == Product::KeyDb || numbers.major < 7)
         }
-        written => !written.is("resetchannels"),
+        written => !written.equals_ignoring_case("resetchannels"),
     }
 }
 
 /// Returns the first refusal if every item is a refusal; `None` otherwise.
-fn shared(mut refusals: impl Iterator<Item = Option<Refusal>>) -> Option<Refusal> {
+fn first_refusal_if_all_refuse(mut refusals: impl Iterator<Item = Option<LoginRefusal>>) -> Option<LoginRefusal> {
     let first = refusals.next()??;
     refusals.all(|refusal| refusal.is_some()).then_some(first)
 }

@@ -34,7 +34,7 @@ pub(crate) enum AddressLoss {
 }
 
 /// An application that connects to the workload, and exists both before and after a change.
-pub(crate) struct StayingClient<'a> {
+pub(crate) struct RetainedClient<'a> {
     pub(crate) old: &'a Value,
     pub(crate) new: &'a Value,
     /// True if the change modifies the client's spec, or a ConfigMap that gives the client the server's address.
@@ -43,43 +43,43 @@ pub(crate) struct StayingClient<'a> {
 
 impl<'a> Scene<'a> {
     /// Returns true if no Pod runs after the change.
-    pub(crate) fn is_switched_off(&self) -> bool {
-        self.is_removed() || self.workload().replicas.value() == Some(&0)
+    pub(crate) fn is_removed_or_scaled_to_zero(&self) -> bool {
+        self.is_workload_removed() || self.workload().replicas.value() == Some(&0)
     }
 
     /// Lists the Services that forward to a server or Sentinel. Headless Services are listed only if there are no
     /// others.
-    pub(crate) fn client_services(&self) -> Vec<&'a Value> {
-        let mut services = self.services().to_vec();
-        services.retain(|service| !self.list_served_ports(service).is_empty());
+    pub(crate) fn list_client_facing_services(&self) -> Vec<&'a Value> {
+        let mut services = self.selecting_services().to_vec();
+        services.retain(|service| !self.list_service_ports_to_redis(service).is_empty());
         if !services.iter().all(|service| is_headless(service)) {
             services.retain(|service| !is_headless(service));
         }
         services
     }
 
-    pub(crate) fn lost_addresses(&self, old_scene: &Scene<'a>) -> Vec<LostAddress> {
+    pub(crate) fn list_addresses_lost_by_change(&self, old_scene: &Scene<'a>) -> Vec<LostAddress> {
         let mut lost: Vec<LostAddress> = Vec::new();
-        if old_scene.is_switched_off() {
+        if old_scene.is_removed_or_scaled_to_zero() {
             return lost;
         }
-        let elsewhere = self.before.and_then(|before| before.elsewhere);
-        let for_clients = old_scene.client_services();
-        for old_service in old_scene.services().iter().copied().chain(old_scene.single_pod_services()) {
+        let elsewhere = self.before.and_then(|before| before.other_releases);
+        let for_clients = old_scene.list_client_facing_services();
+        for old_service in old_scene.selecting_services().iter().copied().chain(old_scene.list_single_pod_services()) {
             let service = ObjectRef::of(old_service);
             let is_moved = elsewhere.is_some_and(|elsewhere| elsewhere.moved_services.contains(&service.name));
             // A Service with the same name in another folder belongs to another environment.
-            if is_moved || old_scene.find_counterpart(&service) != Some(old_service) {
+            if is_moved || old_scene.find_own_version_of_object(&service) != Some(old_service) {
                 continue;
             }
-            let Some(loss) = self.find_loss(old_scene, old_service) else { continue };
+            let Some(loss) = self.find_address_loss(old_scene, old_service) else { continue };
             let old_others = elsewhere.map(|elsewhere| elsewhere.old_clients.as_slice()).unwrap_or_default();
             let new_others = elsewhere.map(|elsewhere| elsewhere.new_clients.as_slice()).unwrap_or_default();
             lost.push(LostAddress {
-                remaining_clients: self.list_users(&service, loss, new_others),
-                had_clients: !old_scene.list_users(&service, loss, old_others).is_empty(),
+                remaining_clients: self.list_clients_of_lost_address(&service, loss, new_others),
+                had_clients: !old_scene.list_clients_of_lost_address(&service, loss, old_others).is_empty(),
                 is_for_peers: !for_clients.contains(&old_service),
-                has_alternative: for_clients.iter().any(|other| self.find_loss(old_scene, other).is_none()),
+                has_alternative: for_clients.iter().any(|other| self.find_address_loss(old_scene, other).is_none()),
                 service,
                 loss,
             });
@@ -88,12 +88,12 @@ impl<'a> Scene<'a> {
         lost
     }
 
-    fn find_loss(&self, old_scene: &Scene, old_service: &Value) -> Option<AddressLoss> {
-        let Some(service) = self.find_counterpart(&ObjectRef::of(old_service)) else {
+    fn find_address_loss(&self, old_scene: &Scene, old_service: &Value) -> Option<AddressLoss> {
+        let Some(service) = self.find_own_version_of_object(&ObjectRef::of(old_service)) else {
             return Some(AddressLoss::Service);
         };
         let selects_own = service_selects(service, self.pod_labels()) || self.selects_single_pod(service);
-        if selects_own && !self.is_switched_off() {
+        if selects_own && !self.is_removed_or_scaled_to_zero() {
             // Clients of a headless Service connect to the Pods' own ports.
             if is_headless(service) {
                 let ports = self.redis_ports();
@@ -102,10 +102,11 @@ impl<'a> Scene<'a> {
                 return closed.map(|port| AddressLoss::Port(port.into()));
             }
             let is_gone = |port: &u64| list(service, "/spec/ports").iter().all(|entry| entry["port"] != *port);
-            return old_scene.list_served_ports(old_service).into_iter().find(is_gone).map(AddressLoss::Port);
+            return old_scene.list_service_ports_to_redis(old_service).into_iter().find(is_gone).map(AddressLoss::Port);
         }
         let is_redirected = service["spec"]["selector"] != old_service["spec"]["selector"];
-        let mut others = self.workloads_at_hand().iter().filter(|other| ObjectRef::of(other) != self.workload().object);
+        let mut others =
+            self.redis_candidates_in_namespace().iter().filter(|other| ObjectRef::of(other) != self.workload().object);
         if is_redirected || others.any(|other| service_selects(service, pod_labels_of(other))) {
             return None;
         }
@@ -114,11 +115,11 @@ impl<'a> Scene<'a> {
 
     /// Lists the ports of a Service that forward to a server or Sentinel. If the Redis ports are unknown, lists all
     /// ports except those for metrics.
-    fn list_served_ports(&self, service: &Value) -> Vec<u64> {
+    fn list_service_ports_to_redis(&self, service: &Value) -> Vec<u64> {
         let own_ports = self.redis_ports();
         let mut served = Vec::new();
         for entry in list(service, "/spec/ports") {
-            let is_served = match self.target_port(entry) {
+            let is_served = match self.resolve_target_port(entry) {
                 _ if own_ports.is_empty() => !text(entry, "/name").contains("metrics"),
                 target => target.is_some_and(|target| own_ports.contains(&target)),
             };
@@ -130,7 +131,12 @@ impl<'a> Scene<'a> {
     }
 
     /// Lists the clients that use a lost address, from this scene's inventory and from `other_clients`.
-    fn list_users(&self, service: &ObjectRef, loss: AddressLoss, other_clients: &[Arc<Value>]) -> Vec<ObjectRef> {
+    fn list_clients_of_lost_address(
+        &self,
+        service: &ObjectRef,
+        loss: AddressLoss,
+        other_clients: &[Arc<Value>],
+    ) -> Vec<ObjectRef> {
         let own_namespace = &self.workload().object.namespace;
         let namespace =
             if is_same_namespace(&service.namespace, own_namespace) { own_namespace } else { &service.namespace };
@@ -141,7 +147,7 @@ impl<'a> Scene<'a> {
             };
             has_port && mention.host.service == service.name && mention.role != ClientRole::Exporter
         };
-        let own = self.list_in(&Kind::CLIENTS, &service_key(namespace, &service.name)).unwrap_or_default();
+        let own = self.list_in_namespace(&Kind::CLIENTS, &service_key(namespace, &service.name)).unwrap_or_default();
         let mut clients = Vec::new();
         for summary in own.iter().chain(other_clients) {
             let NamedClient { name, client } = NamedClient::read(summary);
@@ -152,17 +158,21 @@ impl<'a> Scene<'a> {
         clients
     }
 
-    pub(crate) fn staying_clients(&self, old_scene: &Scene<'a>) -> Vec<StayingClient<'a>> {
+    pub(crate) fn list_clients_retained_by_change(&self, old_scene: &Scene<'a>) -> Vec<RetainedClient<'a>> {
         let mut clients = Vec::new();
-        for connection in self.connections(ClientRole::Application) {
+        for connection in self.list_client_connections(ClientRole::Application) {
             let name = &connection.from.name;
-            let (Some(old), Some(new)) = (old_scene.find_counterpart(name), self.find_counterpart(name)) else {
+            let (Some(old), Some(new)) =
+                (old_scene.find_own_version_of_object(name), self.find_own_version_of_object(name))
+            else {
                 continue;
             };
             let mut sources = connection.mentions.iter().map(|mention| connection.from.place_of(mention).object);
             let is_changed = old["spec"] != new["spec"]
-                || sources.any(|source| old_scene.find_counterpart(&source) != self.find_counterpart(&source));
-            clients.push(StayingClient { old, new, is_changed });
+                || sources.any(|source| {
+                    old_scene.find_own_version_of_object(&source) != self.find_own_version_of_object(&source)
+                });
+            clients.push(RetainedClient { old, new, is_changed });
         }
         clients
     }

@@ -8,98 +8,107 @@ use super::lists::Scene;
 use crate::kubernetes::{ObjectRef, field, text};
 
 /// A service mesh that injects a proxy container into each Pod.
-pub(crate) struct Mesh {
+pub(crate) struct ServiceMesh {
     pub(crate) name: &'static str,
     /// The label or annotation of a Pod that turns proxy injection on or off.
-    switch: &'static str,
+    injection_key: &'static str,
     /// The labels or annotations that turn proxy injection on for a Pod or a namespace, unless their value means "off".
-    defaults: &'static [&'static str],
-    proxy: &'static str,
+    default_injection_keys: &'static [&'static str],
+    proxy_container: &'static str,
     /// The annotation that lists inbound ports which bypass the proxy.
-    pub(crate) excluded: &'static str,
+    pub(crate) excluded_ports_annotation: &'static str,
     /// The annotation that restricts the proxy to the listed inbound ports.
-    included: Option<&'static str>,
+    included_ports_annotation: Option<&'static str>,
 }
 
-const MESHES: [Mesh; 4] = [
-    Mesh {
+const KNOWN_MESHES: [ServiceMesh; 4] = [
+    ServiceMesh {
         name: "Istio",
-        switch: "sidecar.istio.io/inject",
-        defaults: &["istio-injection", "istio.io/rev"],
-        proxy: "istio-proxy",
-        excluded: "traffic.sidecar.istio.io/excludeInboundPorts",
-        included: Some("traffic.sidecar.istio.io/includeInboundPorts"),
+        injection_key: "sidecar.istio.io/inject",
+        default_injection_keys: &["istio-injection", "istio.io/rev"],
+        proxy_container: "istio-proxy",
+        excluded_ports_annotation: "traffic.sidecar.istio.io/excludeInboundPorts",
+        included_ports_annotation: Some("traffic.sidecar.istio.io/includeInboundPorts"),
     },
-    Mesh {
+    ServiceMesh {
         name: "Linkerd",
-        switch: "linkerd.io/inject",
-        defaults: &["linkerd.io/inject"],
-        proxy: "linkerd-proxy",
-        excluded: "config.linkerd.io/skip-inbound-ports",
-        included: None,
+        injection_key: "linkerd.io/inject",
+        default_injection_keys: &["linkerd.io/inject"],
+        proxy_container: "linkerd-proxy",
+        excluded_ports_annotation: "config.linkerd.io/skip-inbound-ports",
+        included_ports_annotation: None,
     },
-    Mesh {
+    ServiceMesh {
         name: "Kuma",
-        switch: "kuma.io/sidecar-injection",
-        defaults: &["kuma.io/sidecar-injection"],
-        proxy: "kuma-sidecar",
-        excluded: "traffic.kuma.io/exclude-inbound-ports",
-        included: None,
+        injection_key: "kuma.io/sidecar-injection",
+        default_injection_keys: &["kuma.io/sidecar-injection"],
+        proxy_container: "kuma-sidecar",
+        excluded_ports_annotation: "traffic.kuma.io/exclude-inbound-ports",
+        included_ports_annotation: None,
     },
-    Mesh {
+    ServiceMesh {
         name: "Consul",
-        switch: "consul.hashicorp.com/connect-inject",
-        defaults: &[],
-        proxy: "consul-dataplane",
-        excluded: "consul.hashicorp.com/transparent-proxy-exclude-inbound-ports",
-        included: None,
+        injection_key: "consul.hashicorp.com/connect-inject",
+        default_injection_keys: &[],
+        proxy_container: "consul-dataplane",
+        excluded_ports_annotation: "consul.hashicorp.com/transparent-proxy-exclude-inbound-ports",
+        included_ports_annotation: None,
     },
 ];
 
 impl<'a> Scene<'a> {
     /// Returns the service mesh that the Pod template or its Namespace enables.
-    pub(crate) fn mesh(&self) -> Option<&'static Mesh> {
+    pub(crate) fn find_service_mesh(&self) -> Option<&'static ServiceMesh> {
         if self.pod_spec()["hostNetwork"] == true {
             return None; // No mesh injects a proxy into a Pod on the host network.
         }
-        let namespace = self.namespace();
-        MESHES.iter().find(|mesh| {
-            if self.all_containers().any(|container| text(container, "/name") == mesh.proxy) {
+        let namespace = self.namespace_object_or_null();
+        KNOWN_MESHES.iter().find(|mesh| {
+            if self.all_containers().any(|container| text(container, "/name") == mesh.proxy_container) {
                 return true;
             }
-            let defaults = mesh.defaults.iter().filter_map(|key| tag(namespace, key).or(tag(self.pod_template(), key)));
-            tag(self.pod_template(), mesh.switch).into_iter().chain(defaults).next().is_some_and(is_on)
+            let defaults = mesh.default_injection_keys.iter().filter_map(|key| {
+                read_label_or_annotation(namespace, key).or(read_label_or_annotation(self.pod_template(), key))
+            });
+            read_label_or_annotation(self.pod_template(), mesh.injection_key)
+                .into_iter()
+                .chain(defaults)
+                .next()
+                .is_some_and(is_enabling_value)
         })
     }
 
     /// Returns true if inbound connections to `port` go through the mesh's proxy.
-    pub(crate) fn is_proxied(&self, mesh: &Mesh, port: u16) -> bool {
-        let excluded = tag(self.pod_template(), mesh.excluded).or_else(|| tag(self.namespace(), mesh.excluded));
-        let included = mesh.included.and_then(|key| tag(self.pod_template(), key));
-        !excluded.is_some_and(|ports| lists_port(ports, port)) && included.is_none_or(|ports| lists_port(ports, port))
+    pub(crate) fn is_port_proxied_by_mesh(&self, mesh: &ServiceMesh, port: u16) -> bool {
+        let excluded = read_label_or_annotation(self.pod_template(), mesh.excluded_ports_annotation)
+            .or_else(|| read_label_or_annotation(self.namespace_object_or_null(), mesh.excluded_ports_annotation));
+        let included =
+            mesh.included_ports_annotation.and_then(|key| read_label_or_annotation(self.pod_template(), key));
+        !excluded.is_some_and(|ports| port_list_contains(ports, port))
+            && included.is_none_or(|ports| port_list_contains(ports, port))
     }
 
     fn pod_template(&self) -> &'a Value {
         self.workload().template.find(self.object()).unwrap_or(&Value::Null)
     }
 
-    fn namespace(&self) -> &'a Value {
+    fn namespace_object_or_null(&self) -> &'a Value {
         let name = ObjectRef::new("v1", "Namespace", "", &self.workload().object.namespace);
         self.inventory().object(&name).found().unwrap_or(&Value::Null)
     }
 }
 
 /// Returns the value of the label `key`, or else of the annotation `key`.
-fn tag<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
+fn read_label_or_annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
     field(object, "/metadata/labels", key).or_else(|| field(object, "/metadata/annotations", key))
 }
 
-fn is_on(value: &str) -> bool {
+fn is_enabling_value(value: &str) -> bool {
     !["", "false", "disabled", "no", "off"].iter().any(|off| value.eq_ignore_ascii_case(off))
 }
 
 /// Returns true if a port list such as `6379, 26000-27000` or `*` includes `port`.
-fn lists_port(port_list: &str, port: u16) -> bool {
+fn port_list_contains(port_list: &str, port: u16) -> bool {
     port_list.split(',').map(str::trim).any(|entry| {
         let (first, last) = entry.split_once('-').unwrap_or((entry, entry));
         entry == "*" || matches!((first.parse(), last.parse()), (Ok(first), Ok(last)) if (first..=last).contains(&port))

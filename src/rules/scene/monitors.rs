@@ -10,7 +10,7 @@ use crate::workload::{Container, Role};
 
 /// The result of checking whether Prometheus scrapes an exporter.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Scraping {
+pub(crate) enum ScrapeStatus {
     /// A ServiceMonitor or PodMonitor scrapes the exporter.
     Monitored,
     /// A monitor selects the exporter but has the wrong port name. The fields are the place of that name and the
@@ -26,30 +26,32 @@ pub(crate) enum Scraping {
 
 impl<'a> Scene<'a> {
     /// Returns the Pod's metrics exporter container.
-    pub(crate) fn exporter(&self) -> Option<&'a Container> {
+    pub(crate) fn find_exporter_container(&self) -> Option<&'a Container> {
         self.workload().containers.iter().find(|container| container.role == Role::Exporter)
     }
 
     /// Determines whether a PodMonitor, a ServiceMonitor or an annotation makes Prometheus scrape the exporter.
-    pub(crate) fn scraping(&self, exporter: &Container) -> Scraping {
-        let ports = list(self.container(exporter), "/ports");
+    pub(crate) fn find_scrape_status(&self, exporter: &Container) -> ScrapeStatus {
+        let ports = list(self.container_json(exporter), "/ports");
         let mut wrong = None;
         for monitor in self
-            .monitors(&Kind::POD_MONITOR)
+            .list_monitors_watching_namespace(&Kind::POD_MONITOR)
             .filter(|monitor| selects(json::at(monitor, "/spec/selector"), self.pod_labels()))
         {
             for (index, endpoint) in list(monitor, "/spec/podMetricsEndpoints").iter().enumerate() {
                 let name = text(endpoint, "/port");
                 if name.is_empty() || ports.iter().any(|port| text(port, "/name") == name) {
-                    return Scraping::Monitored;
+                    return ScrapeStatus::Monitored;
                 }
-                if self.port_named(name).is_none() {
-                    wrong.get_or_insert_with(|| wrong_port(monitor, "podMetricsEndpoints", index, ports.first()));
+                if self.find_container_port_by_name(name).is_none() {
+                    wrong.get_or_insert_with(|| {
+                        build_wrong_port_status(monitor, "podMetricsEndpoints", index, ports.first())
+                    });
                 }
             }
         }
-        for monitor in self.monitors(&Kind::SERVICE_MONITOR) {
-            let mut selected = self.services().to_vec();
+        for monitor in self.list_monitors_watching_namespace(&Kind::SERVICE_MONITOR) {
+            let mut selected = self.selecting_services().to_vec();
             selected.retain(|service| {
                 selects(
                     json::at(monitor, "/spec/selector"),
@@ -60,38 +62,43 @@ impl<'a> Scene<'a> {
                 continue;
             }
             let offered: Vec<&Value> = selected.iter().flat_map(|service| list(service, "/spec/ports")).collect();
-            let exported = offered.iter().copied().find(|port| targets(port, ports));
+            let exported = offered.iter().copied().find(|port| targets_exporter_port(port, ports));
             for (index, endpoint) in list(monitor, "/spec/endpoints").iter().enumerate() {
                 let name = text(endpoint, "/port");
                 match offered.iter().find(|port| text(port, "/name") == name) {
-                    _ if name.is_empty() => return Scraping::Monitored,
-                    Some(port) if targets(port, ports) => return Scraping::Monitored,
+                    _ if name.is_empty() => return ScrapeStatus::Monitored,
+                    Some(port) if targets_exporter_port(port, ports) => return ScrapeStatus::Monitored,
                     // A ServiceMonitor that selects many Services may refer to a port that only the other Services
                     // have.
                     None if exported.is_none() => {}
-                    _ => drop(wrong.get_or_insert_with(|| wrong_port(monitor, "endpoints", index, exported))),
+                    _ => drop(
+                        wrong.get_or_insert_with(|| build_wrong_port_status(monitor, "endpoints", index, exported)),
+                    ),
                 }
             }
         }
-        wrong.unwrap_or_else(|| self.scraping_without_monitor())
+        wrong.unwrap_or_else(|| self.scrape_status_without_monitor())
     }
 
-    fn scraping_without_monitor(&self) -> Scraping {
+    fn scrape_status_without_monitor(&self) -> ScrapeStatus {
         let template = self.workload().template.find(self.object());
-        let mut annotated = template.into_iter().chain(self.services().iter().copied());
+        let mut annotated = template.into_iter().chain(self.selecting_services().iter().copied());
         if annotated.any(|object| field(object, "/metadata/annotations", "prometheus.io/scrape") == Some("true")) {
-            Scraping::Annotated
-        } else if [&Kind::POD_MONITOR, &Kind::SERVICE_MONITOR].iter().all(|kind| self.list_everywhere(kind).is_some()) {
-            Scraping::Missing
+            ScrapeStatus::Annotated
+        } else if [&Kind::POD_MONITOR, &Kind::SERVICE_MONITOR]
+            .iter()
+            .all(|kind| self.list_in_all_namespaces(kind).is_some())
+        {
+            ScrapeStatus::Missing
         } else {
-            Scraping::Unknown
+            ScrapeStatus::Unknown
         }
     }
 
     /// Returns the PodMonitors or ServiceMonitors whose namespace selector includes the workload's namespace.
-    fn monitors(&self, kind: &'static Kind) -> impl Iterator<Item = &'a Arc<Value>> {
+    fn list_monitors_watching_namespace(&self, kind: &'static Kind) -> impl Iterator<Item = &'a Arc<Value>> {
         let namespace = &self.workload().object.namespace;
-        let known = self.list_everywhere(kind).or_else(|| self.list(kind)).unwrap_or_default();
+        let known = self.list_in_all_namespaces(kind).or_else(|| self.list_in_own_namespace(kind)).unwrap_or_default();
         known.iter().filter(move |monitor| match list(monitor, "/spec/namespaceSelector/matchNames") {
             _ if json::at(monitor, "/spec/namespaceSelector/any") == Some(&Value::Bool(true)) => true,
             [] => text(monitor, "/metadata/namespace") == namespace,
@@ -102,13 +109,18 @@ impl<'a> Scene<'a> {
 }
 
 /// Returns true if a Service port forwards to one of `exporter_ports`, or to the exporter's default port 9121.
-fn targets(service_port: &Value, exporter_ports: &[Value]) -> bool {
+fn targets_exporter_port(service_port: &Value, exporter_ports: &[Value]) -> bool {
     let target = service_port.get("targetPort").unwrap_or(&service_port["port"]);
     exporter_ports.iter().any(|port| port["name"] == *target || port["containerPort"] == *target) || *target == 9121
 }
 
-fn wrong_port(monitor: &Value, endpoints_field: &str, endpoint_index: usize, correct_port: Option<&Value>) -> Scraping {
+fn build_wrong_port_status(
+    monitor: &Value,
+    endpoints_field: &str,
+    endpoint_index: usize,
+    correct_port: Option<&Value>,
+) -> ScrapeStatus {
     let place =
         Place::new(ObjectRef::of(monitor), Pointer::new("/spec").key(endpoints_field).key(endpoint_index).key("port"));
-    Scraping::WrongPort(place, correct_port.and_then(|port| port["name"].as_str()).map(str::to_owned))
+    ScrapeStatus::WrongPort(place, correct_port.and_then(|port| port["name"].as_str()).map(str::to_owned))
 }

@@ -10,23 +10,23 @@ use crate::rules::info::Door;
 pub(crate) struct MountedFile<'a> {
     pub(crate) path: String,
     /// The index of the file's mount in the container's `volumeMounts`.
-    pub(crate) mount: usize,
+    pub(crate) mount_index: usize,
     /// The ConfigMap and the key that provide the file; `None` for a Secret, or for a ConfigMap that is unknown.
     source: Option<(&'a Value, &'a str)>,
 }
 
 impl<'a> MountedFile<'a> {
-    pub(crate) fn name(&self) -> &str {
+    pub(crate) fn file_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }
 
-    pub(crate) fn text(&self) -> Option<&'a str> {
+    pub(crate) fn contents(&self) -> Option<&'a str> {
         let (config_map, key) = self.source?;
         field(config_map, "/data", key)
     }
 
     /// Returns the place of the file's contents in its ConfigMap.
-    pub(crate) fn place(&self) -> Option<Place> {
+    pub(crate) fn place_in_config_map(&self) -> Option<Place> {
         let (config_map, key) = self.source?;
         Some(Place::new(ObjectRef::of(config_map), Pointer::new("/data").key(key)))
     }
@@ -35,17 +35,17 @@ impl<'a> MountedFile<'a> {
 impl<'a> Scene<'a> {
     /// Returns a ConfigMap of the workload's namespace. At admission, only the ConfigMaps that the server reads at
     /// startup are available.
-    pub(crate) fn config_map(&self, name: &str) -> Option<&'a Value> {
-        self.config_map_in(&self.workload().object.namespace, name)
+    pub(crate) fn find_config_map(&self, name: &str) -> Option<&'a Value> {
+        self.find_config_map_in_namespace(&self.workload().object.namespace, name)
     }
 
     /// Returns the keys of a `ConfigMap` or `Secret` in the workload's namespace. Rules that run at admission must not
     /// call this method.
-    pub(crate) fn keys_of(&self, kind: &str, name: &str) -> Option<Keys<'a>> {
+    pub(crate) fn find_config_map_or_secret_keys(&self, kind: &str, name: &str) -> Option<Keys<'a>> {
         Keys::find(self.inventory(), kind, &self.workload().object.namespace, name)
     }
 
-    pub(super) fn config_map_in(&self, namespace: &str, name: &str) -> Option<&'a Value> {
+    pub(super) fn find_config_map_in_namespace(&self, namespace: &str, name: &str) -> Option<&'a Value> {
         if name.is_empty() {
             return None;
         }
@@ -58,34 +58,34 @@ impl<'a> Scene<'a> {
 
     /// Lists a container's mounted files whose paths are known from the keys of a ConfigMap, from `items` or from
     /// `subPath`.
-    pub(crate) fn mounted_files(&self, container: &'a Value) -> Vec<MountedFile<'a>> {
+    pub(crate) fn list_mounted_files(&self, container: &'a Value) -> Vec<MountedFile<'a>> {
         let mut files = Vec::new();
         for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
             if !text(mount, "/subPathExpr").is_empty() {
                 continue;
             }
-            let Some(volume) = self.volume_of(mount) else { continue };
+            let Some(volume) = self.find_volume_for_mount(mount) else { continue };
             for volume_source in list(volume, "/projected/sources").iter().chain([volume]) {
-                self.add_files(&mut files, volume_source, index, mount);
+                self.collect_files_of_volume_source(&mut files, volume_source, index, mount);
             }
         }
         files
     }
 
     /// Returns the entry of the Pod's `volumes` that a volume mount refers to.
-    pub(crate) fn volume_of(&self, mount: &Value) -> Option<&'a Value> {
+    pub(crate) fn find_volume_for_mount(&self, mount: &Value) -> Option<&'a Value> {
         list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == text(mount, "/name"))
     }
 
     /// Appends to `files` the files of a volume, or of one source of a projected volume.
-    fn add_files(
+    fn collect_files_of_volume_source(
         &self,
         files: &mut Vec<MountedFile<'a>>,
         volume_source: &'a Value,
         mount_index: usize,
         mount: &'a Value,
     ) {
-        let config_map = self.config_map(text(volume_source, "/configMap/name"));
+        let config_map = self.find_config_map(text(volume_source, "/configMap/name"));
         let Some(source) = json::at(volume_source, "/configMap").or_else(|| json::at(volume_source, "/secret")) else {
             return;
         };
@@ -105,13 +105,13 @@ impl<'a> Scene<'a> {
                 Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("{folder}{rest}"),
                 _ => continue,
             };
-            files.push(MountedFile { path, mount: mount_index, source: config_map.map(|map| (map, key)) });
+            files.push(MountedFile { path, mount_index, source: config_map.map(|map| (map, key)) });
         }
     }
 }
 
 /// Returns the volume mount that contains `path`, with its index. Of nested mounts, the longest `mountPath` wins.
-pub(crate) fn mount_at<'a>(container: &'a Value, path: &str) -> Option<(usize, &'a Value)> {
+pub(crate) fn find_mount_containing_path<'a>(container: &'a Value, path: &str) -> Option<(usize, &'a Value)> {
     let mounts = list(container, "/volumeMounts").iter().enumerate();
     let containing = mounts.filter(|(_, mount)| {
         let folder = text(mount, "/mountPath").trim_end_matches('/');

@@ -8,29 +8,29 @@ use crate::workload::Container;
 
 /// The direction of the traffic that a NetworkPolicy restricts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Direction {
+pub(crate) enum TrafficDirection {
     Ingress,
     Egress,
 }
 
-impl Direction {
+impl TrafficDirection {
     /// Returns the name of the field in a NetworkPolicy's `spec` that lists the rules for this direction.
-    pub(crate) fn field(self) -> &'static str {
+    pub(crate) fn rules_field_name(self) -> &'static str {
         if self == Self::Ingress { "ingress" } else { "egress" }
     }
 
     /// Returns the name of the field in a NetworkPolicy rule that lists the peers: `from` or `to`.
-    pub(crate) fn peers_field(self) -> &'static str {
+    pub(crate) fn peers_field_name(self) -> &'static str {
         if self == Self::Ingress { "from" } else { "to" }
     }
 
-    fn isolates(self, policy: &Value, pod_labels: Option<&Map<String, Value>>) -> bool {
+    fn policy_isolates_pods(self, policy: &Value, pod_labels: Option<&Map<String, Value>>) -> bool {
         // An omitted `podSelector` equals the empty selector, which selects all Pods.
         let selector = json::at(policy, "/spec/podSelector").filter(|selector| !selector.is_null());
         (selector.is_none() || selects(selector, pod_labels)) && self.is_restricted_by(policy)
     }
 
-    pub(crate) fn rules(self, policy: &Value) -> &[Value] {
+    pub(crate) fn rules_in_policy(self, policy: &Value) -> &[Value] {
         list(policy, if self == Self::Ingress { "/spec/ingress" } else { "/spec/egress" })
     }
 
@@ -39,10 +39,10 @@ impl Direction {
     fn is_restricted_by(self, policy: &Value) -> bool {
         match (list(policy, "/spec/policyTypes"), self) {
             ([], Self::Ingress) => true,
-            ([], Self::Egress) => !self.rules(policy).is_empty(),
-            (types, _) => {
-                types.iter().any(|name| name.as_str().is_some_and(|name| name.eq_ignore_ascii_case(self.field())))
-            }
+            ([], Self::Egress) => !self.rules_in_policy(policy).is_empty(),
+            (types, _) => types
+                .iter()
+                .any(|name| name.as_str().is_some_and(|name| name.eq_ignore_ascii_case(self.rules_field_name()))),
         }
     }
 }
@@ -50,25 +50,25 @@ impl Direction {
 impl<'a> Scene<'a> {
     /// Returns the NetworkPolicies that isolate the workload's Pods for ingress; `None` if the policies can't be
     /// listed. The rules of several policies are additive.
-    pub(crate) fn ingress_policies(&self) -> Option<Vec<&'a Value>> {
-        self.policies(Direction::Ingress)
+    pub(crate) fn list_ingress_network_policies(&self) -> Option<Vec<&'a Value>> {
+        self.list_isolating_network_policies(TrafficDirection::Ingress)
     }
 
     /// Returns the NetworkPolicies that isolate the workload's Pods in `direction`; `None` if the policies can't be
     /// listed.
-    pub(crate) fn policies(&self, direction: Direction) -> Option<Vec<&'a Value>> {
-        self.policies_for(direction, self.pod_labels())
+    pub(crate) fn list_isolating_network_policies(&self, direction: TrafficDirection) -> Option<Vec<&'a Value>> {
+        self.list_network_policies_isolating_labels(direction, self.pod_labels())
     }
 
     /// Returns the NetworkPolicies of the namespace that isolate Pods with `pod_labels` in `direction`.
-    pub(super) fn policies_for(
+    pub(super) fn list_network_policies_isolating_labels(
         &self,
-        direction: Direction,
+        direction: TrafficDirection,
         pod_labels: Option<&Map<String, Value>>,
     ) -> Option<Vec<&'a Value>> {
         let mut policies = Vec::new();
-        for policy in self.list(&Kind::NETWORK_POLICY)? {
-            if direction.isolates(policy, pod_labels) {
+        for policy in self.list_in_own_namespace(&Kind::NETWORK_POLICY)? {
+            if direction.policy_isolates_pods(policy, pod_labels) {
                 policies.push(&**policy);
             }
         }
@@ -77,16 +77,19 @@ impl<'a> Scene<'a> {
 
     /// Returns the NetworkPolicies from the repository's plain manifests that isolate this Helm release's Pods for
     /// ingress.
-    pub(crate) fn ingress_policies_beside_release(&self) -> Vec<&'a Value> {
-        let beside = self.repository.filter(|_| self.rendering().is_some_and(|facts| facts.values.is_some()));
+    pub(crate) fn list_ingress_policies_outside_helm_release(&self) -> Vec<&'a Value> {
+        let beside = self.repository.filter(|_| self.rendering_facts().is_some_and(|facts| facts.values.is_some()));
         let beside = beside.into_iter().flat_map(|repository| &repository.network_policies);
-        beside.map(|policy| &**policy).filter(|policy| Direction::Ingress.isolates(policy, self.pod_labels())).collect()
+        beside
+            .map(|policy| &**policy)
+            .filter(|policy| TrafficDirection::Ingress.policy_isolates_pods(policy, self.pod_labels()))
+            .collect()
     }
 
     /// Returns true unless the peers (`from` or `to`) of a NetworkPolicy rule are known to exclude the workload's own
     /// Pods.
-    pub(crate) fn may_admit_own_pods(&self, direction: Direction, rule: &Value) -> bool {
-        let peers = rule[direction.peers_field()].as_array().map_or(&[][..], Vec::as_slice);
+    pub(crate) fn rule_peers_may_include_own_pods(&self, direction: TrafficDirection, rule: &Value) -> bool {
+        let peers = rule[direction.peers_field_name()].as_array().map_or(&[][..], Vec::as_slice);
         let namespace = &self.workload().object.namespace;
         peers.is_empty()
             || peers.iter().any(|peer| {
@@ -103,14 +106,14 @@ impl<'a> Scene<'a> {
 
     /// Returns true unless NetworkPolicies are known to block the Pods of the workload `client` from the servers. If
     /// `client` is `None`, returns true unless the policies block all clients.
-    pub(crate) fn may_admit(&self, client: Option<&Value>) -> bool {
-        let policies = self.ingress_policies().unwrap_or_default();
+    pub(crate) fn network_policies_may_admit_client(&self, client: Option<&Value>) -> bool {
+        let policies = self.list_ingress_network_policies().unwrap_or_default();
         let ports = self.redis_ports();
-        for rule in policies.iter().flat_map(|policy| Direction::Ingress.rules(policy)) {
+        for rule in policies.iter().flat_map(|policy| TrafficDirection::Ingress.rules_in_policy(policy)) {
             let peers = list(rule, "/from");
-            let covers_port = ports.is_empty() || ports.iter().any(|port| self.covers_port(rule, *port));
-            let covers_client =
-                peers.is_empty() || client.is_none_or(|client| peers.iter().any(|peer| self.may_be_peer(peer, client)));
+            let covers_port = ports.is_empty() || ports.iter().any(|port| self.network_rule_includes_port(rule, *port));
+            let covers_client = peers.is_empty()
+                || client.is_none_or(|client| peers.iter().any(|peer| self.peer_may_select_client(peer, client)));
             if covers_port && covers_client {
                 return true;
             }
@@ -120,20 +123,21 @@ impl<'a> Scene<'a> {
 
     /// Returns a NetworkPolicy that isolates the Pods with `pod_labels`, if no rule allows any ingress to the ports of
     /// `container`. If `container` is `None`, a rule for any port allows ingress.
-    pub(crate) fn find_closing_policy(
+    pub(crate) fn find_policy_blocking_all_ingress(
         &self,
         pod_labels: Option<&Map<String, Value>>,
         container: Option<&Container>,
     ) -> Option<&'a Value> {
-        let policies = self.policies_for(Direction::Ingress, pod_labels)?;
+        let policies = self.list_network_policies_isolating_labels(TrafficDirection::Ingress, pod_labels)?;
         let first = *policies.first()?;
-        let ports: Vec<u16> = container.into_iter().flat_map(|redis| self.auth(redis).ports()).collect();
-        let mut rules = policies.iter().flat_map(|policy| Direction::Ingress.rules(policy));
-        let is_open = rules.any(|rule| ports.is_empty() || ports.iter().any(|port| self.covers_port(rule, *port)));
+        let ports: Vec<u16> = container.into_iter().flat_map(|redis| self.ports_and_auth(redis).open_ports()).collect();
+        let mut rules = policies.iter().flat_map(|policy| TrafficDirection::Ingress.rules_in_policy(policy));
+        let is_open =
+            rules.any(|rule| ports.is_empty() || ports.iter().any(|port| self.network_rule_includes_port(rule, *port)));
         (!is_open).then_some(first)
     }
 
-    fn may_be_peer(&self, peer: &Value, client: &Value) -> bool {
+    fn peer_may_select_client(&self, peer: &Value, client: &Value) -> bool {
         let namespace = text(client, "/metadata/namespace");
         let wanted_namespace = match &peer["namespaceSelector"] {
             Value::Null => &self.workload().object.namespace,
@@ -148,17 +152,17 @@ impl<'a> Scene<'a> {
 
     /// Returns true if the namespace has any NetworkPolicy.
     pub(crate) fn has_network_policies(&self) -> bool {
-        self.list(&Kind::NETWORK_POLICY).is_some_and(|policies| !policies.is_empty())
+        self.list_in_own_namespace(&Kind::NETWORK_POLICY).is_some_and(|policies| !policies.is_empty())
     }
 
     /// Returns true if the `ports` of a NetworkPolicy rule include this TCP port. A rule without `ports` includes all
     /// ports.
-    pub(crate) fn covers_port(&self, rule: &Value, port: u16) -> bool {
+    pub(crate) fn network_rule_includes_port(&self, rule: &Value, port: u16) -> bool {
         let (entries, port) = (list(rule, "/ports"), u64::from(port));
         for entry in entries.iter().filter(|entry| matches!(text(entry, "/protocol"), "" | "TCP")) {
             let is_covered = match &entry["port"] {
                 Value::Null => true,
-                Value::String(name) => self.port_named(name) == Some(port),
+                Value::String(name) => self.find_container_port_by_name(name) == Some(port),
                 first => first
                     .as_u64()
                     .is_some_and(|first| (first..=entry["endPort"].as_u64().unwrap_or(first)).contains(&port)),

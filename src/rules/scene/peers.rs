@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::hosts::{pod_labels_of, pod_template_of};
 use super::lists::Scene;
-use super::replication::StartsAs;
+use super::replication::StartupRole;
 use crate::kubernetes::{ObjectRef, controller, is_being_deleted, json, list, text};
 use crate::redis::has_placeholder;
 use crate::rules::info::Door;
@@ -17,63 +17,67 @@ use crate::workload::{Role, Topology, Workload, split_image};
 
 /// The maximum number of candidate workloads in a search that runs for most workloads. In a larger namespace, only
 /// workloads with the same name prefix are candidates.
-const QUICK_SEARCH: usize = 24;
+const QUICK_SEARCH_LIMIT: usize = 24;
 /// The maximum number of candidate workloads in a search that only a rare setting triggers. In a larger namespace, only
 /// workloads with the same name prefix are candidates.
-const THOROUGH_SEARCH: usize = 256;
+const THOROUGH_SEARCH_LIMIT: usize = 256;
 /// The maximum number of workloads that one search parses into models.
-const MAX_MODELS: usize = 16;
+const MAX_MODELS_PER_SEARCH: usize = 16;
 
 /// The words that distinguish the workloads of one Redis installation by name, as in `cart-master` and `cart-replica`.
 const ROLE_WORDS: [&str; 11] =
     ["master", "primary", "leader", "main", "replica", "slave", "follower", "read", "sentinel", "shard", "node"];
 /// The keywords that indicate a replica. A replica's manifest or configuration contains at least one.
-const REPLICA_SIGNS: [&str; 5] = ["replicaof", "slaveof", "REPLICAOF", "SLAVEOF", "_REPLICATION_MODE"];
+const REPLICA_KEYWORDS: [&str; 5] = ["replicaof", "slaveof", "REPLICAOF", "SLAVEOF", "_REPLICATION_MODE"];
 /// The keywords that indicate a Redis Cluster node in a manifest or configuration.
-const CLUSTER_SIGNS: [&str; 3] = ["cluster-enabled", "REDIS_NODES", "SETUP_MODE"];
+const CLUSTER_KEYWORDS: [&str; 3] = ["cluster-enabled", "REDIS_NODES", "SETUP_MODE"];
 
 /// Another workload of the same Redis installation, such as its replicas or its Sentinels.
-pub(crate) struct Partner<'a> {
+pub(crate) struct PeerWorkload<'a> {
     pub(crate) workload: Workload,
     object: &'a Value,
 }
 
 impl<'a> Scene<'a> {
     /// Returns the scene of another workload of the same Redis installation.
-    pub(crate) fn of<'b>(&'b self, peer: &'b Partner) -> Scene<'b> {
+    pub(crate) fn scene_for_peer_workload<'b>(&'b self, peer: &'b PeerWorkload) -> Scene<'b> {
         Scene::new(self.context(), &peer.workload, peer.object, self.inventory())
     }
 
     /// Returns true if the other workloads of the namespace are known. They are unknown at admission, or if listing
     /// failed.
-    pub(crate) fn knows_partners(&self) -> bool {
-        self.context().door != Door::Admission && !self.workloads_at_hand().is_empty()
+    pub(crate) fn can_list_other_workloads(&self) -> bool {
+        self.context().door != Door::Admission && !self.redis_candidates_in_namespace().is_empty()
     }
 
     /// Returns true if the workload's name suggests that it is one of several: `cart-master`, `cart-shard1`, `cart-2`.
-    pub(crate) fn is_named_as_part(&self) -> bool {
+    pub(crate) fn has_role_or_shard_in_name(&self) -> bool {
         let name = &self.workload().object.name;
-        stem(name) != name || name.rsplit_once('-').is_some_and(|(_, last)| is_index(last))
+        strip_role_suffix(name) != name || name.rsplit_once('-').is_some_and(|(_, last)| looks_like_shard_index(last))
     }
 
     /// Returns true if the namespace has a Sentinel-only workload whose master's host is unknown.
-    pub(crate) fn may_have_unknown_sentinels(&self) -> bool {
-        let candidates = self.candidates(stem(&self.workload().object.name), QUICK_SEARCH);
-        let named = candidates.filter(|other| is_named_sentinel(other) && self.is_partner(other));
-        named.take(MAX_MODELS).filter_map(|other| self.read(other)).any(|other| {
+    pub(crate) fn has_nearby_sentinels_with_unknown_master(&self) -> bool {
+        let candidates =
+            self.list_candidate_workloads(strip_role_suffix(&self.workload().object.name), QUICK_SEARCH_LIMIT);
+        let named = candidates.filter(|other| is_named_sentinel(other) && self.is_other_top_level_workload(other));
+        named.take(MAX_MODELS_PER_SEARCH).filter_map(|other| self.parse_peer_workload(other)).any(|other| {
             let mut masters = other.workload.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
             other.workload.servers().next().is_none() && masters.all(|master| has_placeholder(master.host.as_bytes()))
         })
     }
 
     /// Parses the other workloads of the namespace whose Pod spec or ConfigMaps may contain one of `texts`.
-    pub(super) fn neighbours(&self, texts: &[&str]) -> Vec<Partner<'a>> {
-        if !self.knows_partners() {
+    pub(super) fn find_workloads_containing_text(&self, texts: &[&str]) -> Vec<PeerWorkload<'a>> {
+        if !self.can_list_other_workloads() {
             return Vec::new();
         }
-        let candidates = self.candidates(stem(&self.workload().object.name), THOROUGH_SEARCH);
-        let others = candidates.filter(|other| self.holds_any(other, texts) && self.is_partner(other));
-        others.filter_map(|other| self.read(other)).take(MAX_MODELS).collect()
+        let candidates =
+            self.list_candidate_workloads(strip_role_suffix(&self.workload().object.name), THOROUGH_SEARCH_LIMIT);
+        let others = candidates.filter(|other| {
+            self.spec_or_config_maps_may_contain_any(other, texts) && self.is_other_top_level_workload(other)
+        });
+        others.filter_map(|other| self.parse_peer_workload(other)).take(MAX_MODELS_PER_SEARCH).collect()
     }
 
     /// Finds a Sentinel-only workload in the namespace that may watch these servers, because its master's host is
@@ -83,26 +87,33 @@ impl<'a> Scene<'a> {
         if own.sentinels.is_some() || own.watched_by.is_some() || own.topology == Topology::Cluster {
             return None;
         }
-        let candidates = self.candidates(stem(&own.object.name), QUICK_SEARCH);
-        let candidates = candidates.filter(|other| json::mentions(other, "sentinel") && self.is_partner(other));
-        let watcher = candidates.take(MAX_MODELS).filter_map(|other| self.read(other)).find(|other| {
-            let Some(sentinels) = &other.workload.sentinels else { return false };
-            let is_unknown = sentinels.masters.iter().all(|master| has_placeholder(master.host.as_bytes()));
-            is_unknown && other.workload.servers().next().is_none()
-        })?;
-        (own.topology != Topology::Standalone || self.has_followers()).then_some(watcher.workload.object)
+        let candidates = self.list_candidate_workloads(strip_role_suffix(&own.object.name), QUICK_SEARCH_LIMIT);
+        let candidates =
+            candidates.filter(|other| json::mentions(other, "sentinel") && self.is_other_top_level_workload(other));
+        let watcher = candidates.take(MAX_MODELS_PER_SEARCH).filter_map(|other| self.parse_peer_workload(other)).find(
+            |other| {
+                let Some(sentinels) = &other.workload.sentinels else { return false };
+                let is_unknown = sentinels.masters.iter().all(|master| has_placeholder(master.host.as_bytes()));
+                is_unknown && other.workload.servers().next().is_none()
+            },
+        )?;
+        (own.topology != Topology::Standalone || self.has_replicas_in_other_workloads())
+            .then_some(watcher.workload.object)
     }
 
     /// Lists the manifests of the other workloads that `host` may resolve to.
-    pub(crate) fn workloads_behind(&self, host: &str) -> Vec<&'a Value> {
+    pub(crate) fn list_workloads_behind_host(&self, host: &str) -> Vec<&'a Value> {
         let host = self.resolve_host(host);
-        let own = stem(&self.workload().object.name);
-        let named = host.set.or(host.service.map(|service| text(service, "/metadata/name"))).map(stem);
+        let own = strip_role_suffix(&self.workload().object.name);
+        let named = host
+            .statefulset_name
+            .or(host.service.map(|service| text(service, "/metadata/name")))
+            .map(strip_role_suffix);
         let mut workloads: Vec<&Value> = Vec::new();
         for stem in [Some(own), named.filter(|named| *named != own)].into_iter().flatten() {
-            for other in self.candidates(stem, THOROUGH_SEARCH) {
+            for other in self.list_candidate_workloads(stem, THOROUGH_SEARCH_LIMIT) {
                 let is_new = !workloads.iter().any(|known| std::ptr::eq(*known, other));
-                if is_new && host.reaches(other) && self.is_partner(other) {
+                if is_new && host.may_refer_to_workload(other) && self.is_other_top_level_workload(other) {
                     workloads.push(other);
                 }
             }
@@ -111,32 +122,44 @@ impl<'a> Scene<'a> {
     }
 
     /// Finds the other workload that `host` resolves to and that runs a master.
-    pub(crate) fn master_at(&self, host: &str) -> Option<Partner<'a>> {
-        let mut partners =
-            self.workloads_behind(host).into_iter().take(MAX_MODELS).filter_map(|object| self.read(object));
-        partners.find(|partner| matches!(self.of(partner).starts_as(), Some(StartsAs::Master | StartsAs::Both)))
+    pub(crate) fn find_master_workload_at_host(&self, host: &str) -> Option<PeerWorkload<'a>> {
+        let mut partners = self
+            .list_workloads_behind_host(host)
+            .into_iter()
+            .take(MAX_MODELS_PER_SEARCH)
+            .filter_map(|object| self.parse_peer_workload(object));
+        partners.find(|partner| {
+            matches!(
+                self.scene_for_peer_workload(partner).find_startup_role(),
+                Some(StartupRole::Master | StartupRole::Both)
+            )
+        })
     }
 
     /// Returns true if another workload is known to replicate from this workload.
-    pub(crate) fn has_followers(&self) -> bool {
-        let mut candidates = self.may_follow(QUICK_SEARCH).take(MAX_MODELS).filter_map(|other| self.read(other));
-        candidates.any(|other| self.is_followed_by(&other) == Some(true))
+    pub(crate) fn has_replicas_in_other_workloads(&self) -> bool {
+        let mut candidates = self
+            .list_possible_replica_workloads(QUICK_SEARCH_LIMIT)
+            .take(MAX_MODELS_PER_SEARCH)
+            .filter_map(|other| self.parse_peer_workload(other));
+        candidates.any(|other| self.is_master_of_workload(&other) == Some(true))
     }
 
     /// Lists all workloads that replicate from this workload; `None` if the list may be incomplete.
-    pub(crate) fn followers(&self) -> Option<Vec<Partner<'a>>> {
-        let own = stem(&self.workload().object.name);
-        let candidates = self.may_follow(THOROUGH_SEARCH);
+    pub(crate) fn list_replica_workloads(&self) -> Option<Vec<PeerWorkload<'a>>> {
+        let own = strip_role_suffix(&self.workload().object.name);
+        let candidates = self.list_possible_replica_workloads(THOROUGH_SEARCH_LIMIT);
         // The namespace may have replicas of another Redis. A candidate must share this workload's base name or refer
         // to it.
-        let alike: Vec<&Value> =
-            candidates.filter(|other| stem(name_of(other)) == own || self.is_named_by(other)).collect();
-        if !self.knows_partners() || alike.len() > MAX_MODELS {
+        let alike: Vec<&Value> = candidates
+            .filter(|other| strip_role_suffix(name_of(other)) == own || self.is_referenced_by_workload(other))
+            .collect();
+        if !self.can_list_other_workloads() || alike.len() > MAX_MODELS_PER_SEARCH {
             return None;
         }
         let mut followers = Vec::new();
-        for other in alike.into_iter().filter_map(|other| self.read(other)) {
-            if self.is_followed_by(&other)? {
+        for other in alike.into_iter().filter_map(|other| self.parse_peer_workload(other)) {
+            if self.is_master_of_workload(&other)? {
                 followers.push(other);
             }
         }
@@ -145,21 +168,28 @@ impl<'a> Scene<'a> {
 
     /// Lists the other workloads whose Sentinels watch this workload's servers, or the master that these servers
     /// replicate.
-    pub(crate) fn sentinel_partners(&self) -> Vec<Partner<'a>> {
-        if !self.knows_partners() {
+    pub(crate) fn list_watching_sentinel_workloads(&self) -> Vec<PeerWorkload<'a>> {
+        if !self.can_list_other_workloads() {
             return Vec::new();
         }
         if let Some(name) = &self.workload().watched_by {
-            return Vec::from_iter(self.inventory().object(name).found().and_then(|object| self.read(object)));
+            return Vec::from_iter(
+                self.inventory().object(name).found().and_then(|object| self.parse_peer_workload(object)),
+            );
         }
-        let Some(StartsAs::Replica(host)) = self.starts_as() else { return Vec::new() };
-        let masters = self.workloads_behind(host);
-        let candidates = self.candidates(stem(&self.workload().object.name), QUICK_SEARCH);
-        let candidates = candidates.filter(|other| json::mentions(other, "sentinel") && self.is_partner(other));
-        let mut partners: Vec<Partner> = candidates.take(MAX_MODELS).filter_map(|other| self.read(other)).collect();
+        let Some(StartupRole::Replica(host)) = self.find_startup_role() else { return Vec::new() };
+        let masters = self.list_workloads_behind_host(host);
+        let candidates =
+            self.list_candidate_workloads(strip_role_suffix(&self.workload().object.name), QUICK_SEARCH_LIMIT);
+        let candidates =
+            candidates.filter(|other| json::mentions(other, "sentinel") && self.is_other_top_level_workload(other));
+        let mut partners: Vec<PeerWorkload> =
+            candidates.take(MAX_MODELS_PER_SEARCH).filter_map(|other| self.parse_peer_workload(other)).collect();
         partners.retain(|partner| {
             let mut watched = partner.workload.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
-            watched.any(|master| masters.iter().any(|object| self.resolve_host(&master.host).reaches(object)))
+            watched.any(|master| {
+                masters.iter().any(|object| self.resolve_host(&master.host).may_refer_to_workload(object))
+            })
         });
         partners
     }
@@ -169,19 +199,23 @@ impl<'a> Scene<'a> {
     /// Nodes join each other at run time, so the manifests don't show membership. Every Cluster workload with the same
     /// image and a common label or name prefix is counted.
     pub(crate) fn count_cluster_nodes(&self, stop_at: u64) -> Option<u64> {
-        let mut nodes = self.server_count()?;
+        let mut nodes = self.count_own_servers()?;
         if nodes >= stop_at {
             return Some(nodes);
         }
-        let name = stem(&self.workload().object.name);
-        let shared = name.rsplit_once('-').filter(|(_, last)| is_index(last)).map_or(name, |(shared, _)| shared);
-        for shard in self.candidates(shared, THOROUGH_SEARCH).filter(|other| self.is_shard(other, shared)) {
+        let name = strip_role_suffix(&self.workload().object.name);
+        let shared =
+            name.rsplit_once('-').filter(|(_, last)| looks_like_shard_index(last)).map_or(name, |(shared, _)| shared);
+        for shard in self
+            .list_candidate_workloads(shared, THOROUGH_SEARCH_LIMIT)
+            .filter(|other| self.is_shard_of_same_cluster(other, shared))
+        {
             nodes = nodes.saturating_add(count_pods(shard)?);
             if nodes >= stop_at {
                 break;
             }
         }
-        self.knows_partners().then_some(nodes)
+        self.can_list_other_workloads().then_some(nodes)
     }
 
     /// Counts the master and its replicas, or the nodes of a Redis Cluster, across all their workloads; `None` if some
@@ -193,52 +227,56 @@ impl<'a> Scene<'a> {
         if workload.containers.iter().any(|container| container.role == Role::Unknown) {
             return None;
         }
-        let own = self.server_count()?;
+        let own = self.count_own_servers()?;
         if own == 0 {
             return Some(0);
         }
         if workload.topology == Topology::Cluster {
             return match self.component {
                 Some(_) => None,
-                None if self.is_named_as_part() => self.count_cluster_nodes(u64::MAX),
+                None if self.has_role_or_shard_in_name() => self.count_cluster_nodes(u64::MAX),
                 None => Some(own),
             };
         }
-        match self.starts_as()? {
-            StartsAs::Replica(host) => {
-                let master = self.master_at(host)?;
-                self.of(&master).count_with_followers()
+        match self.find_startup_role()? {
+            StartupRole::Replica(host) => {
+                let master = self.find_master_workload_at_host(host)?;
+                self.scene_for_peer_workload(&master).count_servers_with_replica_workloads()
             }
             _ if self.component.is_some() => Some(own),
-            StartsAs::Both if !self.knows_partners() => Some(own),
-            StartsAs::Master | StartsAs::Both => self.count_with_followers(),
+            StartupRole::Both if !self.can_list_other_workloads() => Some(own),
+            StartupRole::Master | StartupRole::Both => self.count_servers_with_replica_workloads(),
         }
     }
 
-    fn count_with_followers(&self) -> Option<u64> {
-        let mut servers = self.server_count()?;
-        for follower in self.followers()? {
-            servers = servers.saturating_add(self.of(&follower).server_count()?);
+    fn count_servers_with_replica_workloads(&self) -> Option<u64> {
+        let mut servers = self.count_own_servers()?;
+        for follower in self.list_replica_workloads()? {
+            servers = servers.saturating_add(self.scene_for_peer_workload(&follower).count_own_servers()?);
         }
         Some(servers)
     }
 
     /// Lists all workloads of the namespace if there are at most `limit`. Otherwise lists up to `limit` workloads whose
     /// names begin with `base_name`.
-    fn candidates<'s>(&self, base_name: &'s str, limit: usize) -> impl Iterator<Item = &'a Value> + use<'a, 's> {
-        let mut all: &'a [Arc<Value>] = self.workloads_at_hand();
+    fn list_candidate_workloads<'s>(
+        &self,
+        base_name: &'s str,
+        limit: usize,
+    ) -> impl Iterator<Item = &'a Value> + use<'a, 's> {
+        let mut all: &'a [Arc<Value>] = self.redis_candidates_in_namespace();
         let prefix = if all.len() > limit { base_name } else { "" };
         if !prefix.is_empty() {
             // The list is sorted by name.
             all = all.get(all.partition_point(|other| name_of(other) < prefix)..).unwrap_or_default();
         }
         let alike = all.iter().map(|other| &**other).take_while(move |other| name_of(other).starts_with(prefix));
-        alike.take(limit).filter(move |other| prefix.is_empty() || ends_word_at(name_of(other), prefix.len()))
+        alike.take(limit).filter(move |other| prefix.is_empty() || name_segment_ends_at(name_of(other), prefix.len()))
     }
 
     /// Returns false for this workload itself, for a controller's Pods and ReplicaSets, for an object that is being
     /// deleted, and for an object with the same name in another environment's folder.
-    fn is_partner(&self, other: &Value) -> bool {
+    fn is_other_top_level_workload(&self, other: &Value) -> bool {
         let name = ObjectRef::of(other);
         let is_child = matches!(name.kind.as_str(), "Pod" | "ReplicaSet") && controller(other).is_some();
         name != self.workload().object
@@ -247,31 +285,36 @@ impl<'a> Scene<'a> {
             && self.inventory().object(&name).found().is_some_and(|nearest| std::ptr::eq(nearest, other))
     }
 
-    fn read(&self, object: &'a Value) -> Option<Partner<'a>> {
-        Some(Partner { workload: Workload::read(object, self.inventory())?, object })
+    fn parse_peer_workload(&self, object: &'a Value) -> Option<PeerWorkload<'a>> {
+        Some(PeerWorkload { workload: Workload::read(object, self.inventory())?, object })
     }
 
-    fn may_follow(&self, limit: usize) -> impl Iterator<Item = &'a Value> {
+    fn list_possible_replica_workloads(&self, limit: usize) -> impl Iterator<Item = &'a Value> {
         let own = &self.workload().object.name;
-        let others = self.candidates(stem(own), limit).filter(|other| !std::ptr::eq(*other, self.object()));
-        others.filter(|other| self.holds_any(other, &REPLICA_SIGNS) && self.is_partner(other))
+        let others = self
+            .list_candidate_workloads(strip_role_suffix(own), limit)
+            .filter(|other| !std::ptr::eq(*other, self.object()));
+        others.filter(|other| {
+            self.spec_or_config_maps_may_contain_any(other, &REPLICA_KEYWORDS)
+                && self.is_other_top_level_workload(other)
+        })
     }
 
     /// Returns true if the Pod spec or ConfigMaps of `other` may mention this workload, or a Service that selects it.
-    fn is_named_by(&self, other: &Value) -> bool {
-        let mut names: Vec<&str> = self.services().iter().map(|service| name_of(service)).collect();
+    fn is_referenced_by_workload(&self, other: &Value) -> bool {
+        let mut names: Vec<&str> = self.selecting_services().iter().map(|service| name_of(service)).collect();
         names.extend([name_of(self.object()), "_SERVICE_HOST"]);
-        self.holds_any(other, &names)
+        self.spec_or_config_maps_may_contain_any(other, &names)
     }
 
     /// Returns `Some(true)` if `other` replicates from this workload; `None` if the master of `other` is unknown.
-    fn is_followed_by(&self, other: &Partner) -> Option<bool> {
+    fn is_master_of_workload(&self, other: &PeerWorkload) -> Option<bool> {
         if other.workload.containers.iter().any(|container| container.role == Role::Unknown) {
             return None;
         }
-        match self.of(other).starts_as() {
-            Some(StartsAs::Replica(host)) => {
-                let is_reached = self.resolve_host(host).reaches(self.object());
+        match self.scene_for_peer_workload(other).find_startup_role() {
+            Some(StartupRole::Replica(host)) => {
+                let is_reached = self.resolve_host(host).may_refer_to_workload(self.object());
                 (is_reached || !has_placeholder(host.as_bytes())).then_some(is_reached)
             }
             None if other.workload.topology == Topology::Unknown => None,
@@ -279,31 +322,33 @@ impl<'a> Scene<'a> {
         }
     }
 
-    fn is_shard(&self, other: &Value, shared_name: &str) -> bool {
+    fn is_shard_of_same_cluster(&self, other: &Value, shared_name: &str) -> bool {
         let (Some(server), Some(labels)) = (self.workload().servers().next(), self.pod_labels()) else { return false };
         let mut containers = list(pod_template_of(other), "/spec/containers").iter();
         let is_related = name_of(other).starts_with(shared_name)
             || pod_labels_of(other).into_iter().flatten().any(|(key, value)| json::get(labels, key) == Some(value));
         is_related
             && containers.any(|container| split_image(text(container, "/image")).0 == split_image(&server.image).0)
-            && (server.image.contains("-cluster") || self.holds_any(other, &CLUSTER_SIGNS))
-            && self.is_partner(other)
+            && (server.image.contains("-cluster") || self.spec_or_config_maps_may_contain_any(other, &CLUSTER_KEYWORDS))
+            && self.is_other_top_level_workload(other)
     }
 
     /// Returns true if a workload's Pod spec, or a ConfigMap that the spec refers to, may contain one of `texts`.
-    fn holds_any(&self, workload: &Value, texts: &[&str]) -> bool {
+    fn spec_or_config_maps_may_contain_any(&self, workload: &Value, texts: &[&str]) -> bool {
         let spec = &pod_template_of(workload)["spec"];
         if json::mentions_any(spec, texts) {
             return true;
         }
         let mut names = Vec::new();
-        collect_config_maps(spec, &mut names);
+        collect_config_map_names(spec, &mut names);
         // A ConfigMap that can't be read may contain any text.
-        names.into_iter().any(|name| self.config_map(name).is_none_or(|config_map| data_holds_any(config_map, texts)))
+        names
+            .into_iter()
+            .any(|name| self.find_config_map(name).is_none_or(|config_map| config_map_contains_any(config_map, texts)))
     }
 }
 
-fn data_holds_any(config_map: &Value, texts: &[&str]) -> bool {
+fn config_map_contains_any(config_map: &Value, texts: &[&str]) -> bool {
     let mut entries = json::at(config_map, "/data").and_then(Value::as_object).into_iter().flatten();
     entries.any(|(key, value)| texts.iter().any(|wanted| key.contains(wanted) || json::mentions(value, wanted)))
 }
@@ -327,7 +372,7 @@ fn name_of(object: &Value) -> &str {
 }
 
 /// Returns the part of a name before its first role word: `cart` for `cart-replicas` and for `cart-shard2-a`.
-fn stem(name: &str) -> &str {
+fn strip_role_suffix(name: &str) -> &str {
     for (dash, _) in name.match_indices('-') {
         let (before, rest) = name.split_at(dash);
         let word = rest.split('-').nth(1).unwrap_or_default().trim_end_matches(|letter: char| letter.is_ascii_digit());
@@ -339,23 +384,23 @@ fn stem(name: &str) -> &str {
 }
 
 /// Returns true if the last segment of a name looks like a shard index: `2`, `s2`, `b`.
-fn is_index(name_segment: &str) -> bool {
+fn looks_like_shard_index(name_segment: &str) -> bool {
     name_segment.len() == 1 || name_segment.ends_with(|letter: char| letter.is_ascii_digit())
 }
 
-fn ends_word_at(name: &str, offset: usize) -> bool {
+fn name_segment_ends_at(name: &str, offset: usize) -> bool {
     name.as_bytes().get(offset).is_none_or(|next| *next == b'-')
 }
 
-fn collect_config_maps<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
+fn collect_config_map_names<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
     match tree {
-        Value::Array(values) => values.iter().for_each(|value| collect_config_maps(value, names)),
+        Value::Array(values) => values.iter().for_each(|value| collect_config_map_names(value, names)),
         Value::Object(fields) => {
             for (key, value) in fields {
                 if key.starts_with("configMap") {
                     names.push(text(value, "/name"));
                 } else {
-                    collect_config_maps(value, names);
+                    collect_config_map_names(value, names);
                 }
             }
         }
@@ -365,13 +410,13 @@ fn collect_config_maps<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
 
 #[cfg(test)]
 mod tests {
-    use super::stem;
+    use super::strip_role_suffix;
 
     #[test]
     fn strips_the_role_suffix_from_a_name() {
         for name in ["cart-db", "cart-db-master", "cart-db-replicas", "cart-db-shard2-a", "cart-db-sentinel"] {
-            assert_eq!(stem(name), "cart-db");
+            assert_eq!(strip_role_suffix(name), "cart-db");
         }
-        assert_eq!(stem("master-cart"), "master-cart");
+        assert_eq!(strip_role_suffix("master-cart"), "master-cart");
     }
 }

@@ -10,11 +10,11 @@ use crate::workload::Container;
 impl<'a> Scene<'a> {
     /// Returns a workload's selector without the labels that contain a guessed Helm release name. Those labels would
     /// select no Pod if the real release has another name.
-    pub(crate) fn find_selector(&self, workload: &Value) -> Option<Value> {
+    pub(crate) fn selector_without_guessed_release_name(&self, workload: &Value) -> Option<Value> {
         const INSTANCE: [&str; 2] = ["app.kubernetes.io/instance", "release"];
         let mut selector = json::at(workload, "/spec/selector")?.clone();
         let labels = selector.get_mut("matchLabels")?.as_object_mut()?;
-        let Some(name) = self.rendering().and_then(|facts| facts.guessed_name.as_deref()) else {
+        let Some(name) = self.rendering_facts().and_then(|facts| facts.guessed_name.as_deref()) else {
             return Some(selector);
         };
         // The guessed release name is the chart's name, which labels such as `app.kubernetes.io/name` contain anyway.
@@ -29,34 +29,34 @@ impl<'a> Scene<'a> {
 
     /// Returns the Pod template's `spec`, or JSON null if there is none.
     pub(crate) fn pod_spec(&self) -> &'a Value {
-        self.in_template("/spec").unwrap_or(&Value::Null)
+        self.pod_template_value_at("/spec").unwrap_or(&Value::Null)
     }
 
     pub(crate) fn pod_labels(&self) -> Option<&'a Map<String, Value>> {
-        self.in_template("/metadata/labels")?.as_object()
+        self.pod_template_value_at("/metadata/labels")?.as_object()
     }
 
     /// Returns the pointer to a field of the Pod template, such as `spec/affinity`.
-    pub(crate) fn pod_pointer(&self, path: &str) -> Pointer {
+    pub(crate) fn pointer_in_pod_template(&self, path: &str) -> Pointer {
         self.workload().template.join(path)
     }
 
     /// Returns the name of the custom resource's field that sets a field of the Pod template, such as `spec/affinity`.
-    pub(crate) fn resource_field(&self, path: &str) -> Option<String> {
-        Some(field_name(&self.component?.field_of(&self.pod_pointer(path))?))
+    pub(crate) fn resource_field_for_pod_field(&self, path: &str) -> Option<String> {
+        Some(field_name(&self.component?.field_of(&self.pointer_in_pod_template(path))?))
     }
 
     /// Returns a container's JSON from the manifest, or JSON null if it is not found.
-    pub(crate) fn container(&self, container: &Container) -> &'a Value {
+    pub(crate) fn container_json(&self, container: &Container) -> &'a Value {
         container.at.find(self.object()).unwrap_or(&Value::Null)
     }
 
     /// Lists the JSON of each init container and container, with its JSON pointer.
-    pub(crate) fn placed_containers(&self) -> Vec<(Pointer, &'a Value)> {
+    pub(crate) fn list_containers_with_pointers(&self) -> Vec<(Pointer, &'a Value)> {
         let mut containers = Vec::new();
         for field in ["initContainers", "containers"] {
             for (index, container) in self.pod_spec()[field].as_array().into_iter().flatten().enumerate() {
-                containers.push((self.pod_pointer("spec").key(field).key(index), container));
+                containers.push((self.pointer_in_pod_template("spec").key(field).key(index), container));
             }
         }
         containers
@@ -64,18 +64,18 @@ impl<'a> Scene<'a> {
 
     /// Returns true if the Pod template describes the whole Pod. It does not if an operator adds to the Pod, or if the
     /// template has no labels, which means that the manifest is only a patch.
-    pub(crate) fn has_whole_pod(&self) -> bool {
-        self.operator_kind().is_none() && (self.pod_labels().is_some() || self.workload().object.kind == "Pod")
+    pub(crate) fn is_pod_template_complete(&self) -> bool {
+        self.custom_resource_kind().is_none() && (self.pod_labels().is_some() || self.workload().object.kind == "Pod")
     }
 
     /// Returns true if an annotation asks another webhook to add variables or volumes to the Pod.
-    pub(crate) fn is_injected(&self) -> bool {
-        let annotations = self.in_template("/metadata/annotations").and_then(Value::as_object);
+    pub(crate) fn has_injection_annotation(&self) -> bool {
+        let annotations = self.pod_template_value_at("/metadata/annotations").and_then(Value::as_object);
         annotations
             .is_some_and(|annotations| annotations.keys().any(|key| key.contains("inject") && !key.contains("istio")))
     }
 
-    fn in_template(&self, pointer: &str) -> Option<&'a Value> {
+    fn pod_template_value_at(&self, pointer: &str) -> Option<&'a Value> {
         json::at(self.template, pointer)
     }
 }

@@ -28,47 +28,49 @@ const RESTRICTED_SINCE: u32 = 23;
 pub(crate) struct PodSecurityRefusal<'a> {
     pub(crate) level: &'a str,
     /// The advice for the user, with one entry for each Pod Security control that the Pod violates.
-    pub(crate) remedies: Vec<&'static str>,
+    pub(crate) required_changes: Vec<&'static str>,
 }
 
 impl<'a> Scene<'a> {
     /// Returns a field of the container's `securityContext`, or else of the Pod's; JSON null if neither sets the field.
-    pub(crate) fn security_setting(&self, container: &'a Value, field_name: &str) -> &'a Value {
+    pub(crate) fn effective_security_context_field(&self, container: &'a Value, field_name: &str) -> &'a Value {
         let own = &container["securityContext"][field_name];
         if own.is_null() { &self.pod_spec()["securityContext"][field_name] } else { own }
     }
 
     /// Returns true if OpenShift fills in the Pods' security context, or if the Pods are known to be running already.
-    pub(crate) fn is_given_security_context(&self) -> bool {
+    pub(crate) fn is_on_openshift_or_already_running(&self) -> bool {
         let is_running = json::at(self.object(), "/status/readyReplicas").and_then(Value::as_u64) > Some(0);
         let mut objects = self.namespace_object().into_iter().chain([self.object()]);
-        (is_running && self.is_whole_cluster()) || objects.any(|object| object.to_string().contains("openshift.io/"))
+        (is_running && self.has_complete_inventory())
+            || objects.any(|object| object.to_string().contains("openshift.io/"))
     }
 
-    pub(crate) fn pod_security_refusal(&self) -> Option<PodSecurityRefusal<'a>> {
+    pub(crate) fn find_pod_security_refusal(&self) -> Option<PodSecurityRefusal<'a>> {
         let namespace = self.namespace_object()?;
         let level = field(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce")?;
         let is_admitted = !text(self.object(), "/status/phase").is_empty()
             || self.object()["status"]["numberReady"].as_u64() > Some(0);
-        if !matches!(level, "baseline" | "restricted") || is_admitted || self.is_given_security_context() {
+        if !matches!(level, "baseline" | "restricted") || is_admitted || self.is_on_openshift_or_already_running() {
             return None;
         }
         let version = field(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce-version");
         let minor = version.and_then(|version| version.strip_prefix("v1.")?.parse::<u32>().ok());
-        let mut changes = self.list_baseline_remedies();
+        let mut changes = self.list_changes_for_baseline_level();
         if level == "restricted" && minor.is_none_or(|minor| minor >= RESTRICTED_SINCE) {
-            changes.extend(self.all_containers().flat_map(|container| self.list_restricted_remedies(container)));
+            changes
+                .extend(self.all_containers().flat_map(|container| self.list_changes_for_restricted_level(container)));
         }
         changes.sort_unstable();
         changes.dedup();
-        (!changes.is_empty()).then_some(PodSecurityRefusal { level, remedies: changes })
+        (!changes.is_empty()).then_some(PodSecurityRefusal { level, required_changes: changes })
     }
 
     fn namespace_object(&self) -> Option<&'a Value> {
         self.inventory().object(&ObjectRef::new("v1", "Namespace", "", &self.workload().object.namespace)).found()
     }
 
-    fn list_baseline_remedies(&self) -> Vec<&'static str> {
+    fn list_changes_for_baseline_level(&self) -> Vec<&'static str> {
         let pod = self.pod_spec();
         let mut changes = Vec::new();
         if ["hostNetwork", "hostPID", "hostIPC"].iter().any(|name| pod[name] == true) {
@@ -94,14 +96,14 @@ impl<'a> Scene<'a> {
             if list(container, "/ports").iter().any(|port| port["hostPort"].as_u64() > Some(0)) {
                 changes.push("remove hostPort");
             }
-            if self.security_setting(container, "seccompProfile")["type"] == "Unconfined" {
+            if self.effective_security_context_field(container, "seccompProfile")["type"] == "Unconfined" {
                 changes.push("set seccompProfile.type: RuntimeDefault");
             }
         }
         changes
     }
 
-    fn list_restricted_remedies(&self, container: &'a Value) -> Vec<&'static str> {
+    fn list_changes_for_restricted_level(&self, container: &'a Value) -> Vec<&'static str> {
         let mut changes = Vec::new();
         if matches!(container["securityContext"]["allowPrivilegeEscalation"], Value::Null | Value::Bool(true)) {
             changes.push("set allowPrivilegeEscalation: false in each container");
@@ -112,11 +114,13 @@ impl<'a> Scene<'a> {
         if said(container, "/securityContext/capabilities/add").any(|name| name != "NET_BIND_SERVICE") {
             changes.push("remove capabilities.add");
         }
-        if self.security_setting(container, "seccompProfile").is_null() {
+        if self.effective_security_context_field(container, "seccompProfile").is_null() {
             changes.push("set seccompProfile.type: RuntimeDefault");
         }
-        let may_be_root = matches!(self.security_setting(container, "runAsNonRoot"), Value::Null | Value::Bool(false))
-            || *self.security_setting(container, "runAsUser") == 0;
+        let may_be_root = matches!(
+            self.effective_security_context_field(container, "runAsNonRoot"),
+            Value::Null | Value::Bool(false)
+        ) || *self.effective_security_context_field(container, "runAsUser") == 0;
         // Newer Kubernetes releases allow root if the Pod has its own user namespace (`hostUsers: false`).
         if may_be_root && self.pod_spec()["hostUsers"] != false {
             changes.push("set runAsNonRoot: true, with a user other than 0");

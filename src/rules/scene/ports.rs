@@ -6,13 +6,13 @@ use crate::kubernetes::{list, text};
 impl Scene<'_> {
     /// Returns the plain and TLS ports of all servers and Sentinels, as far as they are known.
     pub(crate) fn redis_ports(&self) -> Vec<u16> {
-        self.workload().redis_containers().flat_map(|redis| self.auth(redis).ports()).collect()
+        self.workload().redis_containers().flat_map(|redis| self.ports_and_auth(redis).open_ports()).collect()
     }
 
     /// Returns the number of the container port with this name.
-    pub(crate) fn port_named(&self, name: &str) -> Option<u64> {
+    pub(crate) fn find_container_port_by_name(&self, name: &str) -> Option<u64> {
         let containers = self.workload().containers.iter();
-        let mut ports = containers.flat_map(|container| list(self.container(container), "/ports"));
+        let mut ports = containers.flat_map(|container| list(self.container_json(container), "/ports"));
         ports.find(|port| text(port, "/name") == name)?["containerPort"].as_u64()
     }
 }

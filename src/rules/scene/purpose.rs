@@ -7,10 +7,10 @@ use crate::purpose::{
     ClientSigns, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse, find_label_sign,
 };
 use crate::rules::cost::MAXMEMORY_POLICY;
-use crate::rules::existing_data::is_unbounded;
+use crate::rules::existing_data::has_no_maxmemory;
 use crate::rules::info::Door;
-use crate::rules::proposal::Proposal;
-use crate::rules::ruleset::{follows_purposes, keeps_snapshots_under_noeviction};
+use crate::rules::proposal::ProposedFix;
+use crate::rules::ruleset::{should_infer_and_respect_server_purpose, should_keep_snapshots_under_noeviction};
 use crate::workload::{Container, Setting};
 
 const HIDDEN_CLIENT: &str = "a client in another namespace";
@@ -27,32 +27,32 @@ impl Scene<'_> {
 
     /// Returns the workload's purpose, for rules that were released before purposes existed. Returns `None` if the
     /// policy pins a version of the rules from before that time.
-    pub(crate) fn deciding_purpose(&self) -> Option<&KnownPurpose> {
-        if follows_purposes(self.ruleset()) { self.purpose() } else { None }
+    pub(crate) fn purpose_unless_ruleset_too_old(&self) -> Option<&KnownPurpose> {
+        if should_infer_and_respect_server_purpose(self.ruleset()) { self.purpose() } else { None }
     }
 
     /// Returns true if advice must not suggest `save ""`: the server is a queue or a store, or the user set
     /// `noeviction`.
-    pub(crate) fn wants_data_kept(&self, server: &Container) -> bool {
-        match self.deciding_purpose() {
+    pub(crate) fn must_keep_persistence(&self, server: &Container) -> bool {
+        match self.purpose_unless_ruleset_too_old() {
             Some(purpose) if purpose.keeps_keys() => true,
-            _ => keeps_snapshots_under_noeviction(self.ruleset()) && writes_noeviction(server),
+            _ => should_keep_snapshots_under_noeviction(self.ruleset()) && sets_noeviction_explicitly(server),
         }
     }
 
     /// Returns the fix that sets a server's `maxmemory-policy`. A user who declares the server a cache consents to this
     /// fix even if the server already has data.
-    pub(crate) fn add_eviction(&self, server: &Container, eviction_policy: &str) -> Proposal {
+    pub(crate) fn advise_eviction_policy(&self, server: &Container, eviction_policy: &str) -> ProposedFix {
         let is_declared = self.purpose().is_some_and(|purpose| purpose.is_declared() && purpose.may_lose_keys());
-        if is_declared && !is_unbounded(server) {
-            return self.add_directive(server, MAXMEMORY_POLICY, eviction_policy.into());
+        if is_declared && !has_no_maxmemory(server) {
+            return self.propose_directive_as_for_new_server(server, MAXMEMORY_POLICY, eviction_policy.into());
         }
-        Proposal::directive(self.context(), server, MAXMEMORY_POLICY, eviction_policy.into(), Vec::new())
+        ProposedFix::for_setting_directive(self.context(), server, MAXMEMORY_POLICY, eviction_policy.into(), Vec::new())
     }
 
     /// Returns the pointers to `plimsoll.dev/purpose` in the workload and its Pod template. `metadata_field` is
     /// `annotations` or `labels`.
-    pub(crate) fn purpose_places(&self, metadata_field: &str) -> Vec<Pointer> {
+    pub(crate) fn find_purpose_key_pointers(&self, metadata_field: &str) -> Vec<Pointer> {
         let mut places = Vec::new();
         for owner in [&Pointer::root(), &self.workload().template] {
             let entries =
@@ -72,7 +72,7 @@ impl Scene<'_> {
         repository: Option<&RepositoryEvidence>,
     ) -> Option<KnownPurpose> {
         let mut declared = Vec::new();
-        for place in self.purpose_places("annotations") {
+        for place in self.find_purpose_key_pointers("annotations") {
             let value = place.find(self.object()).and_then(|value| value.as_str()?.parse().ok());
             declared.extend(value.map(|value| KnownPurpose::declared(value, PurposeSource::Annotation)));
         }
@@ -83,19 +83,19 @@ impl Scene<'_> {
 
     /// Infers the purpose from the labels and, except at admission, from the clients.
     pub(crate) fn infer_purpose(&self, repository: Option<&RepositoryEvidence>) -> Option<KnownPurpose> {
-        let mut purposes = Vec::from_iter(self.infer_from_labels());
+        let mut purposes = Vec::from_iter(self.infer_purpose_from_labels());
         if self.context().door != Door::Admission {
-            purposes.extend(self.infer_from_clients(repository));
-            purposes.extend(self.infer_from_own_pod());
-            purposes.extend(self.infer_through_proxies(repository));
+            purposes.extend(self.infer_purposes_from_clients(repository));
+            purposes.extend(self.infer_purpose_from_application_in_pod());
+            purposes.extend(self.infer_purposes_from_proxied_clients(repository));
         }
-        if self.workload().servers().any(writes_noeviction) {
+        if self.workload().servers().any(sets_noeviction_explicitly) {
             purposes.retain(KnownPurpose::keeps_keys);
         }
         KnownPurpose::strictest(purposes)
     }
 
-    fn infer_from_labels(&self) -> Option<KnownPurpose> {
+    fn infer_purpose_from_labels(&self) -> Option<KnownPurpose> {
         find_label_sign(&self.workload().object.name, |key| {
             field(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
         })
@@ -103,40 +103,42 @@ impl Scene<'_> {
 
     /// Returns the purpose if it requires durable storage under every profile: a queue, or a store with the only copy
     /// of its data.
-    pub(crate) fn find_durable_purpose(&self) -> Option<KnownPurpose> {
+    pub(crate) fn find_purpose_requiring_durability(&self) -> Option<KnownPurpose> {
         let purpose = self.purpose()?;
         if purpose.value == Purpose::Queue || purpose.only_copy_of.is_some() {
             return Some(purpose.clone());
         }
         // If the labels show that the server has the only copy of its data, declaring it a store does not override
         // that.
-        self.infer_from_labels().filter(|inferred| purpose.keeps_keys() && inferred.only_copy_of.is_some())
+        self.infer_purpose_from_labels().filter(|inferred| purpose.keeps_keys() && inferred.only_copy_of.is_some())
     }
 
     /// Describes the harm that key eviction does to the application that ships this server, regardless of any declared
     /// purpose.
-    pub(crate) fn eviction_risk(&self) -> Option<&'static str> {
-        self.infer_from_labels()?.eviction_risk
+    pub(crate) fn describe_eviction_risk(&self) -> Option<&'static str> {
+        self.infer_purpose_from_labels()?.eviction_risk
     }
 
     /// Infers purposes from the clients. A shared server is seldom a cache, and some clients may be unknown. So a cache
     /// is inferred only if the server is named after the application and has no other client.
-    fn infer_from_clients(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
+    fn infer_purposes_from_clients(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
         let server = &self.workload().object;
-        let clients = repository.map_or_else(|| self.list_clients(), |repository| repository.clients.iter().collect());
+        let clients =
+            repository.map_or_else(|| self.list_client_summaries(), |repository| repository.clients.iter().collect());
         let mut purposes = Vec::new();
         let (mut may_be_shared, mut others) = (false, Vec::new());
-        for connection in self.connections_among(&clients, &[ClientRole::Application, ClientRole::Gateway]) {
+        for connection in self.select_connections_to_workload(&clients, &[ClientRole::Application, ClientRole::Gateway])
+        {
             let client = &connection.from;
             let heuristics =
                 connection.mentions.iter().filter_map(|mention| client.client.signs.sign_for(&mention.usage));
             let Some(heuristic) = heuristics.max_by_key(|heuristic| heuristic.purpose) else {
                 may_be_shared = true;
-                others.extend((!self.hides(&client.name)).then(|| client.name.to_string()));
+                others.extend((!self.must_hide_name_in_report(&client.name)).then(|| client.name.to_string()));
                 continue;
             };
             may_be_shared |= !heuristic.is_named_in(&server.name) && !heuristic.is_named_in(&server.namespace);
-            if self.hides(&client.name) {
+            if self.must_hide_name_in_report(&client.name) {
                 purposes.push(heuristic.to_purpose(HIDDEN_CLIENT));
             } else {
                 purposes.push(heuristic.to_purpose(&client.name.to_string()));
@@ -151,13 +153,13 @@ impl Scene<'_> {
         purposes
     }
 
-    fn infer_through_proxies(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
+    fn infer_purposes_from_proxied_clients(&self, repository: Option<&RepositoryEvidence>) -> Vec<KnownPurpose> {
         if let Some(repository) = repository {
             return repository.through_proxies.clone();
         }
         let mut purposes = Vec::new();
         for client in self.list_proxied_clients() {
-            if self.hides(&client.name) || self.hides(&client.proxy) {
+            if self.must_hide_name_in_report(&client.name) || self.must_hide_name_in_report(&client.proxy) {
                 purposes.push(client.sign.to_purpose(HIDDEN_CLIENT));
             } else {
                 purposes.push(client.to_purpose());
@@ -167,12 +169,12 @@ impl Scene<'_> {
     }
 
     /// Returns true if a report must not name `object`, because the server's team may lack access to other namespaces.
-    fn hides(&self, object: &ObjectRef) -> bool {
+    fn must_hide_name_in_report(&self, object: &ObjectRef) -> bool {
         self.context().door == Door::Cluster && object.namespace != self.workload().object.namespace
     }
 
     /// Infers the purpose from an application container that runs the server as its sidecar.
-    fn infer_from_own_pod(&self) -> Option<KnownPurpose> {
+    fn infer_purpose_from_application_in_pod(&self) -> Option<KnownPurpose> {
         let mut heuristics = ClientSigns::default();
         for container in list(self.pod_spec(), "/containers") {
             if self.workload().redis_containers().all(|redis| redis.name != text(container, "/name")) {
@@ -185,7 +187,7 @@ impl Scene<'_> {
 }
 
 /// Returns a server's `maxmemory-policy` setting if the policy evicts keys.
-pub(crate) fn evicting_policy(server: &Container) -> Option<&Setting<String>> {
+pub(crate) fn find_evicting_maxmemory_policy(server: &Container) -> Option<&Setting<String>> {
     let policy = server.config.as_ref()?.maxmemory_policy.value();
     policy.filter(|policy| {
         ["allkeys-", "volatile-"].iter().any(|kind| policy.value.to_ascii_lowercase().starts_with(kind))
@@ -193,7 +195,7 @@ pub(crate) fn evicting_policy(server: &Container) -> Option<&Setting<String>> {
 }
 
 /// Returns true if the user set `maxmemory-policy noeviction` explicitly, which signals that no key may be lost.
-fn writes_noeviction(server: &Container) -> bool {
+fn sets_noeviction_explicitly(server: &Container) -> bool {
     let policy = server.config.as_ref().and_then(|config| config.maxmemory_policy.value());
     policy.is_some_and(|policy| policy.value.eq_ignore_ascii_case("noeviction"))
 }

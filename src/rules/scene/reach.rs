@@ -4,16 +4,16 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 
-use super::answers::{Answer, Port};
+use super::answers::{Port, Tristate};
 use super::lists::Scene;
-use super::ways::{StartVariant, Written};
+use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::{Place, list, text};
 use crate::redis::{Product, release_of};
 use crate::workload::Container;
 
 /// The reason why a server accepts only connections from its own Pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LocalOnly {
+pub(crate) enum LocalOnlyReason {
     /// `bind` names only loopback addresses.
     Loopback,
     /// The server has `protected-mode yes` and no password.
@@ -31,7 +31,7 @@ pub(crate) enum IpFamily {
 
 impl IpFamily {
     /// Returns the IP family of a single-stack Service; `None` if the Service may be dual-stack or sets no family.
-    pub(crate) fn of_service(service: &Value) -> Option<Self> {
+    pub(crate) fn from_single_stack_service(service: &Value) -> Option<Self> {
         let [family] = list(service, "/spec/ipFamilies") else { return None };
         let is_single = matches!(text(service, "/spec/ipFamilyPolicy"), "" | "SingleStack");
         [Self::V4, Self::V6].into_iter().find(|known| is_single && family == known.name())
@@ -45,49 +45,59 @@ impl IpFamily {
 impl Scene<'_> {
     /// Returns the place of the `bind` line if, on every execution path, other Pods can't reach the server over
     /// `family`.
-    pub(crate) fn bind_without(&self, redis: &Container, family: IpFamily) -> Option<Place> {
+    pub(crate) fn find_bind_excluding_ip_family(&self, redis: &Container, family: IpFamily) -> Option<Place> {
         let mut first = None;
-        for variant in StartVariant::all(redis) {
-            let bind = variant.lines("bind")?.last()?;
-            let may_listen =
-                bind.words.iter().any(|word| word.text().is_none_or(|address| may_be_reached_by(address, family)));
-            if may_listen || variant.is_scripted_by_image(self.container(redis)) {
+        for variant in StartVariant::list_for_container(redis) {
+            let bind = variant.directive_lines("bind")?.last()?;
+            let may_listen = bind
+                .words
+                .iter()
+                .any(|word| word.text().is_none_or(|address| is_bind_address_reachable_by_family(address, family)));
+            if may_listen || variant.is_started_by_image_script(self.container_json(redis)) {
                 return None;
             }
-            first.get_or_insert_with(|| variant.place(bind));
+            first.get_or_insert_with(|| variant.place_of_line(bind));
         }
         first
     }
 
     /// Returns the reason why a server accepts only local connections, with the place of the responsible directive;
     /// `None` unless this is true on every execution path.
-    pub(crate) fn local_only(&self, redis: &Container) -> Option<(LocalOnly, Place)> {
+    pub(crate) fn find_local_only_reason(&self, redis: &Container) -> Option<(LocalOnlyReason, Place)> {
         let mut first = None;
-        for variant in StartVariant::all(redis) {
-            let (reason, directive) = self.local_only_in(redis, variant)?;
-            first.get_or_insert_with(|| (reason, variant.place_of(directive)));
+        for variant in StartVariant::list_for_container(redis) {
+            let (reason, directive) = self.find_local_only_reason_in_variant(redis, variant)?;
+            first.get_or_insert_with(|| (reason, variant.place_of_directive(directive)));
         }
         first
     }
 
-    fn local_only_in(&self, redis: &Container, variant: StartVariant) -> Option<(LocalOnly, &'static str)> {
-        let reason = if binds_loopback(variant) {
-            (LocalOnly::Loopback, "bind")
-        } else if variant.value("port").is("0") && self.auth_of_way(redis, variant).tls_port == Port::Closed {
-            (LocalOnly::NoPort, "port")
-        } else if is_protected(redis, variant) && self.auth_of_way(redis, variant).password == Answer::No {
-            (LocalOnly::ProtectedMode, "protected-mode")
+    fn find_local_only_reason_in_variant(
+        &self,
+        redis: &Container,
+        variant: StartVariant,
+    ) -> Option<(LocalOnlyReason, &'static str)> {
+        let reason = if binds_only_loopback(variant) {
+            (LocalOnlyReason::Loopback, "bind")
+        } else if variant.directive_value("port").equals_ignoring_case("0")
+            && self.read_ports_and_auth_of_variant(redis, variant).tls_port == Port::Closed
+        {
+            (LocalOnlyReason::NoPort, "port")
+        } else if is_protected_mode_active(redis, variant)
+            && self.read_ports_and_auth_of_variant(redis, variant).password == Tristate::No
+        {
+            (LocalOnlyReason::ProtectedMode, "protected-mode")
         } else {
             return None;
         };
         // The entrypoint scripts of Bitnami and Redis Stack override `bind`, `port` and `protected-mode`.
-        (!variant.is_scripted_by_image(self.container(redis))).then_some(reason)
+        (!variant.is_started_by_image_script(self.container_json(redis))).then_some(reason)
     }
 }
 
 /// Returns true if other Pods may reach a `bind` address over `family`. Redis' IPv6 sockets accept only IPv6, and `*`
 /// means all IPv4 addresses.
-fn may_be_reached_by(address: &str, family: IpFamily) -> bool {
+fn is_bind_address_reachable_by_family(address: &str, family: IpFamily) -> bool {
     match address.trim_start_matches('-') {
         "*" => family == IpFamily::V4,
         "::*" => family == IpFamily::V6,
@@ -98,8 +108,8 @@ fn may_be_reached_by(address: &str, family: IpFamily) -> bool {
     }
 }
 
-fn binds_loopback(variant: StartVariant) -> bool {
-    let Some(bind) = variant.lines("bind").and_then(Iterator::last) else { return false };
+fn binds_only_loopback(variant: StartVariant) -> bool {
+    let Some(bind) = variant.directive_lines("bind").and_then(Iterator::last) else { return false };
     let mut addresses = bind.words.iter().map(|word| word.text().unwrap_or_default().trim_start_matches('-'));
     !bind.words.is_empty()
         && addresses.all(|address| address.starts_with("127.") || matches!(address, "::1" | "localhost"))
@@ -107,11 +117,11 @@ fn binds_loopback(variant: StartVariant) -> bool {
 
 /// Returns true if protected mode applies. Docker's images are built with the mode off, so only an explicit `yes`
 /// counts. Before Redis 7.0, any `bind` line disables the mode.
-fn is_protected(redis: &Container, variant: StartVariant) -> bool {
-    if !variant.value("protected-mode").is("yes") {
+fn is_protected_mode_active(redis: &Container, variant: StartVariant) -> bool {
+    if !variant.directive_value("protected-mode").equals_ignoring_case("yes") {
         return false;
     }
     let ignores_bind =
         release_of(&redis.image).is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7);
-    ignores_bind || variant.value("bind") == Written::Unset
+    ignores_bind || variant.directive_value("bind") == ConfiguredValue::Unset
 }

@@ -9,33 +9,33 @@ use crate::rules::violation::Violation;
 
 impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.
-    pub(crate) fn operator_kind(&self) -> Option<&str> {
+    pub(crate) fn custom_resource_kind(&self) -> Option<&str> {
         self.component.map(|component| component.resource.kind.as_str()).or(self.workload().operator.as_deref())
     }
 
     /// Returns true if the workload is a component of an operator's resource of this kind.
-    pub(crate) fn is_in_resource(&self, kind: &str) -> bool {
+    pub(crate) fn is_component_of_resource_kind(&self, kind: &str) -> bool {
         self.component.is_some_and(|component| component.resource.kind == kind)
     }
 
     /// Returns the pointer to the custom resource's field that determines `place` in the generated workload.
-    pub(crate) fn field_of_resource(&self, place: &Place) -> Option<Pointer> {
+    pub(crate) fn find_resource_field_for_place(&self, place: &Place) -> Option<Pointer> {
         Some(self.component?.locate(place).at)
     }
 
     /// Returns true if the custom resource leaves an optional feature of its operator, such as a claim, turned off.
-    pub(crate) fn lacks_feature(&self, feature: Feature) -> bool {
+    pub(crate) fn is_operator_feature_off(&self, feature: Feature) -> bool {
         self.component.is_some_and(|component| component.switches.iter().any(|switch| switch.feature == feature))
     }
 
     /// Returns true if the operator may copy an annotation of its resource into the Pod template.
-    pub(crate) fn copies_annotations_to_pods(&self) -> bool {
+    pub(crate) fn operator_may_copy_annotations_to_pods(&self) -> bool {
         let operator = self.component.and_then(|component| operator_of(&component.resource));
         operator.is_some_and(|operator| operator.ignored_annotations().is_some())
     }
 
     /// Returns the number of shards of a `ValkeyCluster`; `None` unless this component is the resource's first node.
-    pub(crate) fn valkey_shards(&self) -> Option<u64> {
+    pub(crate) fn count_valkey_cluster_shards(&self) -> Option<u64> {
         let first =
             self.component.filter(|component| component.resource.kind == "ValkeyCluster" && !component.is_twin)?;
         u64::try_from(1 + first.twins.iter().filter(|name| name.ends_with("-0")).count()).ok()
@@ -43,7 +43,7 @@ impl Scene<'_> {
 
     /// Converts the component's operator notes of the given `kind` into violations of `rule`, placed on the custom
     /// resource.
-    pub(crate) fn note_findings(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Violation> {
+    pub(crate) fn violations_from_operator_notes(&self, rule: &RuleInfo, kind: NoteKind) -> Vec<Violation> {
         let Some(component) = self.component else { return Vec::new() };
         let mut findings = Vec::new();
         for note in component.notes.iter().filter(|note| note.kind == kind) {
@@ -51,7 +51,7 @@ impl Scene<'_> {
             let identity = Identity { rule: rule.id.into(), workload: resource.clone(), subject: note.subject.clone() };
             let at = Place::new(resource.clone(), note.at.clone());
             let finding = Violation::new(identity, rule.severity, at, note.message.clone().into());
-            findings.push(finding.fix(Fix::display(&note.advice)));
+            findings.push(finding.with_fix(Fix::display(&note.advice)));
         }
         findings
     }

@@ -5,20 +5,20 @@ use std::fmt;
 use serde_json::Value;
 
 use super::lists::Scene;
-use super::refusals::Removal;
-use super::replication::StartsAs;
+use super::refusals::RemovalCause;
+use super::replication::StartupRole;
 use crate::workload::{Claim, Persistence, Strategy, Topology, Volume, VolumeSource, Workload};
 
 /// The reason why a change stops all Pods at once instead of one by one.
 #[derive(Debug, Clone)]
-pub(crate) enum FullStop {
+pub(crate) enum AllPodsStopCause {
     /// The deployment tool deletes and recreates the workload.
-    Removal(Removal),
+    Removal(RemovalCause),
     Recreate,
     MaxUnavailable,
 }
 
-impl fmt::Display for FullStop {
+impl fmt::Display for AllPodsStopCause {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Removal(removal) => write!(formatter, "{removal}"),
@@ -30,42 +30,44 @@ impl fmt::Display for FullStop {
 
 impl Scene<'_> {
     /// Returns the reason why the change stops all Pods at once; `None` for a rolling restart or a single Pod.
-    pub(crate) fn find_full_stop(&self) -> Option<FullStop> {
-        let transition = self.transition()?;
+    pub(crate) fn find_cause_of_all_pods_stopping(&self) -> Option<AllPodsStopCause> {
+        let transition = self.deployment_facts_of_change()?;
         let pods = *self.workload().replicas.value()?;
         let old_pods = *self.before?.workload.replicas.value()?;
-        if !self.is_updated() || pods.min(old_pods) < 2 {
+        if !self.is_workload_updated_in_place() || pods.min(old_pods) < 2 {
             return None;
         }
-        match self.find_own_removal() {
-            Some(removal) if removal.is_certain() => Some(FullStop::Removal(removal)),
-            _ if transition.rolls_out => read_strategy(&self.object()["spec"], pods),
+        match self.find_removal_of_old_workload() {
+            Some(removal) if removal.is_certain() => Some(AllPodsStopCause::Removal(removal)),
+            _ if transition.rolls_out => find_all_pods_stop_in_strategy(&self.object()["spec"], pods),
             _ => None,
         }
     }
 
     /// Returns true if a change replaces the Pods of a Redis Cluster, and each Pod loses its `nodes.conf`.
-    pub(crate) fn dissolves_cluster(&self) -> bool {
-        let rolls_out = self.is_updated() && self.transition().is_some_and(|transition| transition.rolls_out);
+    pub(crate) fn rollout_loses_cluster_membership(&self) -> bool {
+        let rolls_out = self.is_workload_updated_in_place()
+            && self.deployment_facts_of_change().is_some_and(|transition| transition.rolls_out);
         if !rolls_out || self.workload().topology != Topology::Cluster || self.workload().replicas.value() == Some(&0) {
             return false;
         }
-        let Some(old) = self.old_scene().filter(|old| old.workload().replicas.value() != Some(&0)) else {
+        let Some(old) = self.scene_before_change().filter(|old| old.workload().replicas.value() != Some(&0)) else {
             return false;
         };
         // A script in the new version of the workload may join the new nodes to the Cluster again.
-        old.find_unmended_nodes_file().is_some_and(|file| file.is_lost) && self.scripts_join_no_nodes()
+        old.find_nodes_conf_without_rejoin().is_some_and(|file| file.is_lost_with_pod)
+            && self.scripts_lack_cluster_join_commands()
     }
 
     /// Returns true if the workload contains both the master and the replicas that would take over in a failover.
-    pub(crate) fn fails_over_within(&self) -> bool {
+    pub(crate) fn can_fail_over_within_workload(&self) -> bool {
         matches!(self.workload().topology, Topology::Sentinel | Topology::Cluster)
-            && !matches!(self.starts_as(), Some(StartsAs::Replica(_)))
+            && !matches!(self.find_startup_role(), Some(StartupRole::Replica(_)))
     }
 }
 
 /// Finds the volume on which a rolling update starts a server while the old one still uses it.
-pub(crate) fn find_overlapped_volume(workload: &Workload) -> Option<&Volume> {
+pub(crate) fn find_volume_shared_during_rollout(workload: &Workload) -> Option<&Volume> {
     let Some(Strategy::Rolling { .. }) = workload.strategy else { return None };
     workload.servers().find_map(|server| {
         let volume = server.storage.as_ref()?.volume.value()?;
@@ -79,10 +81,10 @@ pub(crate) fn find_overlapped_volume(workload: &Workload) -> Option<&Volume> {
     })
 }
 
-fn read_strategy(spec: &Value, pod_count: u64) -> Option<FullStop> {
+fn find_all_pods_stop_in_strategy(spec: &Value, pod_count: u64) -> Option<AllPodsStopCause> {
     let strategy = spec.get("updateStrategy").unwrap_or(&spec["strategy"]);
     if strategy["type"] == "Recreate" {
-        return Some(FullStop::Recreate);
+        return Some(AllPodsStopCause::Recreate);
     }
     let rolling = &strategy["rollingUpdate"];
     let covers_all = match &rolling["maxUnavailable"] {
@@ -90,14 +92,14 @@ fn read_strategy(spec: &Value, pod_count: u64) -> Option<FullStop> {
         Value::String(share) => share == "100%",
         count => count.as_u64() >= Some(pod_count),
     };
-    (covers_all && rolling["partition"].as_u64().unwrap_or(0) == 0).then_some(FullStop::MaxUnavailable)
+    (covers_all && rolling["partition"].as_u64().unwrap_or(0) == 0).then_some(AllPodsStopCause::MaxUnavailable)
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use super::read_strategy;
+    use super::find_all_pods_stop_in_strategy;
 
     #[test]
     fn stops_all_pods_only_if_max_unavailable_covers_them() {
@@ -110,7 +112,7 @@ mod tests {
             (json!(null), false),
         ] {
             let spec = json!({"updateStrategy": {"rollingUpdate": rolling}});
-            assert_eq!(read_strategy(&spec, 3).is_some(), stops_all, "{spec}");
+            assert_eq!(find_all_pods_stop_in_strategy(&spec, 3).is_some(), stops_all, "{spec}");
         }
     }
 }

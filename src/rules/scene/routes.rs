@@ -5,11 +5,11 @@ use std::net::IpAddr;
 use serde_json::Value;
 
 use super::answers::Port;
-use super::links::{Link, Master, UNKNOWN_HOST};
+use super::links::{MasterLink, MasterWorkload, UNKNOWN_HOST};
 use super::lists::Scene;
-use super::network_policies::Direction;
-use super::probes::Host;
-use super::scripts::Commands;
+use super::network_policies::TrafficDirection;
+use super::probes::HostKind;
+use super::scripts::CommandScope;
 use crate::kubernetes::{Seen, field, json, list, service_selects, text};
 use crate::redis::has_placeholder;
 use crate::workload::Topology;
@@ -20,7 +20,7 @@ const DNS_PORTS: [u64; 2] = [53, 5353];
 /// The reason why a connection does not reach the master. In each variant, `policy` is a NetworkPolicy that isolates
 /// the Pods.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Obstacle<'a> {
+pub(crate) enum ConnectionBlocker<'a> {
     /// No egress rule allows traffic to the master. `port` is the master's port, if it is known.
     Egress {
         policy: &'a Value,
@@ -44,57 +44,60 @@ pub(crate) enum Obstacle<'a> {
 
 impl<'a> Scene<'a> {
     /// Returns the first problem that keeps a replica or Sentinel from connecting to its master.
-    pub(crate) fn obstacle(&self, link: &Link) -> Option<Obstacle<'a>> {
-        let name = self.master_name(link);
-        if name.as_deref().is_some_and(|name| self.names_other_namespace(name)) {
-            return Some(Obstacle::OtherNamespace);
+    pub(crate) fn find_connection_blocker(&self, link: &MasterLink) -> Option<ConnectionBlocker<'a>> {
+        let name = self.read_master_host_name(link);
+        if name.as_deref().is_some_and(|name| self.host_has_wrong_namespace(name)) {
+            return Some(ConnectionBlocker::OtherNamespace);
         }
-        let master = self.master_of(link);
-        let is_own = matches!(master, Some(Master::Own));
-        let master = master.as_ref().map(|master| self.of_master(master));
-        let port = master.as_ref().and_then(|master| self.arrival_port(link, master));
+        let master = self.find_master_workload(link);
+        let is_own = matches!(master, Some(MasterWorkload::Own));
+        let master = master.as_ref().map(|master| self.scene_for_master(master));
+        let port = master.as_ref().and_then(|master| self.resolve_master_pod_port(link, master));
         if let (Some(master), Some(port)) = (&master, port)
-            && let Some(open) = master.other_port_than(port)
+            && let Some(open) = master.find_listening_port_if_given_is_closed(port)
         {
-            return Some(Obstacle::ClosedPort { port, open });
+            return Some(ConnectionBlocker::ClosedPort { port, open });
         }
         let is_local = if is_own {
             self.workload().replicas.value().is_none_or(|pods| *pods <= 1)
         } else {
-            link.host.is_some_and(|host| self.classify_host(host) == Host::OwnPod)
+            link.host.is_some_and(|host| self.classify_host(host) == HostKind::OwnPod)
         };
         // NetworkPolicies don't apply within a Pod, and most network plugins ignore Pods on the host network.
         if is_local || self.pod_spec()["hostNetwork"] == true {
             return None;
         }
-        let policies = self.policies(Direction::Egress)?;
+        let policies = self.list_isolating_network_policies(TrafficDirection::Egress)?;
         if let Some(policy) = policies.first().copied() {
-            let rules: Vec<&Value> = policies.iter().flat_map(|policy| Direction::Egress.rules(policy)).collect();
-            if !rules.iter().any(|rule| may_lead_to_master(rule, master.as_ref(), port)) {
-                return Some(Obstacle::Egress {
+            let rules: Vec<&Value> =
+                policies.iter().flat_map(|policy| TrafficDirection::Egress.rules_in_policy(policy)).collect();
+            if !rules.iter().any(|rule| egress_rule_may_allow_master(rule, master.as_ref(), port)) {
+                return Some(ConnectionBlocker::Egress {
                     policy,
                     port: port.or_else(|| master?.server_ports().first().copied()),
                 });
             }
-            if name.is_some_and(|name| self.needs_dns(&name)) && !rules.iter().any(|rule| self.may_reach_dns(rule)) {
-                return Some(Obstacle::Dns { policy });
+            if name.is_some_and(|name| self.host_needs_cluster_dns(&name))
+                && !rules.iter().any(|rule| self.egress_rule_may_allow_dns(rule))
+            {
+                return Some(ConnectionBlocker::Dns { policy });
             }
         }
         // A separate Plimsoll rule checks the ports between the Pods of one Sentinel setup or Redis Cluster.
         if is_own && self.workload().topology != Topology::Replication {
             return None;
         }
-        self.find_closed_ingress(master.as_ref()?, port)
+        self.find_ingress_blocker_at_master(master.as_ref()?, port)
     }
 
     /// Returns the master's host name. If a script writes `replicaof` for only some Pods, the host is read from the
     /// script.
-    fn master_name(&self, link: &Link) -> Option<String> {
+    fn read_master_host_name(&self, link: &MasterLink) -> Option<String> {
         let host = link.host?;
         if host != UNKNOWN_HOST {
             return Some(host.to_owned());
         }
-        let scripts = self.scripts(Commands::Start);
+        let scripts = self.script_text(CommandScope::Start);
         let line =
             scripts.lines().find_map(|line| line.split_once("replicaof ").or_else(|| line.split_once("slaveof ")));
         let name = line?.1.split(' ').next()?;
@@ -103,42 +106,47 @@ impl<'a> Scene<'a> {
 
     /// Finds a NetworkPolicy that opens the master's port to some Pods, if no policy opens the port to this workload's
     /// Pods.
-    fn find_closed_ingress(&self, master: &Scene, port: Option<u16>) -> Option<Obstacle<'a>> {
+    fn find_ingress_blocker_at_master(&self, master: &Scene, port: Option<u16>) -> Option<ConnectionBlocker<'a>> {
         let mut closed = None;
-        for policy in self.policies_for(Direction::Ingress, master.pod_labels())? {
-            for rule in Direction::Ingress.rules(policy).iter().filter(|rule| master.may_cover(rule, port)) {
-                if self.may_admit_own_pods(Direction::Ingress, rule) {
+        for policy in self.list_network_policies_isolating_labels(TrafficDirection::Ingress, master.pod_labels())? {
+            for rule in TrafficDirection::Ingress
+                .rules_in_policy(policy)
+                .iter()
+                .filter(|rule| master.network_rule_may_include_server_port(rule, port))
+            {
+                if self.rule_peers_may_include_own_pods(TrafficDirection::Ingress, rule) {
                     return None;
                 }
-                closed = Some(Obstacle::Ingress { policy });
+                closed = Some(ConnectionBlocker::Ingress { policy });
             }
         }
         closed
     }
 
     /// Returns true if a NetworkPolicy rule includes `port`. If `port` is `None`, any port of a server counts.
-    fn may_cover(&self, rule: &Value, port: Option<u16>) -> bool {
+    fn network_rule_may_include_server_port(&self, rule: &Value, port: Option<u16>) -> bool {
         if let Some(port) = port {
-            return self.covers_port(rule, port);
+            return self.network_rule_includes_port(rule, port);
         }
         let ports = self.server_ports();
-        (ports.is_empty() && !is_only_for_dns(rule)) || ports.iter().any(|port| self.covers_port(rule, *port))
+        (ports.is_empty() && !rule_allows_only_dns_port(rule))
+            || ports.iter().any(|port| self.network_rule_includes_port(rule, *port))
     }
 
     fn server_ports(&self) -> Vec<u16> {
-        self.workload().servers().flat_map(|server| self.auth(server).ports()).collect()
+        self.workload().servers().flat_map(|server| self.ports_and_auth(server).open_ports()).collect()
     }
 
     /// Returns a port that the servers listen on, if no container in their Pod can be listening on `port`.
-    fn other_port_than(&self, port: u16) -> Option<u16> {
+    fn find_listening_port_if_given_is_closed(&self, port: u16) -> Option<u16> {
         let has_host_port = self
             .all_containers()
             .any(|container| list(container, "/ports").iter().any(|entry| entry["hostPort"] == port));
-        if self.has_sidecar() || has_host_port || self.operator_kind().is_some() {
+        if self.may_have_proxy_sidecar() || has_host_port || self.custom_resource_kind().is_some() {
             return None;
         }
         for redis in self.workload().redis_containers() {
-            let auth = self.auth(redis);
+            let auth = self.ports_and_auth(redis);
             if [auth.port, auth.tls_port].iter().any(|own| [Port::Unknown, Port::Open(port)].contains(own)) {
                 return None;
             }
@@ -146,7 +154,7 @@ impl<'a> Scene<'a> {
         self.server_ports().first().copied()
     }
 
-    fn names_other_namespace(&self, host: &str) -> bool {
+    fn host_has_wrong_namespace(&self, host: &str) -> bool {
         let own = self.workload().object.namespace.as_str();
         let labels: Vec<&str> = host.split('.').collect();
         let ([service, namespace, "svc", domain @ ..] | [_, service, namespace, "svc", domain @ ..]) =
@@ -160,23 +168,24 @@ impl<'a> Scene<'a> {
             return false;
         }
         let Some(namesake) = self.inventory().service(own, service).found() else { return false };
-        let is_of_redis = service_selects(namesake, self.pod_labels()) || self.master_at(service).is_some();
+        let is_of_redis =
+            service_selects(namesake, self.pod_labels()) || self.find_master_workload_at_host(service).is_some();
         is_of_redis && self.inventory().service(namespace, service) == Seen::Absent
     }
 
-    fn needs_dns(&self, host: &str) -> bool {
+    fn host_needs_cluster_dns(&self, host: &str) -> bool {
         let last = host.rsplit('.').next().unwrap_or_default();
         let is_name = host.parse::<IpAddr>().is_err() && !has_placeholder(last.as_bytes());
         let pod = self.pod_spec();
         is_name
-            && self.classify_host(host) != Host::OwnPod
+            && self.classify_host(host) != HostKind::OwnPod
             && list(pod, "/hostAliases").is_empty()
             && matches!(text(pod, "/dnsPolicy"), "" | "ClusterFirst")
             && !json::mentions(&pod["dnsConfig"], "use-vc")
     }
 
     /// Returns true if an egress rule may let UDP reach the cluster's DNS Pods, which run in a system namespace.
-    fn may_reach_dns(&self, rule: &Value) -> bool {
+    fn egress_rule_may_allow_dns(&self, rule: &Value) -> bool {
         let (ports, peers) = (list(rule, "/ports"), list(rule, "/to"));
         let own = self.workload().object.namespace.as_str();
         (ports.is_empty() || ports.iter().any(may_be_dns_port))
@@ -184,14 +193,17 @@ impl<'a> Scene<'a> {
     }
 }
 
-fn may_lead_to_master(rule: &Value, master: Option<&Scene>, port: Option<u16>) -> bool {
+fn egress_rule_may_allow_master(rule: &Value, master: Option<&Scene>, port: Option<u16>) -> bool {
     match master {
-        Some(master) => master.may_cover(rule, port) && master.may_admit_own_pods(Direction::Egress, rule),
-        None => !is_only_for_dns(rule),
+        Some(master) => {
+            master.network_rule_may_include_server_port(rule, port)
+                && master.rule_peers_may_include_own_pods(TrafficDirection::Egress, rule)
+        }
+        None => !rule_allows_only_dns_port(rule),
     }
 }
 
-fn is_only_for_dns(rule: &Value) -> bool {
+fn rule_allows_only_dns_port(rule: &Value) -> bool {
     let ports = list(rule, "/ports");
     !ports.is_empty() && ports.iter().all(|entry| entry["port"] == 53 && entry["endPort"].is_null())
 }

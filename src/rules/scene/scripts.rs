@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use super::script_text::Scripts;
+use super::script_text::ScriptText;
 use crate::kubernetes::{list, said, text};
 use crate::shell::base_name;
 use crate::workload::Role;
@@ -11,11 +11,11 @@ use crate::workload::Role;
 /// The maximum number of mounted files that are considered as scripts.
 const MAX_FILES: usize = 64;
 /// The shells and wrappers that may come before the real program in a command.
-const WRAPPERS: [&str; 6] = ["sh", "bash", "ash", "dash", "env", "exec"];
+const WRAPPER_PROGRAMS: [&str; 6] = ["sh", "bash", "ash", "dash", "env", "exec"];
 
 /// The selection of a Pod's commands that a rule searches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Commands {
+pub(crate) enum CommandScope {
     /// The `command`, `args` and environment variables of the servers and init containers.
     Start,
     /// The preStop hooks of all containers.
@@ -24,8 +24,8 @@ pub(crate) enum Commands {
     All,
 }
 
-impl Commands {
-    fn pointers(self) -> &'static [&'static str] {
+impl CommandScope {
+    fn hook_and_probe_pointers(self) -> &'static [&'static str] {
         match self {
             Self::Start => &[],
             Self::Stop => &["/lifecycle/preStop/exec/command"],
@@ -43,46 +43,53 @@ impl Commands {
 impl Scene<'_> {
     /// Returns the text of the Pod's commands in `scope`, and of the mounted scripts that they refer to. The text is
     /// cached.
-    pub(crate) fn scripts(&self, scope: Commands) -> &Scripts {
-        self.scripts[scope as usize].get_or_init(|| self.read_scripts(scope))
+    pub(crate) fn script_text(&self, scope: CommandScope) -> &ScriptText {
+        self.scripts[scope as usize].get_or_init(|| self.read_script_text(scope))
     }
 
-    fn read_scripts(&self, scope: Commands) -> Scripts {
-        let mut scripts = Scripts { text: String::new(), is_complete: scope != Commands::All || !self.has_agent() };
+    fn read_script_text(&self, scope: CommandScope) -> ScriptText {
+        let mut scripts = ScriptText {
+            text: String::new(),
+            is_complete: scope != CommandScope::All || !self.has_redis_tool_sidecar(),
+        };
         let (mut files, mut programs) = (Vec::new(), Vec::new());
         for container in self.all_containers() {
-            files.extend(self.mounted_files(container));
-            for command in self.commands_of(container, scope) {
-                programs.extend(find_program(&command));
-                scripts.add(&command);
+            files.extend(self.list_mounted_files(container));
+            for command in self.list_container_commands(container, scope) {
+                programs.extend(find_absolute_program_path(&command));
+                scripts.append_normalized_script(&command);
             }
         }
-        files.retain(|file| extension_of(file.name()) != "conf");
+        files.retain(|file| extension_of(file.file_name()) != "conf");
         scripts.is_complete &= files.len() <= MAX_FILES;
         files.truncate(MAX_FILES);
         let mut read: Vec<String> = Vec::new();
-        while let Some(index) = files.iter().position(|file| scripts.mentions(&file.name().to_ascii_lowercase())) {
+        while let Some(index) =
+            files.iter().position(|file| scripts.contains_phrase(&file.file_name().to_ascii_lowercase()))
+        {
             let file = files.swap_remove(index);
-            let name = file.name().to_ascii_lowercase();
-            if let Some(script) = file.text().filter(|_| !read.contains(&name)) {
-                scripts.add(script);
+            let name = file.file_name().to_ascii_lowercase();
+            if let Some(script) = file.contents().filter(|_| !read.contains(&name)) {
+                scripts.append_normalized_script(script);
                 read.push(name);
             }
         }
         let words = scripts.text.split(|letter: char| letter.is_whitespace() || ";&|()`".contains(letter));
         let mut named =
             words.filter(|word| matches!(extension_of(word), "sh" | "py")).chain(programs.iter().map(String::as_str));
-        let is_read = named.all(|path| is_of_image(path) || read.iter().any(|name| name == base_name(path)));
+        let is_read =
+            named.all(|path| is_shipped_in_public_image(path) || read.iter().any(|name| name == base_name(path)));
         scripts.is_complete &= is_read;
         scripts
     }
 
-    fn commands_of(&self, container: &Value, scope: Commands) -> Vec<String> {
-        let mut commands: Vec<String> = scope.pointers().iter().map(|at| join(container, &[at])).collect();
+    fn list_container_commands(&self, container: &Value, scope: CommandScope) -> Vec<String> {
+        let mut commands: Vec<String> =
+            scope.hook_and_probe_pointers().iter().map(|at| join_command_words(container, &[at])).collect();
         let name = text(container, "/name");
         let is_beside = self.workload().containers.iter().any(|other| other.name == name && other.role != Role::Server);
-        if scope == Commands::All || (scope == Commands::Start && !is_beside) {
-            commands.push(join(container, &["/command", "/args"]));
+        if scope == CommandScope::All || (scope == CommandScope::Start && !is_beside) {
+            commands.push(join_command_words(container, &["/command", "/args"]));
             let variables = list(container, "/env").iter();
             commands.extend(variables.map(|entry| format!("{}={}", text(entry, "/name"), text(entry, "/value"))));
         }
@@ -90,16 +97,16 @@ impl Scene<'_> {
     }
 
     /// Returns true if a sidecar runs the default entrypoint of a Redis-related image, so that its actions are unknown.
-    fn has_agent(&self) -> bool {
+    fn has_redis_tool_sidecar(&self) -> bool {
         self.workload().containers.iter().any(|container| {
             matches!(container.role, Role::Other | Role::Unknown | Role::Client)
                 && ["redis", "valkey", "sentinel"].iter().any(|word| container.image.contains(word))
-                && join(self.container(container), &["/command", "/args"]).is_empty()
+                && join_command_words(self.container_json(container), &["/command", "/args"]).is_empty()
         })
     }
 }
 
-fn join(container: &Value, pointers: &[&str]) -> String {
+fn join_command_words(container: &Value, pointers: &[&str]) -> String {
     let mut command = String::new();
     for word in pointers.iter().flat_map(|pointer| said(container, pointer)) {
         // An inline script that begins with a comment needs its own line, so that the comment is recognised.
@@ -110,9 +117,9 @@ fn join(container: &Value, pointers: &[&str]) -> String {
 }
 
 /// Returns the program that a command runs, if the command gives the program as an absolute path.
-fn find_program(command: &str) -> Option<String> {
+fn find_absolute_program_path(command: &str) -> Option<String> {
     let mut words = command.split_whitespace();
-    let program = words.find(|word| !word.starts_with('-') && !WRAPPERS.contains(&base_name(word)))?;
+    let program = words.find(|word| !word.starts_with('-') && !WRAPPER_PROGRAMS.contains(&base_name(word)))?;
     (program.starts_with('/') && extension_of(program) != "conf")
         .then(|| program.trim_end_matches(';').to_ascii_lowercase())
 }
@@ -122,7 +129,7 @@ fn extension_of(path: &str) -> &str {
 }
 
 /// Returns true if `path` is a well-known program or script that public images include.
-fn is_of_image(path: &str) -> bool {
+fn is_shipped_in_public_image(path: &str) -> bool {
     let name = base_name(path);
     let is_bitnamis = path.starts_with("/opt/bitnami/scripts/") && !path.contains("start-scripts");
     is_bitnamis

@@ -8,7 +8,7 @@ const ENDINGS: [&str; 6] = ["", "master", "primary", "headless", "service", "svc
 
 /// Strips the trailing product and role words from a name: `cart-redis-master` becomes `cart`, and `redis` becomes
 /// empty.
-pub(crate) fn base_of_name(mut name: &str) -> &str {
+pub(crate) fn strip_product_and_role_suffixes(mut name: &str) -> &str {
     while !name.is_empty() {
         let (rest, last) = name.rsplit_once('-').unwrap_or(("", name));
         if !PRODUCTS.contains(&last) && !ENDINGS.contains(&last) && last != "deployment" {
@@ -20,12 +20,14 @@ pub(crate) fn base_of_name(mut name: &str) -> &str {
 }
 
 /// Lists the names that a Service may have had under another chart.
-pub(crate) fn list_other_names(service_name: &str) -> Vec<String> {
+pub(crate) fn list_service_name_variants(service_name: &str) -> Vec<String> {
     let mut names = Vec::new();
     for product in PRODUCTS {
         for ending in ENDINGS {
-            let words: Vec<&str> =
-                [base_of_name(service_name), product, ending].into_iter().filter(|word| !word.is_empty()).collect();
+            let words: Vec<&str> = [strip_product_and_role_suffixes(service_name), product, ending]
+                .into_iter()
+                .filter(|word| !word.is_empty())
+                .collect();
             names.push(words.join("-"));
         }
     }
@@ -36,9 +38,9 @@ pub(crate) fn list_other_names(service_name: &str) -> Vec<String> {
 impl Scene<'_> {
     /// Returns true if a known custom resource or Flux `HelmRelease` may create a Service of this name, or the Pods
     /// behind it.
-    pub(crate) fn may_be_made_elsewhere(&self, service_name: &str) -> bool {
+    pub(crate) fn operator_or_flux_may_create_service(&self, service_name: &str) -> bool {
         let kinds = Kind::all().iter().filter(|kind| kind.is_operator_resource());
-        let mut resources = kinds.flat_map(|kind| self.list(kind).unwrap_or_default());
+        let mut resources = kinds.flat_map(|kind| self.list_in_own_namespace(kind).unwrap_or_default());
         if resources.any(|resource| service_name.contains(text(resource, "/metadata/name"))) {
             return true;
         }

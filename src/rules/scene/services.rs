@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::answers::Answer;
-use super::dragonfly::Dragonfly;
+use super::answers::Tristate;
+use super::dragonfly::DragonflyServer;
 use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, ObjectRef, is_external, json, list, service_selects, text};
 use crate::rules::info::Door;
@@ -16,10 +16,10 @@ const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 impl<'a> Scene<'a> {
     /// Returns the Services that are known to select the workload's Pods. At admission, only the StatefulSet's
     /// governing Service can be known.
-    pub(crate) fn services(&self) -> &[&'a Value] {
+    pub(crate) fn selecting_services(&self) -> &[&'a Value] {
         self.services.get_or_init(|| {
             let labels = self.pod_labels();
-            let Some(listed) = self.list(&Kind::SERVICE).filter(|listed| !listed.is_empty()) else {
+            let Some(listed) = self.list_in_own_namespace(&Kind::SERVICE).filter(|listed| !listed.is_empty()) else {
                 return self
                     .governing_service()
                     .filter(|service| service_selects(service, labels))
@@ -32,10 +32,10 @@ impl<'a> Scene<'a> {
 
     /// Lists the Services that expose the Pods outside the cluster. At admission, the namespace's Services are listed
     /// only if a server has no password.
-    pub(crate) fn external_services(&self) -> Vec<&'a Value> {
+    pub(crate) fn list_externally_exposed_services(&self) -> Vec<&'a Value> {
         let operator_services = self.component.into_iter().flat_map(|component| component.made_of(&Kind::SERVICE));
         let mut services: Vec<&Value> = self.governing_service().into_iter().chain(operator_services).collect();
-        if self.context().door != Door::Admission || self.has_open_server() {
+        if self.context().door != Door::Admission || self.has_server_without_password() {
             let all = Lookup::All(&Kind::SERVICE, self.workload().object.namespace.clone());
             services.extend(self.inventory().look(&all).found().into_iter().flatten().map(|service| &**service));
         }
@@ -43,32 +43,35 @@ impl<'a> Scene<'a> {
             let selects_one = self.workload().governing.is_some() && self.selects_single_pod(service);
             is_external(service)
                 && (selects_one || service_selects(service, self.pod_labels()))
-                && !self.has_inner_variant(service)
+                && !self.is_nearest_service_definition_internal(service)
         });
         services
     }
 
     /// Returns true if the files define a Service twice, and the definition nearest to the workload is
     /// cluster-internal.
-    fn has_inner_variant(&self, service: &Value) -> bool {
+    fn is_nearest_service_definition_internal(&self, service: &Value) -> bool {
         self.context().door == Door::Files
             && self.inventory().object(&ObjectRef::of(service)).found().is_some_and(|nearest| !is_external(nearest))
     }
 
     /// Returns true if a server or Sentinel is known to require no password.
-    pub(crate) fn has_open_server(&self) -> bool {
-        self.workload().redis_containers().any(|redis| self.auth(redis).password == Answer::No)
-            || self.dragonflies().iter().any(Dragonfly::is_open)
+    pub(crate) fn has_server_without_password(&self) -> bool {
+        self.workload().redis_containers().any(|redis| self.ports_and_auth(redis).password == Tristate::No)
+            || self.list_dragonfly_servers().iter().any(DragonflyServer::accepts_unauthenticated_clients)
     }
 
     /// Returns true if the namespace's Services can be listed, which is never the case at admission.
-    pub(crate) fn knows_services(&self) -> bool {
-        self.list(&Kind::SERVICE).is_some()
+    pub(crate) fn can_list_services(&self) -> bool {
+        self.list_in_own_namespace(&Kind::SERVICE).is_some()
     }
 
     /// Lists the Services that select one Pod of a StatefulSet by its name or index.
-    pub(crate) fn single_pod_services(&self) -> impl Iterator<Item = &'a Value> {
-        let listed = self.list(&Kind::SERVICE).filter(|_| self.workload().governing.is_some()).unwrap_or_default();
+    pub(crate) fn list_single_pod_services(&self) -> impl Iterator<Item = &'a Value> {
+        let listed = self
+            .list_in_own_namespace(&Kind::SERVICE)
+            .filter(|_| self.workload().governing.is_some())
+            .unwrap_or_default();
         listed.iter().map(|service| &**service).filter(|service| self.selects_single_pod(service))
     }
 
@@ -95,9 +98,9 @@ impl<'a> Scene<'a> {
 
     /// Returns the Pod port that an entry of a Service's `ports` forwards to; `None` for an unknown port name or for
     /// UDP.
-    pub(crate) fn target_port(&self, service_port: &Value) -> Option<u16> {
+    pub(crate) fn resolve_target_port(&self, service_port: &Value) -> Option<u16> {
         let number = match &service_port["targetPort"] {
-            Value::String(name) if !name.is_empty() => self.port_named(name),
+            Value::String(name) if !name.is_empty() => self.find_container_port_by_name(name),
             target => target.as_u64().filter(|number| *number != 0).or_else(|| service_port["port"].as_u64()),
         };
         let is_tcp = matches!(text(service_port, "/protocol"), "" | "TCP");
@@ -105,13 +108,13 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns true if any port of `service` forwards to `pod_port`.
-    pub(crate) fn leads_to(&self, service: &Value, pod_port: u16) -> bool {
-        list(service, "/spec/ports").iter().any(|entry| self.target_port(entry) == Some(pod_port))
+    pub(crate) fn service_forwards_to_port(&self, service: &Value, pod_port: u16) -> bool {
+        list(service, "/spec/ports").iter().any(|entry| self.resolve_target_port(entry) == Some(pod_port))
     }
 
     /// Returns the name of the governing Service if that Service removes a Pod from DNS as soon as the Pod starts
     /// terminating.
-    pub(crate) fn governing_service_without_stopping_pods(&self) -> Option<&'a str> {
+    pub(crate) fn governing_service_hiding_terminating_pods(&self) -> Option<&'a str> {
         let service = self.governing_service().filter(|service| service["spec"]["publishNotReadyAddresses"] != true)?;
         Some(text(service, "/metadata/name"))
     }
@@ -124,7 +127,7 @@ impl<'a> Scene<'a> {
 }
 
 /// Returns true if a Service has an address outside the cluster, and may select the Pods of `workload`.
-pub(crate) fn exposes(service: &Value, workload: &Value) -> bool {
+pub(crate) fn may_expose_workload_externally(service: &Value, workload: &Value) -> bool {
     let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
     let labels = json::at(workload, "/spec/template/metadata/labels").and_then(Value::as_object);
     is_external(service)
@@ -141,7 +144,7 @@ pub(crate) fn is_headless(service: &Value) -> bool {
 }
 
 /// Returns true if an annotation asks the cloud for a load balancer in the private network.
-pub(crate) fn is_internal_balancer(service: &Value) -> bool {
+pub(crate) fn is_internal_load_balancer(service: &Value) -> bool {
     let annotations = json::at(service, "/metadata/annotations").and_then(Value::as_object);
     let is_internal = annotations.into_iter().flatten().any(|(key, value)| {
         let value = value.as_str().unwrap_or_default();

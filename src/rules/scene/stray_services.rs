@@ -4,19 +4,20 @@ use serde_json::Value;
 
 use super::hosts::pod_labels_of;
 use super::lists::Scene;
-use super::scripts::Commands;
-use super::service_names::base_of_name;
+use super::scripts::CommandScope;
+use super::service_names::strip_product_and_role_suffixes;
 use crate::kubernetes::{Kind, ObjectRef, list, plain, text};
 use crate::redis::has_placeholder;
 use crate::rules::info::Door;
 
 /// Substrings of the label keys that controllers add to Pods.
-const ADDED_LABELS: [&str; 5] = ["/pod-", "-hash", "topology.kubernetes.io/", "kruise.io/", "deploymentconfig"];
+const CONTROLLER_LABEL_FRAGMENTS: [&str; 5] =
+    ["/pod-", "-hash", "topology.kubernetes.io/", "kruise.io/", "deploymentconfig"];
 /// The words that indicate a role label, which a sidecar or controller may move to another Pod at a failover.
 const ROLE_WORDS: [&str; 7] = ["role", "master", "primary", "leader", "replica", "slave", "active"];
 
 /// A Service without endpoints.
-pub(crate) struct StrayService<'a> {
+pub(crate) struct ServiceWithoutEndpoints<'a> {
     pub(crate) service: &'a Value,
     /// The key of a label that the Service's selector requires and the Pods lack.
     pub(crate) label: &'a str,
@@ -24,39 +25,44 @@ pub(crate) struct StrayService<'a> {
 
 impl<'a> Scene<'a> {
     /// Finds a Service that is intended for this workload but selects no workload at all. Returns `None` at admission.
-    pub(crate) fn find_stray_service(&self) -> Option<StrayService<'a>> {
-        if !self.has_whole_pod() || !self.knows_partners() {
+    pub(crate) fn find_service_without_endpoints(&self) -> Option<ServiceWithoutEndpoints<'a>> {
+        if !self.is_pod_template_complete() || !self.can_list_other_workloads() {
             return None;
         }
-        for service in self.list(&Kind::SERVICE)?.iter().filter(|service| self.is_meant_for_pods(service)) {
-            let Some(label) = find_unmatched_label(service, self.object()) else { continue };
+        for service in self
+            .list_in_own_namespace(&Kind::SERVICE)?
+            .iter()
+            .filter(|service| self.is_service_intended_for_workload(service))
+        {
+            let Some(label) = find_selector_label_missing_from_pods(service, self.object()) else { continue };
             let name = ObjectRef::of(service);
             if self.inventory().object(&name).found() == Some(&**service)
-                && !self.may_select_any_pod(service)
-                && !self.may_be_made_elsewhere(&name.name)
-                && !["kubectl", "/pods/"].iter().any(|word| self.scripts(Commands::All).mentions(word))
+                && !self.service_may_select_any_workload(service)
+                && !self.operator_or_flux_may_create_service(&name.name)
+                && !["kubectl", "/pods/"].iter().any(|word| self.script_text(CommandScope::All).contains_phrase(word))
             {
-                return Some(StrayService { service, label });
+                return Some(ServiceWithoutEndpoints { service, label });
             }
         }
         None
     }
 
     /// Returns true if a Service may select any workload of the namespace, such as a proxy.
-    fn may_select_any_pod(&self, service: &Value) -> bool {
-        let mut workloads = Kind::workloads().flat_map(|kind| self.list(kind).unwrap_or_default());
-        workloads.any(|workload| find_unmatched_label(service, workload).is_none())
+    fn service_may_select_any_workload(&self, service: &Value) -> bool {
+        let mut workloads = Kind::workloads().flat_map(|kind| self.list_in_own_namespace(kind).unwrap_or_default());
+        workloads.any(|workload| find_selector_label_missing_from_pods(service, workload).is_none())
     }
 
-    fn is_meant_for_pods(&self, service: &Value) -> bool {
+    fn is_service_intended_for_workload(&self, service: &Value) -> bool {
         let name = text(service, "/metadata/name");
         let own = self.workload().object.name.as_str();
         let shares_label = || {
             let mut selector = service["spec"]["selector"].as_object().into_iter().flatten();
             selector.any(|(key, value)| self.pod_labels().and_then(|labels| labels.get(key)) == Some(value))
         };
-        let is_related = if self.services().is_empty() {
-            base_of_name(name) == base_of_name(own) || (self.workloads_at_hand().len() == 1 && shares_label())
+        let is_related = if self.selecting_services().is_empty() {
+            strip_product_and_role_suffixes(name) == strip_product_and_role_suffixes(own)
+                || (self.redis_candidates_in_namespace().len() == 1 && shares_label())
         } else if name == text(self.object(), "/spec/serviceName") {
             false // Clients use another Service, and a separate rule checks the governing Service.
         } else if self.context().door == Door::Cluster {
@@ -67,12 +73,12 @@ impl<'a> Scene<'a> {
         is_related
             && text(service, "/spec/type") != "ExternalName"
             && list(service, "/metadata/ownerReferences").is_empty()
-            && self.redis_ports().iter().any(|port| self.leads_to(service, *port))
+            && self.redis_ports().iter().any(|port| self.service_forwards_to_port(service, *port))
     }
 }
 
 /// Returns the key of a label in a Service's selector that a workload's Pods will never have.
-fn find_unmatched_label<'a>(service: &'a Value, workload: &Value) -> Option<&'a str> {
+fn find_selector_label_missing_from_pods<'a>(service: &'a Value, workload: &Value) -> Option<&'a str> {
     for (key, wanted) in service["spec"]["selector"].as_object()? {
         let written = pod_labels_of(workload).and_then(|labels| labels.get(key));
         if written == Some(wanted) || wanted.is_null() {
@@ -84,7 +90,7 @@ fn find_unmatched_label<'a>(service: &'a Value, workload: &Value) -> Option<&'a 
         let is_role = ROLE_WORDS
             .iter()
             .any(|word| key.to_ascii_lowercase().contains(word) || (written.is_none() && wanted == *word));
-        if !is_unresolved && !is_role && !ADDED_LABELS.iter().any(|word| key.contains(word)) {
+        if !is_unresolved && !is_role && !CONTROLLER_LABEL_FRAGMENTS.iter().any(|word| key.contains(word)) {
             return Some(key);
         }
     }

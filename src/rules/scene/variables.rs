@@ -7,7 +7,7 @@ use crate::kubernetes::{field, json, list, text};
 
 /// The value of one environment variable of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Variable<'a> {
+pub(crate) enum EnvValue<'a> {
     /// The variable is not set, or is empty.
     Unset,
     Text(&'a str),
@@ -18,8 +18,8 @@ pub(crate) enum Variable<'a> {
     Unknown,
 }
 
-impl<'a> Variable<'a> {
-    fn of_text(text: &'a str) -> Self {
+impl<'a> EnvValue<'a> {
+    fn from_text(text: &'a str) -> Self {
         if text.is_empty() { Self::Unset } else { Self::Text(text) }
     }
 }
@@ -27,40 +27,46 @@ impl<'a> Variable<'a> {
 impl<'a> Scene<'a> {
     /// Returns the value of a container's environment variable. `env` overrides `envFrom`, and a later entry overrides
     /// an earlier entry.
-    pub(crate) fn variable(&self, container: &'a Value, name: &str) -> Variable<'a> {
-        self.variable_in(&self.workload().object.namespace, container, name)
+    pub(crate) fn read_env_variable(&self, container: &'a Value, name: &str) -> EnvValue<'a> {
+        self.read_env_variable_in_namespace(&self.workload().object.namespace, container, name)
     }
 
     /// Returns the value of an environment variable of a container in `namespace`, which is where its ConfigMaps are
     /// looked up.
-    pub(super) fn variable_in(&self, namespace: &str, container: &'a Value, name: &str) -> Variable<'a> {
+    pub(super) fn read_env_variable_in_namespace(
+        &self,
+        namespace: &str,
+        container: &'a Value,
+        name: &str,
+    ) -> EnvValue<'a> {
         if let Some(entry) = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name) {
-            return self.read_entry(namespace, entry);
+            return self.resolve_env_entry(namespace, entry);
         }
         for source in list(container, "/envFrom").iter().rev() {
             let Some(key) = name.strip_prefix(text(source, "/prefix")) else { continue };
-            let Some(config_map) = self.config_map_in(namespace, text(source, "/configMapRef/name")) else {
-                return Variable::Unknown;
+            let Some(config_map) = self.find_config_map_in_namespace(namespace, text(source, "/configMapRef/name"))
+            else {
+                return EnvValue::Unknown;
             };
             if let Some(value) = field(config_map, "/data", key) {
-                return Variable::of_text(value);
+                return EnvValue::from_text(value);
             }
         }
-        Variable::Unset
+        EnvValue::Unset
     }
 
     /// Returns true if a variable or a volume of the Pod refers to a Secret that is not optional.
-    pub(crate) fn takes_secrets(&self) -> bool {
+    pub(crate) fn uses_required_secret(&self) -> bool {
         for container in self.all_containers() {
             let keys = list(container, "/env").iter().map(|entry| json::at(entry, "/valueFrom/secretKeyRef"));
             let whole = list(container, "/envFrom").iter().map(|source| json::at(source, "/secretRef"));
-            if keys.chain(whole).any(is_required) {
+            if keys.chain(whole).any(is_non_optional_reference) {
                 return true;
             }
         }
         list(self.pod_spec(), "/volumes").iter().any(|volume| {
             let mut sources = list(volume, "/projected/sources").iter().chain([volume]);
-            sources.any(|source| is_required(json::at(source, "/secret")))
+            sources.any(|source| is_non_optional_reference(json::at(source, "/secret")))
         })
     }
 
@@ -69,26 +75,26 @@ impl<'a> Scene<'a> {
         list(self.pod_spec(), "/containers").iter().chain(list(self.pod_spec(), "/initContainers"))
     }
 
-    fn read_entry(&self, namespace: &str, entry: &'a Value) -> Variable<'a> {
+    fn resolve_env_entry(&self, namespace: &str, entry: &'a Value) -> EnvValue<'a> {
         let Some(from) = json::at(entry, "/valueFrom").filter(|from| !from.is_null()) else {
             return match json::at(entry, "/value") {
-                None | Some(Value::Null) => Variable::Unset,
-                Some(Value::String(value)) if !value.contains("$(") => Variable::of_text(value),
-                Some(_) => Variable::Unknown,
+                None | Some(Value::Null) => EnvValue::Unset,
+                Some(Value::String(value)) if !value.contains("$(") => EnvValue::from_text(value),
+                Some(_) => EnvValue::Unknown,
             };
         };
-        if is_required(json::at(from, "/secretKeyRef")) {
-            return Variable::Secret;
+        if is_non_optional_reference(json::at(from, "/secretKeyRef")) {
+            return EnvValue::Secret;
         }
         if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
-            return Variable::Field(path);
+            return EnvValue::Field(path);
         }
-        let config_map = self.config_map_in(namespace, text(from, "/configMapKeyRef/name"));
+        let config_map = self.find_config_map_in_namespace(namespace, text(from, "/configMapKeyRef/name"));
         let value = config_map.and_then(|map| field(map, "/data", text(from, "/configMapKeyRef/key")));
-        value.map_or(Variable::Unknown, Variable::of_text)
+        value.map_or(EnvValue::Unknown, EnvValue::from_text)
     }
 }
 
-fn is_required(reference: Option<&Value>) -> bool {
+fn is_non_optional_reference(reference: Option<&Value>) -> bool {
     reference.is_some_and(|reference| reference.is_object() && reference["optional"] != true)
 }

@@ -3,16 +3,16 @@
 use crate::redis::is_official_image;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, FixSafety};
-use crate::rules::input::Input;
+use crate::rules::input::RequiredRuleInput;
 use crate::rules::lines;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Port, Scene, StartVariant, Variable, Written};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{ConfiguredValue, EnvValue, Port, Scene, StartVariant, Tristate};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Container, Topology};
 
 rule! {
@@ -74,7 +74,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        input: Some(Input::Password),
+        input: Some(RequiredRuleInput::Password),
         finds_no_password: true,
     }
 }
@@ -83,56 +83,60 @@ impl SceneRule for AuthMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let auth = scene.auth(server);
-            let has_open_port = matches!(auth.port, Port::Open(_)) || auth.client_certificates == Answer::No;
-            if auth.password != Answer::No || !has_open_port || scene.local_only(server).is_some() {
+            let auth = scene.ports_and_auth(server);
+            let has_open_port = matches!(auth.port, Port::Open(_)) || auth.client_certificates == Tristate::No;
+            if auth.password != Tristate::No || !has_open_port || scene.find_local_only_reason(server).is_some() {
                 continue;
             }
-            let Some(variant) = StartVariant::all(server).next() else { continue };
-            let MissingPasswordCause { directive, detail, fix } = explain(scene, server, variant);
-            let has_values = scene.rendering().is_some_and(|facts| facts.values.is_some())
+            let Some(variant) = StartVariant::list_for_container(server).next() else { continue };
+            let MissingPasswordCause { directive, detail, fix } = diagnose_missing_password(scene, server, variant);
+            let has_values = scene.rendering_facts().is_some_and(|facts| facts.values.is_some())
                 && ChartRelease::of(scene.object(), &server.name).is_some();
-            let has_sentinels = scene.may_be_under_sentinel();
+            let has_sentinels = scene.may_be_watched_by_sentinels();
             let has_lines = !has_sentinels && (fix.is_none() || has_values);
-            let lines = if has_lines { lines::add_password(scene, server) } else { Vec::new() };
-            let mut fix = fix.map_or_else(|| advise_options(scene, server), str::to_owned);
-            if has_sentinels && scene.operator_kind().is_none() {
-                fix.push_str(advise_sentinels(scene));
+            let lines = if has_lines { lines::build_password_snippets(scene, server) } else { Vec::new() };
+            let mut fix = fix.map_or_else(|| format_requirepass_advice(scene, server), str::to_owned);
+            if has_sentinels && scene.custom_resource_kind().is_none() {
+                fix.push_str(format_sentinel_password_advice(scene));
             }
-            let message = Message::of_container(
+            let message = ViolationMessage::with_container_as_subject(
                 &server.name,
                 format!("requires no password{detail}: anyone who can connect can read and delete all data"),
             );
-            let mut finding = Self::finding(workload, &server.name, variant.place_of(directive), message);
-            if scene.is_in_resource("ValkeyCluster") {
-                finding = finding.since(Ruleset::V0_3);
+            let mut finding = Self::finding(workload, &server.name, variant.place_of_directive(directive), message);
+            if scene.is_component_of_resource_kind("ValkeyCluster") {
+                finding = finding.since_ruleset(Ruleset::V0_3);
             }
-            let fix = Fix::display(&fix).taking(Step::Password(None));
-            findings.push(add_risks(scene, finding.fix(fix).lines(lines), has_sentinels));
+            let fix = Fix::display(&fix).with_step(AdviceStep::Password(None));
+            findings.push(add_password_rollout_risks(
+                scene,
+                finding.with_fix(fix).with_example_lines(lines),
+                has_sentinels,
+            ));
         }
     }
 }
 
-fn add_risks(scene: &Scene, mut finding: Violation, has_sentinels: bool) -> Violation {
+fn add_password_rollout_risks(scene: &Scene, mut finding: Violation, has_sentinels: bool) -> Violation {
     const PLANNED_STOP: &str = "a password needs a planned stop";
-    let (context, clients) = (scene.context(), name_clients(scene));
+    let (context, clients) = (scene.context(), format_clients_need_password(scene));
     if !has_sentinels {
-        return finding.risk(clients);
+        return finding.with_risk_of_advice(clients);
     }
     if context.door != Door::Admission {
-        return finding.risk(format!(
+        return finding.with_risk_of_advice(format!(
             "{PLANNED_STOP} if it is deployed, since a rollout under Sentinels can stall or leave no master \
              (`plimsoll explain auth-missing` has the steps), and {clients}"
         ));
     }
     // The webhook's warning omits the risk that `Violation::risk` sets, so the planned stop is added as a remark.
     if context.old.is_some() {
-        finding.remarks.push(Remark::Risk(PLANNED_STOP.to_owned()));
+        finding.remarks.push(ViolationRemark::Risk(PLANNED_STOP.to_owned()));
     }
-    finding.risk(clients)
+    finding.with_risk_of_advice(clients)
 }
 
-fn advise_sentinels(scene: &Scene) -> &'static str {
+fn format_sentinel_password_advice(scene: &Scene) -> &'static str {
     match scene.context().door {
         Door::Admission => "; give the Sentinels `auth-pass`",
         Door::Files | Door::Cluster => {
@@ -141,7 +145,7 @@ fn advise_sentinels(scene: &Scene) -> &'static str {
     }
 }
 
-fn name_clients(scene: &Scene) -> String {
+fn format_clients_need_password(scene: &Scene) -> String {
     const NAMED: usize = 3;
     let clients = if scene.context().door == Door::Admission { Vec::new() } else { scene.list_all_clients() };
     let names: Vec<String> =
@@ -154,8 +158,8 @@ fn name_clients(scene: &Scene) -> String {
 }
 
 /// Formats the advice to add `--requirepass`, for a server that takes its password on the command line.
-fn advise_options(scene: &Scene, server: &Container) -> String {
-    let password = lines::word_password(scene, server);
+fn format_requirepass_advice(scene: &Scene, server: &Container) -> String {
+    let password = lines::password_variable_reference(scene, server);
     let mut advice = format!("add `--requirepass {password}`");
     let is_replicated = scene.workload().topology != Topology::Standalone;
     if is_replicated {
@@ -164,14 +168,17 @@ fn advise_options(scene: &Scene, server: &Container) -> String {
     if !has_password_variable(scene, server) {
         advice.push_str(", with the variable from a Secret");
     }
-    if !is_replicated && scene.context().door != Door::Admission && scene.has_followers() {
+    if !is_replicated && scene.context().door != Door::Admission && scene.has_replicas_in_other_workloads() {
         advice.push_str("; give its replicas `masterauth`");
     }
     advice
 }
 
 fn has_password_variable(scene: &Scene, server: &Container) -> bool {
-    matches!(scene.variable(scene.container(server), "REDIS_PASSWORD"), Variable::Secret | Variable::Text(_))
+    matches!(
+        scene.read_env_variable(scene.container_json(server), "REDIS_PASSWORD"),
+        EnvValue::Secret | EnvValue::Text(_)
+    )
 }
 
 /// The reason why a server has no password, with the texts for the finding.
@@ -185,10 +192,10 @@ struct MissingPasswordCause {
 }
 
 /// Finds the directive that leaves the server without a password, and the texts for the finding's cause and fix.
-fn explain(scene: &Scene, server: &Container, variant: StartVariant) -> MissingPasswordCause {
+fn diagnose_missing_password(scene: &Scene, server: &Container, variant: StartVariant) -> MissingPasswordCause {
     const BY_ACL: &str = "give the user default a password, or write `user default off`";
-    let container = scene.container(server);
-    if let Some(kind) = scene.operator_kind() {
+    let container = scene.container_json(server);
+    if let Some(kind) = scene.custom_resource_kind() {
         let fix = match kind {
             "RedisFailover" => "name a Secret with the key `password` in spec.auth.secretPath",
             "ValkeyCluster" => "add the user default to spec.users, with a passwordSecret or with `enabled: false`",
@@ -197,24 +204,24 @@ fn explain(scene: &Scene, server: &Container, variant: StartVariant) -> MissingP
         };
         return MissingPasswordCause { directive: "requirepass", detail: "", fix: Some(fix) };
     }
-    if matches!(variant.value("aclfile"), Written::Text(path) if !path.is_empty()) {
+    if matches!(variant.directive_value("aclfile"), ConfiguredValue::Text(path) if !path.is_empty()) {
         return MissingPasswordCause {
             directive: "aclfile",
             detail: " (its ACL file leaves the user default open, whatever requirepass says)",
             fix: Some(BY_ACL),
         };
     }
-    if variant.lines("user").is_some_and(|mut users| users.next().is_some()) {
+    if variant.directive_lines("user").is_some_and(|mut users| users.next().is_some()) {
         return MissingPasswordCause { directive: "user", detail: " (the user default is open)", fix: Some(BY_ACL) };
     }
-    if server.image.contains("bitnami") && variant.is_scripted_by_image(container) {
+    if server.image.contains("bitnami") && variant.is_started_by_image_script(container) {
         return MissingPasswordCause {
             directive: "requirepass",
             detail: "",
             fix: Some("set the image's password variable (REDIS_PASSWORD, VALKEY_PASSWORD) from a Secret"),
         };
     }
-    if server.image.contains("redis-stack") && variant.is_scripted_by_image(container) {
+    if server.image.contains("redis-stack") && variant.is_started_by_image_script(container) {
         return MissingPasswordCause {
             directive: "requirepass",
             detail: "",
@@ -228,7 +235,7 @@ fn explain(scene: &Scene, server: &Container, variant: StartVariant) -> MissingP
             fix: None,
         };
     }
-    if variant.value("protected-mode").is("no") {
+    if variant.directive_value("protected-mode").equals_ignoring_case("no") {
         return MissingPasswordCause { directive: "protected-mode", detail: ", and protected-mode is off", fix: None };
     }
     MissingPasswordCause { directive: "requirepass", detail: "", fix: None }
@@ -237,7 +244,10 @@ fn explain(scene: &Scene, server: &Container, variant: StartVariant) -> MissingP
 #[cfg(test)]
 mod tests {
     use super::AuthMissing;
-    use crate::rules::replication_fixtures::{by_ordinal, searching_watchers, server, set, trio, watchers};
+    use crate::rules::replication_fixtures::{
+        master_discovering_sentinels_yaml, master_or_replica_container_yaml, sentinel_workload_yaml,
+        server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{Fixture, advises, finds, passes, with_file};
 
     #[test]
@@ -272,14 +282,16 @@ mod tests {
 
     #[test]
     fn the_fix_names_sentinels_that_may_watch_the_servers() {
-        let servers = set("cart", 3, &[by_ordinal("", "")]);
-        let by_address = watchers("").replace("cart-0.cart", "10.0.0.7");
-        for sentinels in [watchers(""), searching_watchers("cart-1.cart", ""), by_address] {
+        let servers = stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", "")]);
+        let by_address = sentinel_workload_yaml("").replace("cart-0.cart", "10.0.0.7");
+        for sentinels in [sentinel_workload_yaml(""), master_discovering_sentinels_yaml("cart-1.cart", ""), by_address]
+        {
             advises::<AuthMissing>(&(servers.clone() + &sentinels), "give the Sentinels `auth-pass`");
         }
-        advises::<AuthMissing>(&trio("", ""), "give the Sentinels `auth-pass`");
-        let lone = set("cache", 1, &[server("")]) + &searching_watchers("cart-1.cart", "");
-        let advice = Fixture::new(&lone).findings_of(AuthMissing {}).remove(0).fix.unwrap().description;
+        advises::<AuthMissing>(&three_servers_with_sentinels_yaml("", ""), "give the Sentinels `auth-pass`");
+        let lone = stateful_set_yaml("cache", 1, &[server_container_yaml("")])
+            + &master_discovering_sentinels_yaml("cart-1.cart", "");
+        let advice = Fixture::new(&lone).findings_of_scene_rule(AuthMissing {}).remove(0).fix.unwrap().description;
         assert!(!advice.contains("auth-pass"), "{advice}");
     }
 

@@ -8,8 +8,8 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::StartVariant;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Workload;
 
 rule! {
@@ -52,7 +52,7 @@ rule! {
 }
 
 /// The directives that unlock dangerous commands, each with the harm that a client can then do.
-const SWITCHES: [(&str, &str); 3] = [
+const DANGEROUS_DIRECTIVES: [(&str, &str); 3] = [
     ("enable-module-command", "load native code"),
     ("enable-protected-configs", "write files anywhere"),
     ("enable-debug-command", "crash the server"),
@@ -63,21 +63,23 @@ impl ModelRule for DangerousCommandsOpen {
         for server in workload.servers() {
             let (mut names, mut harms, mut place) = (Vec::new(), Vec::new(), None);
             let mut steps = Vec::new();
-            for (name, harm) in SWITCHES {
-                if let Some(variant) = StartVariant::all(server).find(|variant| variant.value(name).is("yes")) {
+            for (name, harm) in DANGEROUS_DIRECTIVES {
+                if let Some(variant) = StartVariant::list_for_container(server)
+                    .find(|variant| variant.directive_value(name).equals_ignoring_case("yes"))
+                {
                     names.push(format!("`{name} yes`"));
                     harms.push(harm);
-                    steps.push(Step::directive(name, "local"));
-                    place.get_or_insert_with(|| variant.place_of(name));
+                    steps.push(AdviceStep::set_directive(name, "local"));
+                    place.get_or_insert_with(|| variant.place_of_directive(name));
                 }
             }
             let Some(place) = place else { continue };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("with {} a client can {}", names.join(", "), harms.join(", ")),
             );
-            let fix = Suggestion::new(steps).note("only the Pod itself may then do so");
-            findings.push(Self::finding(workload, &server.name, place, message).fix(fix));
+            let fix = Suggestion::new(steps).with_note("only the Pod itself may then do so");
+            findings.push(Self::finding(workload, &server.name, place, message).with_fix(fix));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::kubernetes::{list, text};
 use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -59,7 +59,8 @@ rule! {
     }
 }
 
-const DOCKER_HUB: [&str; 4] = ["docker.io/", "index.docker.io/", "registry-1.docker.io/", "registry.hub.docker.com/"];
+const DOCKER_HUB_PREFIXES: [&str; 4] =
+    ["docker.io/", "index.docker.io/", "registry-1.docker.io/", "registry.hub.docker.com/"];
 
 impl SceneRule for ImageGone {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -68,22 +69,24 @@ impl SceneRule for ImageGone {
         for field in ["containers", "initContainers"] {
             for (index, container) in list(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
                 let image = text(container, "/image");
-                let Some(GoneFolder { registry, when, since, .. }) = find_gone_folder(image) else { continue };
+                let Some(GoneFolder { registry, when, since, .. }) = find_discontinued_registry_folder(image) else {
+                    continue;
+                };
                 if text(container, "/imagePullPolicy") == "Never" {
                     continue;
                 }
-                let place = workload.place(scene.pod_pointer("spec").key(field).key(index).key("image"));
+                let place = workload.place(scene.pointer_in_pod_template("spec").key(field).key(index).key("image"));
                 finding = Some(if let Some(finding) = finding {
-                    finding.related(place, "gone too")
+                    finding.with_related_place(place, "gone too")
                 } else {
                     let message =
                         format!("{registry} stopped serving {image} in {when}: a Pod on a new node can't start");
                     let fix = "move to a maintained image; until then bitnamilegacy has the same tags, without updates";
                     let mut first = Self::finding(workload, "image", place, message);
-                    first.since = since.as_deref().map(Ruleset::of_dated_fact);
+                    first.since = since.as_deref().map(Ruleset::parse_or_default_to_current);
                     first
-                        .fix(Fix::display(fix))
-                        .risk("another image may keep its data in another folder, and start empty")
+                        .with_fix(Fix::display(fix))
+                        .with_risk_of_advice("another image may keep its data in another folder, and start empty")
                 });
             }
         }
@@ -91,12 +94,12 @@ impl SceneRule for ImageGone {
     }
 }
 
-pub(super) fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
+pub(super) fn find_discontinued_registry_folder(image: &str) -> Option<&'static GoneFolder> {
     if has_placeholder(image.as_bytes()) {
         return None;
     }
     let (repository, tag) = split_image(image);
-    let repository = DOCKER_HUB.iter().find_map(|host| repository.strip_prefix(host)).unwrap_or(repository);
+    let repository = DOCKER_HUB_PREFIXES.iter().find_map(|host| repository.strip_prefix(host)).unwrap_or(repository);
     let is_versioned = tag.is_some_and(|tag| tag.starts_with(|first: char| first.is_ascii_digit()));
     let folder = DATED_FACTS.gone.iter().find(|folder| repository.starts_with(&folder.prefix))?;
     (!folder.keeps_latest || (is_versioned && !image.contains('@'))).then_some(folder)
@@ -104,7 +107,7 @@ pub(super) fn find_gone_folder(image: &str) -> Option<&'static GoneFolder> {
 
 /// Returns the advice as Helm values for Bitnami's charts, which refuse another image repository unless
 /// `allowInsecureImages` is set.
-fn advise_as_helm_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_as_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     if chart.keys.chart.images.is_empty() {
         return None;
     }
@@ -117,12 +120,15 @@ fn advise_as_helm_values(chart: &ChartFix) -> Option<Advice> {
             Some((_, key)) => key,
             None if image == chart.container.image => "image",
             None => {
-                let keys = format!("{}, and global.security.allowInsecureImages", chart.keys.key("image.repository"));
-                return Some(Advice::Note(chart.name_chart(&format!("see each {keys}"))));
+                let keys = format!(
+                    "{}, and global.security.allowInsecureImages",
+                    chart.keys.with_subchart_prefix("image.repository")
+                );
+                return Some(HelmAdvice::Note(chart.append_chart_name(&format!("see each {keys}"))));
             }
         };
         let (registry, product) = split_image(image).0.rsplit_once("bitnami/")?;
-        if !registry.is_empty() && !DOCKER_HUB.contains(&registry) {
+        if !registry.is_empty() && !DOCKER_HUB_PREFIXES.contains(&registry) {
             values.push((format!("{key}.registry"), "docker.io".to_owned()));
         }
         values.push((format!("{key}.repository"), format!("bitnamilegacy/{product}")));
@@ -130,8 +136,8 @@ fn advise_as_helm_values(chart: &ChartFix) -> Option<Advice> {
     values.sort();
     values.dedup();
     let settings: Vec<String> =
-        values.iter().map(|(key, value)| format!("{} to {value}", chart.keys.key(key))).collect();
-    Some(chart.ask_for(&format!("move to a maintained image; until then, for copies without updates, set {} and global.security.allowInsecureImages to true", settings.join(", "))))
+        values.iter().map(|(key, value)| format!("{} to {value}", chart.keys.with_subchart_prefix(key))).collect();
+    Some(chart.helm_advice_without_edits(&format!("move to a maintained image; until then, for copies without updates, set {} and global.security.allowInsecureImages to true", settings.join(", "))))
 }
 
 #[cfg(test)]

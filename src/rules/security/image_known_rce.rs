@@ -1,6 +1,6 @@
 //! The rule `image-known-rce`: the server's release has a published vulnerability that allows remote code execution.
 
-use super::image_gone::find_gone_folder;
+use super::image_gone::find_discontinued_registry_folder;
 use crate::kubernetes::list;
 use crate::redis::{DATED_FACTS, Numbers, Product, official_release, release_of};
 use crate::rules::finding::{Fix, Severity};
@@ -9,8 +9,8 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Scene};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, Tristate};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology, split_image};
 
 rule! {
@@ -77,9 +77,9 @@ rule! {
 }
 
 /// The known remote code execution vulnerabilities of an image, with the texts for the finding.
-struct Exposure {
+struct ImageVulnerabilities {
     /// The affected releases as the subject of the finding's message, such as `every release of Redis 7.0`.
-    what: String,
+    affected_releases: String,
     /// The names of the vulnerabilities, oldest first.
     flaws: Vec<&'static str>,
     /// The first version of the rules that reports this image; `None` if the rule has always reported it.
@@ -92,52 +92,66 @@ impl SceneRule for ImageKnownRce {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(exposure) = judge_image(&server.image, workload.topology) else { continue };
+            let Some(exposure) = find_image_vulnerabilities(&server.image, workload.topology) else { continue };
             let flaws = match exposure.flaws.as_slice() {
                 [] => continue,
                 [only] => (*only).to_owned(),
                 [first, second] => format!("{first}, {second}"),
                 [first, later @ ..] => format!("{first} and {} later flaws", later.len()),
             };
-            let Exposure { what: affected_releases, remark, fix, since, .. } = exposure;
-            let message = Message::in_container(
+            let ImageVulnerabilities { affected_releases, remark, fix, since, .. } = exposure;
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("{affected_releases} lets a client run code on the server: {flaws}{remark}"),
             );
-            let severity = if is_shielded(scene, server) { Severity::Info } else { Severity::Medium };
+            let severity =
+                if has_password_and_restricted_ingress(scene, server) { Severity::Info } else { Severity::Medium };
             let place = workload.place(server.at.join("image"));
             let mut finding = Self::finding(workload, &server.name, place, message);
             finding.since = since;
-            findings.push(finding.severity(severity).fix(Fix::display(&fix)));
+            findings.push(finding.with_severity(severity).with_fix(Fix::display(&fix)));
         }
     }
 }
 
-const MOVE: &str = "move to a maintained image (it starts empty if it keeps its data in another folder)";
+const MOVE_TO_MAINTAINED_IMAGE: &str =
+    "move to a maintained image (it starts empty if it keeps its data in another folder)";
 
-fn judge_image(image: &str, topology: Topology) -> Option<Exposure> {
+fn find_image_vulnerabilities(image: &str, topology: Topology) -> Option<ImageVulnerabilities> {
     match official_release(image) {
-        Some((product, numbers)) => judge_release(image, product, numbers, topology),
-        None => judge_archived(image).or_else(|| judge_bitnami(image, topology)),
+        Some((product, numbers)) => find_release_vulnerabilities(image, product, numbers, topology),
+        None => {
+            find_archived_image_vulnerabilities(image).or_else(|| find_bitnami_image_vulnerabilities(image, topology))
+        }
     }
 }
 
-fn judge_bitnami(image: &str, topology: Topology) -> Option<Exposure> {
+fn find_bitnami_image_vulnerabilities(image: &str, topology: Topology) -> Option<ImageVulnerabilities> {
     if image.contains('@') || !split_image(image).0.split('/').any(|folder| folder == "bitnami") {
         return None;
     }
     let (product, numbers) = release_of(image)?;
-    let exposure = if numbers.patch.is_none() && find_gone_folder(image).is_some_and(|folder| folder.keeps_latest) {
+    let exposure = if numbers.patch.is_none()
+        && find_discontinued_registry_folder(image).is_some_and(|folder| folder.keeps_latest)
+    {
         // A tag such as `7.4` stopped receiving updates when Bitnami archived it in `bitnamilegacy`.
-        let archived = judge_archived(&image.replacen("bitnami/", "bitnamilegacy/", 1))?;
-        Exposure { what: format!("Bitnami's last {} {numbers}", product.name()), ..archived }
+        let archived = find_archived_image_vulnerabilities(&image.replacen("bitnami/", "bitnamilegacy/", 1))?;
+        ImageVulnerabilities {
+            affected_releases: format!("Bitnami's last {} {numbers}", product.display_name()),
+            ..archived
+        }
     } else {
-        judge_release(image, product, numbers, topology)?
+        find_release_vulnerabilities(image, product, numbers, topology)?
     };
-    Some(Exposure { since: Some(Ruleset::V0_7), fix: MOVE.to_owned(), ..exposure })
+    Some(ImageVulnerabilities { since: Some(Ruleset::V0_7), fix: MOVE_TO_MAINTAINED_IMAGE.to_owned(), ..exposure })
 }
 
-fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topology) -> Option<Exposure> {
+fn find_release_vulnerabilities(
+    image: &str,
+    product: Product,
+    numbers: Numbers,
+    topology: Topology,
+) -> Option<ImageVulnerabilities> {
     let mut unfixed = Vec::new();
     let mut first_safe = None;
     for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
@@ -148,7 +162,7 @@ fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topo
     }
     let [major, minor, patch] = DATED_FACTS.advise(product, first_safe?);
     let flaws = unfixed.iter().map(|flaw| flaw.name.as_str()).collect();
-    let mut since = unfixed.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::of_dated_fact)).min()?;
+    let mut since = unfixed.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::parse_or_default_to_current)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
     let remark = if release < [major, minor, 0] {
         "; its release line gets no more fixes"
@@ -162,17 +176,17 @@ fn judge_release(image: &str, product: Product, numbers: Numbers, topology: Topo
         since = since.max(Some(Ruleset::V0_3));
     }
     let affected_releases = if is_candidate {
-        format!("every candidate for {} {numbers}", product.name())
+        format!("every candidate for {} {numbers}", product.display_name())
     } else if numbers.patch.is_none() {
-        format!("every release of {} {numbers}", product.name())
+        format!("every release of {} {numbers}", product.display_name())
     } else {
-        format!("{} {numbers}", product.name())
+        format!("{} {numbers}", product.display_name())
     };
     let fix = format!("update to the latest patch of {major}.{minor}, at least {major}.{minor}.{patch}");
-    Some(Exposure { what: affected_releases, flaws, since, remark: remark.to_owned(), fix })
+    Some(ImageVulnerabilities { affected_releases, flaws, since, remark: remark.to_owned(), fix })
 }
 
-fn judge_archived(image: &str) -> Option<Exposure> {
+fn find_archived_image_vulnerabilities(image: &str) -> Option<ImageVulnerabilities> {
     let archive = DATED_FACTS.archive_of(image)?;
     let product = match split_image(image).0.rsplit('/').next()? {
         "redis" | "redis-cluster" => Product::Redis,
@@ -183,26 +197,28 @@ fn judge_archived(image: &str) -> Option<Exposure> {
         .flaws
         .iter()
         .filter(|flaw| !flaw.fixes.of(product).is_empty() && flaw.first.is_none() && !flaw.cluster_only);
-    Some(Exposure {
-        what: format!("every {} in {}", product.name(), archive.folder),
+    Some(ImageVulnerabilities {
+        affected_releases: format!("every {} in {}", product.display_name(), archive.folder),
         flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
         since: Some(Ruleset::V0_3),
         remark: format!("; it has had no updates since {}", archive.when),
-        fix: MOVE.to_owned(),
+        fix: MOVE_TO_MAINTAINED_IMAGE.to_owned(),
     })
 }
 
 /// Returns true if the server requires a password and NetworkPolicies restrict its clients. The rule's `needs` omits
 /// NetworkPolicies, so that admission makes no look-up for them.
-fn is_shielded(scene: &Scene, server: &Container) -> bool {
-    let auth = scene.auth(server);
-    if auth.password != Answer::Yes {
+fn has_password_and_restricted_ingress(scene: &Scene, server: &Container) -> bool {
+    let auth = scene.ports_and_auth(server);
+    if auth.password != Tristate::Yes {
         return false;
     }
-    let policies = scene.ingress_policies().unwrap_or_default();
+    let policies = scene.list_ingress_network_policies().unwrap_or_default();
     let mut rules = policies.iter().flat_map(|policy| list(policy, "/spec/ingress"));
     !policies.is_empty()
-        && !rules.any(|rule| list(rule, "/from").is_empty() && auth.ports().any(|port| scene.covers_port(rule, port)))
+        && !rules.any(|rule| {
+            list(rule, "/from").is_empty() && auth.open_ports().any(|port| scene.network_rule_includes_port(rule, port))
+        })
 }
 
 #[cfg(test)]
@@ -267,7 +283,7 @@ mod tests {
                 "{{image: 'redis:7.4.5', args: [{args}]}}\n---\n{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, \
                  metadata: {{name: a, namespace: shop}}, spec: {{ingress: [{rule}]}}}}"
             );
-            Fixture::new(&objects).findings_of(ImageKnownRce {})[0].severity
+            Fixture::new(&objects).findings_of_scene_rule(ImageKnownRce {})[0].severity
         };
         assert_eq!(severity("--requirepass, x", "{from: [{podSelector: {}}]}"), Severity::Info);
         assert_eq!(severity("--requirepass, x", "{}"), Severity::Medium);

@@ -7,7 +7,7 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Workload, split_image};
 
 rule! {
@@ -57,25 +57,27 @@ impl ModelRule for ImageTagMutable {
             let image = redis.image.as_str();
             let (_, tag) = split_image(image);
             let is_unresolved = image.is_empty() || has_placeholder(image.as_bytes());
-            let is_fixed = image.contains('@') || tag.is_some_and(is_pinned) || DATED_FACTS.is_frozen(image);
+            let is_fixed =
+                image.contains('@') || tag.is_some_and(tag_identifies_one_release) || DATED_FACTS.is_frozen(image);
             if is_fixed || is_unresolved || reported.contains(&image) {
                 continue;
             }
             reported.push(image);
             let tag_description =
                 tag.map_or_else(|| "has no tag".to_owned(), |tag| format!("has the moving tag {tag}"));
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &redis.name,
                 format!("the image {tag_description}, so a restart may bring another release"),
             );
             let fix = Fix::display("pin the release that runs now, by all three version numbers or by a digest");
-            findings
-                .push(Self::finding(workload, &redis.name, workload.place(redis.at.join("image")), message).fix(fix));
+            findings.push(
+                Self::finding(workload, &redis.name, workload.place(redis.at.join("image")), message).with_fix(fix),
+            );
         }
     }
 }
 
-fn is_pinned(tag: &str) -> bool {
+fn tag_identifies_one_release(tag: &str) -> bool {
     tag.split(['-', '_']).any(|segment| {
         let numbers = segment.trim_start_matches('v').split('.').take_while(|number| number.parse::<u32>().is_ok());
         let is_build = segment.len() >= 4 && segment.bytes().all(|byte| byte.is_ascii_digit());

@@ -11,10 +11,10 @@ use super::registry::Entry;
 
 /// The security rules, in the order in which every printed table lists them.
 pub(crate) const RULES: &[Entry] = &[
-    Entry::with_scene::<auth_missing::AuthMissing>(),
-    Entry::with_scene::<password_in_plain_text::PasswordInPlainText>(),
-    Entry::with_model::<dangerous_commands_open::DangerousCommandsOpen>(),
-    Entry::with_model::<image_tag_mutable::ImageTagMutable>(),
-    Entry::with_scene::<image_gone::ImageGone>(),
-    Entry::with_scene::<image_known_rce::ImageKnownRce>(),
+    Entry::for_scene_rule::<auth_missing::AuthMissing>(),
+    Entry::for_scene_rule::<password_in_plain_text::PasswordInPlainText>(),
+    Entry::for_model_rule::<dangerous_commands_open::DangerousCommandsOpen>(),
+    Entry::for_model_rule::<image_tag_mutable::ImageTagMutable>(),
+    Entry::for_scene_rule::<image_gone::ImageGone>(),
+    Entry::for_scene_rule::<image_known_rce::ImageKnownRce>(),
 ];

@@ -11,9 +11,9 @@ use crate::rules::finding::{ALSO_HERE, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::NEW_PASSWORD;
+use crate::rules::remark::NEW_PASSWORD_RISK;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{MountedFile, Scene, StartVariant, Variable};
+use crate::rules::scene::{EnvValue, MountedFile, Scene, StartVariant};
 use crate::rules::violation::Violation;
 use crate::workload::{Container, Role};
 
@@ -73,12 +73,12 @@ impl SceneRule for PasswordInPlainText {
         let mut places = Vec::new();
         // An operator writes the password into its own ConfigMap, which the user can't prevent. The exception is
         // valkey-operator, which only copies the user's `config`.
-        let is_users_file = matches!(scene.operator_kind(), None | Some("ValkeyCluster"));
+        let is_users_file = matches!(scene.custom_resource_kind(), None | Some("ValkeyCluster"));
         let mounted = if is_users_file { OnceCell::new() } else { OnceCell::from(Vec::new()) };
         for container in &workload.containers {
-            add_variables(&mut places, scene, container);
-            add_directives(&mut places, scene, container, &mounted);
-            add_client_options(&mut places, scene, container);
+            collect_passwords_in_variables(&mut places, scene, container);
+            collect_passwords_in_directives(&mut places, scene, container, &mounted);
+            collect_passwords_in_client_options(&mut places, scene, container);
         }
         places.retain(|place| is_users_file || place.object == workload.object);
         let mut places = places.into_iter();
@@ -92,67 +92,78 @@ impl SceneRule for PasswordInPlainText {
             format!("{location} holds a password in plain text: everybody who may view the namespace can read it");
         let fix =
             Fix::display("take it from a Secret (a variable with secretKeyRef, or a mounted file), and change it");
-        let mut finding = Self::finding(workload, "password", first, message).fix(fix).risk(NEW_PASSWORD);
+        let mut finding =
+            Self::finding(workload, "password", first, message).with_fix(fix).with_risk_of_advice(NEW_PASSWORD_RISK);
         for place in places {
             let is_new = place != finding.at && finding.related.iter().all(|related| related.place != place);
             if is_new && finding.related.len() < MAX_RELATED {
-                finding = finding.related(place, ALSO_HERE);
+                finding = finding.with_related_place(place, ALSO_HERE);
             }
         }
         findings.push(finding);
     }
 }
 
-fn add_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
-    let written = scene.container(container);
+fn collect_passwords_in_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
+    let written = scene.container_json(container);
     for (index, entry) in list(written, "/env").iter().enumerate() {
         let name = text(entry, "/name");
         let is_address = name == "REDIS_ADDR" && container.role == Role::Exporter;
-        if !is_address && !names_password(container, name) {
+        if !is_address && !is_redis_password_variable(container, name) {
             continue;
         }
-        let Variable::Text(value) = scene.variable(written, name) else { continue };
-        if !is_password(if is_address { password_in_url(value) } else { value }) {
+        let EnvValue::Text(value) = scene.read_env_variable(written, name) else { continue };
+        if !looks_like_literal_password(if is_address { password_in_url(value) } else { value }) {
             continue;
         }
-        places.push(match scene.config_map(text(entry, "/valueFrom/configMapKeyRef/name")) {
-            Some(config_map) => place_of_key(config_map, text(entry, "/valueFrom/configMapKeyRef/key")),
+        places.push(match scene.find_config_map(text(entry, "/valueFrom/configMapKeyRef/name")) {
+            Some(config_map) => place_of_config_map_key(config_map, text(entry, "/valueFrom/configMapKeyRef/key")),
             None => scene.workload().place(container.at.join("env").key(index)),
         });
     }
     for source in list(written, "/envFrom") {
-        let Some(config_map) = scene.config_map(text(source, "/configMapRef/name")) else { continue };
+        let Some(config_map) = scene.find_config_map(text(source, "/configMapRef/name")) else { continue };
         for (key, value) in json::at(config_map, "/data").and_then(Value::as_object).into_iter().flatten() {
             let name = format!("{}{key}", text(source, "/prefix"));
-            if names_password(container, &name) && value.as_str().is_some_and(is_password) {
-                places.push(place_of_key(config_map, key));
+            if is_redis_password_variable(container, &name) && value.as_str().is_some_and(looks_like_literal_password) {
+                places.push(place_of_config_map_key(config_map, key));
             }
         }
     }
 }
 
-fn add_directives(
+fn collect_passwords_in_directives(
     places: &mut Vec<Place>,
     scene: &Scene,
     redis: &Container,
     mounted_lines_cache: &OnceCell<Vec<MountedLine>>,
 ) {
-    for variant in StartVariant::all(redis) {
-        for line in variant.lines_read().iter().filter(|line| is_literal(line)) {
-            if line.has_password(ASSUMED_PASSWORD) && scene.takes_secrets() {
+    for variant in StartVariant::list_for_container(redis) {
+        for line in variant.known_config_lines().iter().filter(|line| has_literal_password(line)) {
+            if line.has_password(ASSUMED_PASSWORD) && scene.uses_required_secret() {
                 continue;
             }
-            let place = variant.place(line);
+            let place = variant.place_of_line(line);
             // The model does not record the source of a file that an init container has copied or a script has edited.
             let is_copy = place.line.is_none() && matches!(line.origin, Origin::File { .. } | Origin::Stdin { .. });
-            let lines =
-                if is_copy { mounted_lines_cache.get_or_init(|| read_mounted_lines(scene)).as_slice() } else { &[] };
-            places.push(lines.iter().find(|source| source.gives(line)).map_or(place, |source| source.place.clone()));
+            let lines = if is_copy {
+                mounted_lines_cache.get_or_init(|| read_mounted_password_lines(scene)).as_slice()
+            } else {
+                &[]
+            };
+            places.push(
+                lines
+                    .iter()
+                    .find(|source| source.sets_same_password_as(line))
+                    .map_or(place, |source| source.place.clone()),
+            );
         }
-        let users = scene.acl_file(scene.container(redis), variant).unwrap_or_default();
-        if let Some(Origin::File { path, line }) = users.iter().find(|user| is_literal(user)).map(|user| &user.origin) {
-            let files = scene.mounted_files(scene.container(redis));
-            let place = files.iter().rfind(|file| file.path == **path).and_then(MountedFile::place);
+        let users = scene.read_configured_acl_file(scene.container_json(redis), variant).unwrap_or_default();
+        if let Some(Origin::File { path, line }) =
+            users.iter().find(|user| has_literal_password(user)).map(|user| &user.origin)
+        {
+            let files = scene.list_mounted_files(scene.container_json(redis));
+            let place = files.iter().rfind(|file| file.path == **path).and_then(MountedFile::place_in_config_map);
             places.extend(place.map(|place| Place { line: Some(*line), ..place }));
         }
     }
@@ -166,31 +177,36 @@ struct MountedLine {
 
 impl MountedLine {
     /// Returns true if this ConfigMap line contains the directive name of `line`, followed by the same password.
-    fn gives(&self, line: &Applied) -> bool {
+    fn sets_same_password_as(&self, line: &Applied) -> bool {
         let mut words = self.words.iter().skip_while(|word| directive_name(&word.to_ascii_lowercase()) != line.name);
         words.next().is_some() && words.any(|word| line.has_password(word.strip_prefix('>').unwrap_or(word)))
     }
 }
 
 /// Reads the lines that may set a password from the ConfigMap files that any container of the Pod mounts.
-fn read_mounted_lines(scene: &Scene) -> Vec<MountedLine> {
+fn read_mounted_password_lines(scene: &Scene) -> Vec<MountedLine> {
     let (mut lines, mut read) = (Vec::new(), BTreeSet::new());
-    for file in scene.placed_containers().into_iter().flat_map(|(_, container)| scene.mounted_files(container)) {
-        let Some((place, text)) = file.place().zip(file.text()) else { continue };
+    for file in
+        scene.list_containers_with_pointers().into_iter().flat_map(|(_, container)| scene.list_mounted_files(container))
+    {
+        let Some((place, text)) = file.place_in_config_map().zip(file.contents()) else { continue };
         if !read.insert((place.object.name.clone(), place.at.as_str().to_owned())) {
             continue;
         }
-        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| may_give_password(line)) {
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| line_may_set_password(line)) {
             if lines.len() == MAX_LINES {
                 return lines;
             }
-            lines.push(MountedLine { place: Place { line: Some(number), ..place.clone() }, words: list_words(line) });
+            lines.push(MountedLine {
+                place: Place { line: Some(number), ..place.clone() },
+                words: split_as_script_and_as_config(line),
+            });
         }
     }
     lines
 }
 
-fn may_give_password(line: &str) -> bool {
+fn line_may_set_password(line: &str) -> bool {
     const NAMES: [&str; 6] = ["requirepass", "masterauth", "primaryauth", "auth-pass", "sentinel-pass", "user "];
     if line.len() > MAX_LINE_BYTES || line.trim_start().starts_with('#') {
         return false;
@@ -201,7 +217,7 @@ fn may_give_password(line: &str) -> bool {
 
 /// Splits a line into words twice and returns both results: at spaces and quotes for a script, and by the rules of
 /// redis.conf, in which a quoted password is one word.
-fn list_words(line: &str) -> Vec<String> {
+fn split_as_script_and_as_config(line: &str) -> Vec<String> {
     let mut words: Vec<String> = line.split([' ', '\t', '"', '\'', '\\']).map(str::to_owned).collect();
     words.extend(split_line(line.as_bytes()).into_iter().flatten().filter_map(|word| String::from_utf8(word).ok()));
     words
@@ -209,7 +225,7 @@ fn list_words(line: &str) -> Vec<String> {
 
 /// Appends the places of literal passwords in `redis-cli -a …` commands and in the exporter's `--redis.password`
 /// option.
-fn add_client_options(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
+fn collect_passwords_in_client_options(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
     const OF_REDIS: [&str; 4] = [
         "/livenessProbe/exec/command",
         "/readinessProbe/exec/command",
@@ -218,20 +234,23 @@ fn add_client_options(places: &mut Vec<Place>, scene: &Scene, container: &Contai
     ];
     let commands: &[&str] = if container.role.is_redis() { &OF_REDIS } else { &["/command", "/args"] };
     for pointer in commands {
-        let command = said(scene.container(container), pointer).collect::<Vec<_>>().join(" ");
-        if gives_password_option(&command) {
+        let command = said(scene.container_json(container), pointer).collect::<Vec<_>>().join(" ");
+        if passes_literal_password_option(&command) {
             places.push(scene.workload().place(container.at.join(pointer.trim_start_matches('/'))));
         }
     }
 }
 
-fn gives_password_option(command: &str) -> bool {
+fn passes_literal_password_option(command: &str) -> bool {
     for line in command.split(['\n', ';', '|', '&']) {
         let (mut is_client, mut previous) = (false, "");
         for word in line.split([' ', '\t', '=']).filter(|word| !word.is_empty()) {
             let follows_option =
                 previous.ends_with("-redis.password") || (is_client && matches!(previous, "-a" | "--pass"));
-            if follows_option && !word.contains(['$', '`']) && is_password(word.trim_matches(['"', '\'', '\\'])) {
+            if follows_option
+                && !word.contains(['$', '`'])
+                && looks_like_literal_password(word.trim_matches(['"', '\'', '\\']))
+            {
                 return true;
             }
             is_client |= ["redis-cli", "valkey-cli", "keydb-cli"].iter().any(|client| word.ends_with(client));
@@ -243,7 +262,7 @@ fn gives_password_option(command: &str) -> bool {
 
 /// Returns true if the variable `name` is for a Redis password. In a container that does not run Redis, the name must
 /// mention the product, because the password may be for another system.
-fn names_password(container: &Container, name: &str) -> bool {
+fn is_redis_password_variable(container: &Container, name: &str) -> bool {
     let is_password = ["PASSWORD", "PASSWD", "_PASS", "CLI_AUTH"].iter().any(|ending| name.ends_with(ending));
     let is_of_redis =
         container.role.is_redis() || ["REDIS", "VALKEY", "KEYDB"].iter().any(|product| name.contains(product));
@@ -252,7 +271,7 @@ fn names_password(container: &Container, name: &str) -> bool {
 
 /// Returns true if `value` looks like a real password, and not like a boolean (`ALLOW_EMPTY_PASSWORD=yes`), a path or a
 /// placeholder.
-fn is_password(value: &str) -> bool {
+fn looks_like_literal_password(value: &str) -> bool {
     let is_switch = ["", "yes", "no", "true", "false", "0", "1"].iter().any(|word| value.eq_ignore_ascii_case(word));
     !is_switch && !value.starts_with('/') && !is_password_placeholder(value.as_bytes())
 }
@@ -262,11 +281,11 @@ fn password_in_url(url: &str) -> &str {
     login.and_then(|(login, _)| login.split_once(':')).map_or("", |(_, password)| password)
 }
 
-fn is_literal(line: &Applied) -> bool {
+fn has_literal_password(line: &Applied) -> bool {
     line.password() == Some(Password::Literal)
 }
 
-fn place_of_key(config_map: &Value, key: &str) -> Place {
+fn place_of_config_map_key(config_map: &Value, key: &str) -> Place {
     Place::new(ObjectRef::of(config_map), Pointer::new("/data").key(key))
 }
 
@@ -283,7 +302,7 @@ mod tests {
     /// pointer.
     #[track_caller]
     fn pointer_of_only_finding(objects: &str) -> String {
-        let findings = Fixture::new(objects).findings_of(PasswordInPlainText {});
+        let findings = Fixture::new(objects).findings_of_scene_rule(PasswordInPlainText {});
         assert_eq!(findings.len(), 1, "{objects}");
         assert!(!format!("{findings:?}").contains("swordfish"));
         findings[0].at.at.as_str().replace("/spec/template/spec/containers/0", "")
@@ -341,7 +360,7 @@ mod tests {
 
     #[track_caller]
     fn assert_is_at_line(objects: &str, config_map: &str, line: u32) {
-        let findings = Fixture::new(objects).findings_of(PasswordInPlainText {});
+        let findings = Fixture::new(objects).findings_of_scene_rule(PasswordInPlainText {});
         let [finding] = findings.as_slice() else { panic!("{objects}: {findings:?}") };
         assert!(finding.message.starts_with(&format!("ConfigMap {config_map} holds")), "{objects}: {finding:?}");
         assert_eq!((finding.at.line, finding.related.len()), (Some(line), 0), "{objects}");

@@ -6,8 +6,8 @@ use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartVariant, StartsAs};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, StartVariant, StartupRole};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, VolumeSource};
 
 rule! {
@@ -86,37 +86,37 @@ impl SceneRule for AofEnabledOverRdb {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let Some(old_server) = scene.predecessor(server) else { continue };
-            if !scene.finds_files_of(old_server, server).unwrap_or(old_server.name == server.name) {
+            let Some(old_server) = scene.find_server_before_update(server) else { continue };
+            if !scene.uses_same_data_location(old_server, server).unwrap_or(old_server.name == server.name) {
                 continue;
             }
-            let is_turned_on = persistence_of(old_server) == Some(Persistence::Rdb)
-                && matches!(persistence_of(server), Some(Persistence::Aof | Persistence::Both));
+            let is_turned_on = read_persistence_mode(old_server) == Some(Persistence::Rdb)
+                && matches!(read_persistence_mode(server), Some(Persistence::Aof | Persistence::Both));
             if !is_turned_on
-                || !has_lasting_volume(old_server)
-                || matches!(scene.starts_as(), Some(StartsAs::Replica(_)))
+                || !has_persistent_data_volume(old_server)
+                || matches!(scene.find_startup_role(), Some(StartupRole::Replica(_)))
             {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 "appendonly is turned on, so the next start ignores the snapshot and the server comes up empty",
             );
             let fix = "first run `CONFIG SET appendonly yes` on each server, and wait until INFO shows aof_rewrite_in_progress:0; \
                        let none restart before you apply";
-            let at = StartVariant::all(server)
+            let at = StartVariant::list_for_container(server)
                 .next()
-                .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of("appendonly"));
-            findings.push(Self::finding(workload, &server.name, at, message).fix(Fix::display(fix)));
+                .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of_directive("appendonly"));
+            findings.push(Self::finding(workload, &server.name, at, message).with_fix(Fix::display(fix)));
         }
     }
 }
 
-fn persistence_of(server: &Container) -> Option<Persistence> {
+fn read_persistence_mode(server: &Container) -> Option<Persistence> {
     server.config.as_ref()?.persistence.value().copied()
 }
 
-fn has_lasting_volume(server: &Container) -> bool {
+fn has_persistent_data_volume(server: &Container) -> bool {
     let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
     volume.is_some_and(|volume| {
         !matches!(volume.source, VolumeSource::EmptyDir | VolumeSource::Memory | VolumeSource::EphemeralClaim(_))

@@ -6,13 +6,13 @@ use crate::kubernetes::{Client, Kind, NamedClient, json, list, text};
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, Scene};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Persistence, VolumeSource};
 
 rule! {
@@ -72,27 +72,27 @@ const DIRECTIVE: &str = "auto-aof-rewrite-percentage";
 impl SceneRule for AofNeverRewritten {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| appends_to_claim(server)) {
+        for server in workload.servers().filter(|server| writes_aof_to_claim(server)) {
             let Some(Fact::Set(setting)) = server.config.as_ref().map(|config| config.directive(DIRECTIVE)) else {
                 continue;
             };
-            if setting.value != "0" || may_be_rewritten(scene) {
+            if setting.value != "0" || may_script_or_cron_job_rewrite_aof(scene) {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("{DIRECTIVE} is 0, so the append-only file grows until the claim is full and writes fail"),
             );
-            let fix = Proposal::by_hand(vec![
-                Step::directive(DIRECTIVE, "100").into(),
-                Remedy::decision("run BGREWRITEAOF on a schedule"),
+            let fix = ProposedFix::manual_from_options(vec![
+                AdviceStep::set_directive(DIRECTIVE, "100").into(),
+                AdviceOption::from_decision_text("run BGREWRITEAOF on a schedule"),
             ]);
-            findings.push(Self::finding(workload, &server.name, setting.origin, message).fix(fix));
+            findings.push(Self::finding(workload, &server.name, setting.origin, message).with_fix(fix));
         }
     }
 }
 
-fn appends_to_claim(server: &Container) -> bool {
+fn writes_aof_to_claim(server: &Container) -> bool {
     let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
     let source = server.storage.as_ref().and_then(|storage| storage.volume.value()).map(|volume| &volume.source);
     matches!(persistence, Some(Persistence::Aof | Persistence::Both))
@@ -102,19 +102,22 @@ fn appends_to_claim(server: &Container) -> bool {
         )
 }
 
-fn may_be_rewritten(scene: &Scene) -> bool {
-    scene.list(&Kind::CRON_JOB).is_none_or(|jobs| jobs.iter().any(|job| may_rewrite(scene, job)))
-        || !scene.scripts(Commands::All).lack(&["bgrewriteaof"])
+fn may_script_or_cron_job_rewrite_aof(scene: &Scene) -> bool {
+    scene
+        .list_in_own_namespace(&Kind::CRON_JOB)
+        .is_none_or(|jobs| jobs.iter().any(|job| may_cron_job_rewrite_aof(scene, job)))
+        || !scene.script_text(CommandScope::All).certainly_lacks_all(&["bgrewriteaof"])
 }
 
-fn may_rewrite(scene: &Scene, cron_job: &Value) -> bool {
+fn may_cron_job_rewrite_aof(scene: &Scene, cron_job: &Value) -> bool {
     // An audit keeps only a summary of each CronJob, with the hosts that it connects to but without its commands.
     if Client::is_summary(cron_job) {
         let client = NamedClient::read(cron_job).client;
         return !client.is_backup && !client.mentions.is_empty();
     }
     let volumes = list(cron_job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
-    let mut objects = volumes.filter_map(|volume| scene.config_map(text(volume, "/configMap/name"))).chain([cron_job]);
+    let mut objects =
+        volumes.filter_map(|volume| scene.find_config_map(text(volume, "/configMap/name"))).chain([cron_job]);
     objects.any(|object| json::mentions(object, "bgrewriteaof") || json::mentions(object, "BGREWRITEAOF"))
 }
 

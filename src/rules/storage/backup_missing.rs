@@ -100,26 +100,26 @@ impl SceneRule for BackupMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some((server, claim_prefix)) =
-            workload.servers().find_map(|server| Some((server, name_claims(scene, server)?)))
+            workload.servers().find_map(|server| Some((server, find_data_claim_name_prefix(scene, server)?)))
         else {
             return;
         };
-        let Some(jobs) = scene.list(&Kind::CRON_JOB) else { return };
-        if !scene.is_whole_cluster() {
+        let Some(jobs) = scene.list_in_own_namespace(&Kind::CRON_JOB) else { return };
+        if !scene.has_complete_inventory() {
             return;
         }
         let mut sidecars = workload.containers.iter().filter(|container| !container.role.is_redis());
         let mut jobs = jobs.iter().map(|job| NamedClient::read(job).client);
-        if sidecars.any(|sidecar| find_client_role(scene.container(sidecar)) == ClientRole::Backup)
+        if sidecars.any(|sidecar| find_client_role(scene.container_json(sidecar)) == ClientRole::Backup)
             // A backup job that names no host may get the host from a Secret, or copy the files through kubectl.
             || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim_prefix)) || (job.is_backup && job.mentions.is_empty()))
-            || has_snapshots(scene, &claim_prefix)
+            || has_volume_snapshot_or_velero_schedule(scene, &claim_prefix)
         {
             return;
         }
-        let mut backups = scene.connections(ClientRole::Backup);
-        for replicas in scene.followers().unwrap_or_default() {
-            backups.extend(scene.of(&replicas).connections(ClientRole::Backup));
+        let mut backups = scene.list_client_connections(ClientRole::Backup);
+        for replicas in scene.list_replica_workloads().unwrap_or_default() {
+            backups.extend(scene.scene_for_peer_workload(&replicas).list_client_connections(ClientRole::Backup));
         }
         let is_complete = backups.iter().any(|backup| backup.from.client.visits_all_nodes || backup.mentions.len() > 1);
         let message = match backups.as_slice() {
@@ -131,13 +131,13 @@ impl SceneRule for BackupMissing {
             _ => return,
         };
         let fix = Fix::display("add a CronJob that runs `redis-cli --rdb` against each master and uploads the files");
-        findings.push(Self::finding(workload, "backup", workload.place(server.at.clone()), message).fix(fix));
+        findings.push(Self::finding(workload, "backup", workload.place(server.at.clone()), message).with_fix(fix));
     }
 }
 
 /// Returns the common prefix of the names of the server's data claims. Returns `None` if the server saves no data to a
 /// claim, or is only a replica.
-fn name_claims(scene: &Scene, server: &Container) -> Option<String> {
+fn find_data_claim_name_prefix(scene: &Scene, server: &Container) -> Option<String> {
     let config = server.config.as_ref()?;
     let is_replica = config.master_from_environment.is_some()
         || config.directive("replicaof").value().is_some_and(|master| !master.value.eq_ignore_ascii_case("no one"));
@@ -156,14 +156,14 @@ fn name_claims(scene: &Scene, server: &Container) -> Option<String> {
 
 /// Returns true if a VolumeSnapshot covers a claim whose name starts with `claim_prefix`, or a Velero Schedule covers
 /// the namespace.
-fn has_snapshots(scene: &Scene, claim_prefix: &str) -> bool {
-    let snapshots = scene.list(&Kind::VOLUME_SNAPSHOT).unwrap_or_default();
-    let schedules = scene.list_everywhere(&Kind::VELERO_SCHEDULE).unwrap_or_default();
+fn has_volume_snapshot_or_velero_schedule(scene: &Scene, claim_prefix: &str) -> bool {
+    let snapshots = scene.list_in_own_namespace(&Kind::VOLUME_SNAPSHOT).unwrap_or_default();
+    let schedules = scene.list_in_all_namespaces(&Kind::VELERO_SCHEDULE).unwrap_or_default();
     snapshots.iter().any(|snapshot| text(snapshot, "/spec/source/persistentVolumeClaimName").starts_with(claim_prefix))
-        || schedules.iter().any(|schedule| includes(schedule, &scene.workload().object.namespace))
+        || schedules.iter().any(|schedule| schedule_includes_namespace(schedule, &scene.workload().object.namespace))
 }
 
-fn includes(velero_schedule: &Value, namespace: &str) -> bool {
+fn schedule_includes_namespace(velero_schedule: &Value, namespace: &str) -> bool {
     let included = list(velero_schedule, "/spec/template/includedNamespaces");
     let is_excluded = list(velero_schedule, "/spec/template/excludedNamespaces").iter().any(|name| name == namespace);
     !is_excluded && (included.is_empty() || included.iter().any(|name| name == "*" || name == namespace))

@@ -6,8 +6,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, keeps_nothing};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, has_persistence_disabled};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// The server has a claim, and saves nothing to it
@@ -69,14 +69,19 @@ impl SceneRule for ClaimNotWritten {
             scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Cache || purpose.is_declared_queue());
         for server in workload.servers() {
             let has_claim = server.storage.as_ref().is_some_and(|storage| storage.claimed().is_some());
-            if !has_claim || !keeps_nothing(server) || workload.is_plain_replica(server) {
+            if !has_claim || !has_persistence_disabled(server) || workload.is_plain_replica(server) {
                 continue;
             }
-            let message =
-                Message::in_container(&server.name, "it saves nothing to its claim, so a restart loses its data");
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                "it saves nothing to its claim, so a restart loses its data",
+            );
             let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings
-                .push(violation.fix(scene.keep_or_stop_saving(server, scene.keep_data(server))).waived_if(is_waived));
+            findings.push(
+                violation
+                    .with_fix(scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server)))
+                    .waived_if(is_waived),
+            );
         }
     }
 }

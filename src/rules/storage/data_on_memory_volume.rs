@@ -5,11 +5,11 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
 rule! {
@@ -73,7 +73,7 @@ impl ModelRule for DataOnMemoryVolume {
             if *persistence == Persistence::None {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!(
                     "volume {} is in memory, so the data files count against the limit and a save may be OOM-killed",
@@ -83,14 +83,14 @@ impl ModelRule for DataOnMemoryVolume {
             let fix = Fix::display("use a volume on disk");
             findings.push(
                 Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message)
-                    .fix(fix)
-                    .risk(RISK),
+                    .with_fix(fix)
+                    .with_risk_of_advice(RISK),
             );
         }
     }
 
-    fn advise(scene: &Scene, server: &Container, _finding: &Violation) -> Option<Proposal> {
-        Some(scene.keep_or_stop_saving(server, scene.keep_data(server)))
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, _finding: &Violation) -> Option<ProposedFix> {
+        Some(scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server)))
     }
 }
 

@@ -4,11 +4,11 @@ use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
 rule! {
@@ -93,19 +93,22 @@ impl ModelRule for DirOffVolume {
             // `storage.missed` lists the claim mounts outside the data directory. It is empty if the directory is
             // on a volume.
             let Some(mount) = storage.missed.first() else { continue };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("the data directory {directory} is not on a mounted volume"),
             );
             let fix = Fix::display(&format!("mount the volume at {directory}, or set dir to where it is mounted"));
             let finding = Self::finding(workload, &server.name, workload.place(mount.clone()), message)
-                .effect("a restart loses the data");
-            findings.push(finding.quoting(Some(directory.clone())).fix(fix));
+                .with_consequence("a restart loses the data");
+            findings.push(finding.with_quoted_text_to_redact(Some(directory.clone())).with_fix(fix));
         }
     }
 
-    fn advise(scene: &Scene, server: &Container, finding: &Violation) -> Option<Proposal> {
-        Some(scene.keep_or_stop_saving(server, scene.move_directory(server, &finding.at.at)?.into()))
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<ProposedFix> {
+        Some(scene.advise_keeping_data_or_not_saving(
+            server,
+            scene.suggest_mount_as_data_directory(server, &finding.at.at)?.into(),
+        ))
     }
 }
 

@@ -5,8 +5,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartVariant, StartsAs, keeps_nothing};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, StartVariant, StartupRole, has_persistence_disabled};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A master without persistence empties its replicas when it restarts
@@ -78,58 +78,71 @@ rule! {
 impl SceneRule for EmptyMasterWipesReplicas {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let Some(server) = workload.servers().find(|server| keeps_nothing(server)) else { return };
-        if !scene.feeds_replicas() {
+        let Some(server) = workload.servers().find(|server| has_persistence_disabled(server)) else { return };
+        if !scene.has_replicas_now_or_after_failover() {
             return;
         }
-        let condition =
-            if matches!(scene.starts_as(), Some(StartsAs::Replica(_))) { "once it is promoted, " } else { "" };
-        let message = Message::in_container(
+        let condition = if matches!(scene.find_startup_role(), Some(StartupRole::Replica(_))) {
+            "once it is promoted, "
+        } else {
+            ""
+        };
+        let message = ViolationMessage::with_container_label(
             &server.name,
             format!(
                 "persistence is off, so {condition}a restarted master is empty and its replicas drop their data too"
             ),
         );
-        let at = StartVariant::all(server)
+        let at = StartVariant::list_for_container(server)
             .next()
-            .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of("save"));
-        let fix = scene.keep_data(server);
-        let severity = if Scene::is_cache(workload, server) { Severity::Low } else { Severity::High };
-        findings.push(Self::finding(workload, &server.name, at, message).severity(severity).fix(fix));
+            .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of_directive("save"));
+        let fix = scene.suggest_durable_storage(server);
+        let severity = if Scene::has_disposable_data(workload, server) { Severity::Low } else { Severity::High };
+        findings.push(Self::finding(workload, &server.name, at, message).with_severity(severity).with_fix(fix));
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::EmptyMasterWipesReplicas;
-    use crate::rules::replication_fixtures::{replicas, server, set, trio, watchers};
+    use crate::rules::replication_fixtures::{
+        replica_workload_yaml, sentinel_workload_yaml, server_container_yaml, stateful_set_yaml,
+        three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     const OFF: &str = "--save ''";
 
     #[test]
     fn a_master_with_replicas_is_reported_once() {
-        finds::<EmptyMasterWipesReplicas>(&trio(OFF, ""), "a restarted master is empty");
+        finds::<EmptyMasterWipesReplicas>(&three_servers_with_sentinels_yaml(OFF, ""), "a restarted master is empty");
         finds::<EmptyMasterWipesReplicas>(
-            &(set("cart", 1, &[server(OFF)]) + &replicas(2, OFF)),
+            &(stateful_set_yaml("cart", 1, &[server_container_yaml(OFF)]) + &replica_workload_yaml(2, OFF)),
             "a restarted master is empty",
         );
-        passes::<EmptyMasterWipesReplicas>(&trio("", ""));
+        passes::<EmptyMasterWipesReplicas>(&three_servers_with_sentinels_yaml("", ""));
     }
 
     #[test]
     fn a_master_without_replicas_passes() {
-        let master = set("cart", 1, &[server(OFF)]);
+        let master = stateful_set_yaml("cart", 1, &[server_container_yaml(OFF)]);
         passes::<EmptyMasterWipesReplicas>(&master);
-        passes::<EmptyMasterWipesReplicas>(&(master.clone() + &replicas(0, OFF)));
-        passes::<EmptyMasterWipesReplicas>(&(master + &replicas(2, OFF).replace("cart-0.cart", "orders-0.orders")));
+        passes::<EmptyMasterWipesReplicas>(&(master.clone() + &replica_workload_yaml(0, OFF)));
+        passes::<EmptyMasterWipesReplicas>(
+            &(master + &replica_workload_yaml(2, OFF).replace("cart-0.cart", "orders-0.orders")),
+        );
     }
 
     #[test]
     fn a_replica_counts_only_if_it_may_be_promoted() {
-        let master = set("cart", 1, &[server("--appendonly yes")]);
-        passes::<EmptyMasterWipesReplicas>(&(master.clone() + &replicas(2, OFF)));
-        finds::<EmptyMasterWipesReplicas>(&(master.clone() + &replicas(2, OFF) + &watchers("")), "once it is promoted");
-        passes::<EmptyMasterWipesReplicas>(&(master + &replicas(2, "--save '' --replica-priority 0") + &watchers("")));
+        let master = stateful_set_yaml("cart", 1, &[server_container_yaml("--appendonly yes")]);
+        passes::<EmptyMasterWipesReplicas>(&(master.clone() + &replica_workload_yaml(2, OFF)));
+        finds::<EmptyMasterWipesReplicas>(
+            &(master.clone() + &replica_workload_yaml(2, OFF) + &sentinel_workload_yaml("")),
+            "once it is promoted",
+        );
+        passes::<EmptyMasterWipesReplicas>(
+            &(master + &replica_workload_yaml(2, "--save '' --replica-priority 0") + &sentinel_workload_yaml("")),
+        );
     }
 }

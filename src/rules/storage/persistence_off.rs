@@ -7,8 +7,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartVariant, StartsAs, keeps_nothing};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, StartVariant, StartupRole, has_persistence_disabled};
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// The server writes neither snapshots nor an append-only file
@@ -63,18 +63,21 @@ rule! {
 impl SceneRule for PersistenceOff {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| keeps_nothing(server)) {
-            let is_replica = matches!(scene.starts_as(), Some(StartsAs::Replica(_)));
-            if is_replica || scene.server_count() == Some(0) || scene.feeds_replicas() {
+        for server in workload.servers().filter(|server| has_persistence_disabled(server)) {
+            let is_replica = matches!(scene.find_startup_role(), Some(StartupRole::Replica(_)));
+            if is_replica || scene.count_own_servers() == Some(0) || scene.has_replicas_now_or_after_failover() {
                 return;
             }
-            let message = Message::in_container(&server.name, "persistence is off, so each restart loses all keys");
-            let at = StartVariant::all(server)
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                "persistence is off, so each restart loses all keys",
+            );
+            let at = StartVariant::list_for_container(server)
                 .next()
-                .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of("save"));
-            let fix = scene.keep_or_stop_saving(server, scene.keep_data(server));
-            let is_queue = scene.deciding_purpose().is_some_and(KnownPurpose::is_declared_queue);
-            findings.push(Self::finding(workload, &server.name, at, message).fix(fix).waived_if(is_queue));
+                .map_or_else(|| workload.place(server.at.clone()), |variant| variant.place_of_directive("save"));
+            let fix = scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server));
+            let is_queue = scene.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::is_declared_queue);
+            findings.push(Self::finding(workload, &server.name, at, message).with_fix(fix).waived_if(is_queue));
         }
     }
 }
@@ -82,7 +85,9 @@ impl SceneRule for PersistenceOff {
 #[cfg(test)]
 mod tests {
     use super::PersistenceOff;
-    use crate::rules::replication_fixtures::{replicas, server, set, trio};
+    use crate::rules::replication_fixtures::{
+        replica_workload_yaml, server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     #[test]
@@ -100,7 +105,10 @@ mod tests {
 
     #[test]
     fn skips_a_master_with_replicas() {
-        passes::<PersistenceOff>(&trio("--save ''", ""));
-        passes::<PersistenceOff>(&(set("cart", 1, &[server("--save ''")]) + &replicas(2, "--save ''")));
+        passes::<PersistenceOff>(&three_servers_with_sentinels_yaml("--save ''", ""));
+        passes::<PersistenceOff>(
+            &(stateful_set_yaml("cart", 1, &[server_container_yaml("--save ''")])
+                + &replica_workload_yaml(2, "--save ''")),
+        );
     }
 }

@@ -6,7 +6,7 @@ use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Persistence;
 
 rule! {
@@ -67,12 +67,12 @@ rule! {
 
 impl SceneRule for QueueNotDurable {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        let Some(purpose) = &scene.find_durable_purpose() else { return };
+        let Some(purpose) = &scene.find_purpose_requiring_durability() else { return };
         let workload = scene.workload();
 
         for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
-            let ends_with_pod = scene.loses_files(server);
+            let ends_with_pod = scene.loses_files_with_pod(server);
             if !ends_with_pod && !matches!(persistence, Some(Persistence::None | Persistence::Rdb)) {
                 continue;
             }
@@ -90,10 +90,17 @@ impl SceneRule for QueueNotDurable {
                 (false, Some(_)) => "the writes since its last snapshot in a crash",
                 (false, None) => "the jobs since its last snapshot in a crash",
             };
-            let message = Message::in_container(&server.name, format!("{} loses {loss}", purpose.name_server()));
+            let message =
+                ViolationMessage::with_container_label(&server.name, format!("{} loses {loss}", purpose.name_server()));
             let violation = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
             let gap = if loses_all { 1.0 } else { 0.0 };
-            findings.push(violation.severity(severity).gap(gap).fix(scene.keep_data(server)).resting_on(purpose));
+            findings.push(
+                violation
+                    .with_severity(severity)
+                    .with_gap_to_allowed_value(gap)
+                    .with_fix(scene.suggest_durable_storage(server))
+                    .depending_on_purpose(purpose),
+            );
         }
     }
 }

@@ -1,19 +1,19 @@
 //! Reports a server that has to save its data but can't write to its data directory.
 
 use crate::rules::context::Context;
-use crate::rules::directive::is_on_no_volume;
-use crate::rules::fault::Fault;
+use crate::rules::directive::has_data_directory_on_no_volume;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
-use crate::rules::scene::{Scene, keeps_nothing};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{Scene, has_persistence_disabled};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Obstacle, Persistence, Workload};
 
 rule! {
@@ -80,7 +80,7 @@ rule! {
         profiles: Profiles::all(WARN),
     }
     RuleTraits {
-        explains: &[Fault::NotWritable],
+        explains: &[OutageCause::NotWritable],
         harm: Some(Harm::FailedStart),
     }
 }
@@ -90,8 +90,12 @@ const RISK: &str = "a restart loses any keys that it could not save";
 impl ModelRule for SaveCannotWrite {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         for server in workload.servers() {
-            let writes_sync_file = workload.may_be_replica(server) && syncs_through_file(server);
-            let Some(what_follows) = what_follows(server).or(writes_sync_file.then_some(SYNC_FAILS)) else { continue };
+            let writes_sync_file = workload.may_be_replica(server) && writes_full_sync_to_disk(server);
+            let Some(what_follows) =
+                describe_effect_of_failed_save(server).or(writes_sync_file.then_some(FULL_SYNC_NEEDS_FILE))
+            else {
+                continue;
+            };
 
             let Some(storage) = &server.storage else { continue };
             let (Some(obstacle), Some(directory)) = (storage.obstacle, storage.directory.value()) else { continue };
@@ -101,7 +105,7 @@ impl ModelRule for SaveCannotWrite {
                     Severity::High,
                     mount.unwrap_or_else(|| server.at.clone()),
                     format!("can't save: {directory} is read-only"),
-                    Remedy::decision("mount a volume that can be written at the data directory"),
+                    AdviceOption::from_decision_text("mount a volume that can be written at the data directory"),
                 ),
                 Obstacle::ReadOnlyRoot => (
                     Severity::Medium,
@@ -109,7 +113,7 @@ impl ModelRule for SaveCannotWrite {
                     format!(
                         "may be unable to save: its root file system is read-only, and {directory} is in no volume"
                     ),
-                    Remedy::decision("mount a volume at the data directory"),
+                    AdviceOption::from_decision_text("mount a volume at the data directory"),
                 ),
                 Obstacle::OwnedByRoot { user } => (
                     Severity::Medium,
@@ -117,49 +121,58 @@ impl ModelRule for SaveCannotWrite {
                     format!(
                         "may be unable to save: it runs as user {user}, and most drivers give a new volume to root"
                     ),
-                    hand_over_volume(workload, server, user),
+                    suggest_fs_group_for_user(workload, server, user),
                 ),
             };
-            let message = Message::of_container(&server.name, format!("{problem}; {what_follows}"));
+            let message =
+                ViolationMessage::with_container_as_subject(&server.name, format!("{problem}; {what_follows}"));
             let finding = Self::finding(workload, &server.name, workload.place(at), message);
-            findings.push(finding.quoting(Some(directory.clone())).severity(severity).fix(fix).risk(RISK));
+            findings.push(
+                finding
+                    .with_quoted_text_to_redact(Some(directory.clone()))
+                    .with_severity(severity)
+                    .with_fix(fix)
+                    .with_risk_of_advice(RISK),
+            );
         }
     }
 
-    fn advise(scene: &Scene, server: &Container, finding: &Violation) -> Option<Proposal> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<ProposedFix> {
         let keep_data_advice = match server.storage.as_ref()?.obstacle? {
-            Obstacle::ReadOnlyRoot if is_on_no_volume(server) && !keeps_nothing(server) => scene.keep_data(server),
+            Obstacle::ReadOnlyRoot if has_data_directory_on_no_volume(server) && !has_persistence_disabled(server) => {
+                scene.suggest_durable_storage(server)
+            }
             Obstacle::ReadOnlyRoot | Obstacle::ReadOnlyMount => finding.remedies.first()?.clone(),
             Obstacle::OwnedByRoot { .. } => return None,
         };
-        Some(scene.keep_or_stop_saving(server, keep_data_advice))
+        Some(scene.advise_keeping_data_or_not_saving(server, keep_data_advice))
     }
 }
 
-const SYNC_FAILS: &str = "a replica writes a temporary file for each full sync";
+const FULL_SYNC_NEEDS_FILE: &str = "a replica writes a temporary file for each full sync";
 
 /// Suggests an `fsGroup` that makes the volume writable for `user_id`.
 ///
 /// Alpine images also need `runAsUser`: their user `redis` (999) is in group 1000, and the entrypoint drops all other
 /// groups unless `runAsUser` is set.
-fn hand_over_volume(workload: &Workload, server: &Container, user_id: i64) -> Remedy {
+fn suggest_fs_group_for_user(workload: &Workload, server: &Container, user_id: i64) -> AdviceOption {
     let security_context = workload.template.join("spec/securityContext");
-    let mut steps = vec![Step::field(security_context.key("fsGroup"), user_id)];
+    let mut steps = vec![AdviceStep::set_workload_field(security_context.key("fsGroup"), user_id)];
     if user_id == 999 && server.image.contains("alpine") {
-        steps.push(Step::field(security_context.key("runAsUser"), user_id));
+        steps.push(AdviceStep::set_workload_field(security_context.key("runAsUser"), user_id));
     }
     steps.into()
 }
 
 /// Returns true if the server, as a replica, writes a full sync from its master to a file before loading it.
-fn syncs_through_file(server: &Container) -> bool {
+fn writes_full_sync_to_disk(server: &Container) -> bool {
     let Some(config) = &server.config else { return false };
     let load = config.directive("repl-diskless-load");
     load.is_unset() || load.value().is_some_and(|setting| setting.value == "disabled")
 }
 
 /// Describes what happens to the server if it can't write its data files; `None` if persistence is off or unknown.
-fn what_follows(server: &Container) -> Option<&'static str> {
+fn describe_effect_of_failed_save(server: &Container) -> Option<&'static str> {
     let config = server.config.as_ref()?;
     match config.persistence.value()? {
         Persistence::None => None,

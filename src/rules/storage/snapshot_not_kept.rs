@@ -3,18 +3,18 @@
 use crate::kubernetes::json;
 use crate::purpose::Purpose;
 use crate::redis::{EMPTY_WORD, Server};
-use crate::rules::cost::Cost;
-use crate::rules::directive::{SAVE, is_on_no_volume};
+use crate::rules::cost::FixSideEffect;
+use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
+use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::traits::SettingGroup;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 
 rule! {
@@ -74,10 +74,13 @@ rule! {
 impl SceneRule for SnapshotNotKept {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| saves_by_default(server) && !may_copy_snapshot(scene)) {
+        for server in workload
+            .servers()
+            .filter(|server| has_only_default_save_points(server) && !may_pod_copy_snapshot_elsewhere(scene))
+        {
             let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
-            let (fault, severity, fix) = if is_on_no_volume(server) {
-                let proposal = turn_off(scene, server);
+            let (fault, severity, fix) = if has_data_directory_on_no_volume(server) {
+                let proposal = suggest_turning_snapshots_off(scene, server);
                 let severity =
                     if proposal.fix.applicability == Applicability::Safe { Severity::Low } else { Severity::Info };
                 ("it saves to no volume: that costs memory, and a restart still loses all data", severity, proposal)
@@ -87,52 +90,55 @@ impl SceneRule for SnapshotNotKept {
                 (
                     "it saves to an emptyDir: that costs memory, and a new Pod still starts empty",
                     Severity::Low,
-                    by_hand(scene, server),
+                    advise_adding_volume_or_disabling_saves(scene, server),
                 )
             } else {
                 continue;
             };
-            let message = Message::in_container(&server.name, fault);
+            let message = ViolationMessage::with_container_label(&server.name, fault);
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            let is_queue = scene.deciding_purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
-            findings.push(finding.severity(severity).fix(fix).waived_if(is_queue));
+            let is_queue =
+                scene.purpose_unless_ruleset_too_old().is_some_and(|purpose| purpose.value == Purpose::Queue);
+            findings.push(finding.with_severity(severity).with_fix(fix).waived_if(is_queue));
         }
     }
 }
 
-fn saves_by_default(server: &Container) -> bool {
+fn has_only_default_save_points(server: &Container) -> bool {
     server.config.as_ref().is_some_and(|config| {
         config.persistence.value() == Some(&Persistence::Rdb) && config.directive(SAVE).is_unset()
     })
 }
 
-fn may_copy_snapshot(scene: &Scene) -> bool {
-    scene.may_have_lasting_volume() || json::mentions(scene.pod_spec(), ".rdb")
+fn may_pod_copy_snapshot_elsewhere(scene: &Scene) -> bool {
+    scene.may_have_durable_volume() || json::mentions(scene.pod_spec(), ".rdb")
 }
 
-fn turn_off(scene: &Scene, server: &Container) -> Proposal {
-    if scene.wants_data_kept(server) {
-        return by_hand(scene, server);
+fn suggest_turning_snapshots_off(scene: &Scene, server: &Container) -> ProposedFix {
+    if scene.must_keep_persistence(server) {
+        return advise_adding_volume_or_disabling_saves(scene, server);
     }
     let is_delivered_by_env = matches!(server.delivery, Delivery::Env(_));
     let can_deliver_empty_value = !is_delivered_by_env || Server::of_image(&server.image).reads_quoted_argument();
     let is_proven = scene.workload().assumed_facts().next().is_none();
     // Only a standalone server gets the fix. With replication the master forks in any case, and another rule reports a
     // master without save points.
-    let is_standalone = scene.workload().topology == Topology::Standalone && !scene.has_followers();
+    let is_standalone = scene.workload().topology == Topology::Standalone && !scene.has_replicas_in_other_workloads();
     if can_deliver_empty_value
         && is_proven
         && is_standalone
-        && scene.operator_kind().is_none()
-        && scene.is_new_or_had(server, SAVE)
+        && scene.custom_resource_kind().is_none()
+        && scene.is_new_server_or_had_directive(server, SAVE)
     {
-        return scene.add_directive(server, SAVE, EMPTY_WORD.into()).remark(Remark::Cost(Cost::NoSnapshots));
+        return scene
+            .propose_directive_as_for_new_server(server, SAVE, EMPTY_WORD.into())
+            .with_remark(ViolationRemark::Cost(FixSideEffect::NoSnapshots));
     }
-    by_hand(scene, server)
+    advise_adding_volume_or_disabling_saves(scene, server)
 }
 
-fn by_hand(scene: &Scene, server: &Container) -> Proposal {
-    scene.keep_or_stop_saving(server, scene.keep_data(server))
+fn advise_adding_volume_or_disabling_saves(scene: &Scene, server: &Container) -> ProposedFix {
+    scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server))
 }
 
 #[cfg(test)]

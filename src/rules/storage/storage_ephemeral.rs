@@ -9,13 +9,13 @@ use crate::purpose::KnownPurpose;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
-use crate::rules::input::Input;
+use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::ruleset::follows_purposes;
+use crate::rules::ruleset::should_infer_and_respect_server_purpose;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Persistence, Storage, VolumeSource, Workload};
 
 /// The parameters.
@@ -102,7 +102,7 @@ rule! {
             .cache(OFF),
     }
     RuleTraits {
-        input: Some(Input::Fact(FactName::Persistence)),
+        input: Some(RequiredRuleInput::Fact(FactName::Persistence)),
         feature: Some(Feature::Claim),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
@@ -111,7 +111,7 @@ rule! {
 
 impl ModelRule for StorageEphemeral {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        self.find(findings, workload, false);
+        self.report_servers_on_ephemeral_storage(findings, workload, false);
     }
 
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -119,19 +119,23 @@ impl ModelRule for StorageEphemeral {
         // chart.
         let has_chart_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
         let mut violations = Vec::new();
-        self.find(&mut violations, scene.workload(), has_chart_label && scene.operator_kind().is_none());
-        let is_queue = scene.deciding_purpose().is_some_and(KnownPurpose::is_declared_queue);
+        self.report_servers_on_ephemeral_storage(
+            &mut violations,
+            scene.workload(),
+            has_chart_label && scene.custom_resource_kind().is_none(),
+        );
+        let is_queue = scene.purpose_unless_ruleset_too_old().is_some_and(KnownPurpose::is_declared_queue);
         for mut violation in violations {
             let server = scene.workload().servers().find(|server| server.name == violation.subject);
             if let Some(server) = server {
-                let keep_data_advice = scene.keep_data(server);
+                let keep_data_advice = scene.suggest_durable_storage(server);
                 // With `evenByDefault`, the policy also reports a server whose persistence is off, unless the ruleset
                 // takes purposes into account. So the advice must not offer to turn persistence off.
-                let must_keep = self.even_by_default && !follows_purposes(scene.ruleset());
+                let must_keep = self.even_by_default && !should_infer_and_respect_server_purpose(scene.ruleset());
                 violation.set_fix(if must_keep {
                     keep_data_advice.into()
                 } else {
-                    scene.keep_or_stop_saving(server, keep_data_advice)
+                    scene.advise_keeping_data_or_not_saving(server, keep_data_advice)
                 });
             }
             findings.push(violation.waived_if(is_queue));
@@ -140,29 +144,37 @@ impl ModelRule for StorageEphemeral {
 }
 
 impl StorageEphemeral {
-    fn find(&self, findings: &mut Vec<Violation>, workload: &Workload, is_from_helm_chart: bool) {
+    fn report_servers_on_ephemeral_storage(
+        &self,
+        findings: &mut Vec<Violation>,
+        workload: &Workload,
+        is_from_helm_chart: bool,
+    ) {
         for server in workload.servers() {
-            if !self.is_to_be_kept(server) {
+            if !self.is_server_meant_to_persist_data(server) {
                 continue;
             }
             let Some(storage) = &server.storage else { continue };
-            let Some(EphemeralStorage { mount, problem }) = find_data_loss(storage) else { continue };
+            let Some(EphemeralStorage { mount, problem }) = find_ephemeral_storage(storage) else { continue };
             let at = mount.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
             let (severity, note) = if workload.is_plain_replica(server) {
                 (Severity::Low, "; as a replica it loses nothing unless it is promoted")
             } else if self.even_by_default {
                 (Severity::High, "")
             } else {
-                (choose_severity(workload, server, is_from_helm_chart && mount.is_some()), "")
+                (choose_ephemeral_storage_severity(workload, server, is_from_helm_chart && mount.is_some()), "")
             };
-            let message = Message::in_container(&server.name, format!("{problem}{note}"));
+            let message = ViolationMessage::with_container_label(&server.name, format!("{problem}{note}"));
             let fix = Fix::display("mount a PersistentVolumeClaim at the data directory");
-            findings
-                .push(Self::finding(workload, &server.name, workload.place(at), message).severity(severity).fix(fix));
+            findings.push(
+                Self::finding(workload, &server.name, workload.place(at), message)
+                    .with_severity(severity)
+                    .with_fix(fix),
+            );
         }
     }
 
-    fn is_to_be_kept(&self, server: &Container) -> bool {
+    fn is_server_meant_to_persist_data(&self, server: &Container) -> bool {
         let Some(config) = &server.config else { return false };
         let is_on = config.persistence.value().is_some_and(|persistence| *persistence != Persistence::None);
         is_on && (config.persistence_chosen || self.even_by_default)
@@ -171,12 +183,12 @@ impl StorageEphemeral {
 
 /// Returns the severity for a server whose data is on ephemeral storage. `is_volume_from_chart` is true if a Helm chart
 /// mounts the volume, so that the user's values may have chosen it on purpose.
-fn choose_severity(workload: &Workload, server: &Container, is_volume_from_chart: bool) -> Severity {
+fn choose_ephemeral_storage_severity(workload: &Workload, server: &Container, is_volume_from_chart: bool) -> Severity {
     let mut name_parts = workload.object.namespace.split('-').chain(workload.object.name.split('-'));
     let is_for_development = name_parts.any(|name_part| matches!(name_part, "dev" | "development"));
     // Bitnami's charts write `appendonly yes` even if the user has disabled persistence in the values.
     let is_persistence_disabled = is_volume_from_chart && workload.flavour.name().starts_with("bitnami");
-    if is_for_development || is_persistence_disabled || Scene::is_cache(workload, server) {
+    if is_for_development || is_persistence_disabled || Scene::has_disposable_data(workload, server) {
         Severity::Low
     } else if is_volume_from_chart {
         Severity::Medium
@@ -193,7 +205,7 @@ struct EphemeralStorage<'a> {
 }
 
 /// Describes how the data is lost with the container or Pod; `None` if the volume is persistent or unknown.
-fn find_data_loss(storage: &Storage) -> Option<EphemeralStorage<'_>> {
+fn find_ephemeral_storage(storage: &Storage) -> Option<EphemeralStorage<'_>> {
     let volume = match &storage.volume {
         Fact::Set(volume) => volume,
         // If a claim is mounted outside the data directory, the rule `dir-off-volume` reports that instead.

@@ -104,11 +104,11 @@ impl SceneRule for VolumeNotSsd {
             if persistence.is_none_or(|persistence| *persistence == Persistence::None) {
                 continue;
             }
-            let class = find_class(scene, claim.storage_class.as_deref());
+            let class = find_named_or_default_storage_class(scene, claim.storage_class.as_deref());
             let Some(name) = claim.storage_class.as_deref().or(class.map(|class| text(class, "/metadata/name"))) else {
                 continue;
             };
-            let medium = match class.and_then(find_slow_medium) {
+            let medium = match class.and_then(describe_storage_type_if_slow) {
                 _ if self.good.iter().any(|good| good == name) => continue,
                 Some(medium) => medium,
                 None if self.bad.iter().any(|bad| bad == name) => "storage that the policy calls slow",
@@ -121,33 +121,33 @@ impl SceneRule for VolumeNotSsd {
             let fix = Fix::display("move the data to an SSD class, such as gp3, pd-ssd or managed-premium");
             findings.push(
                 Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message)
-                    .fix(fix)
-                    .risk("a new claim starts empty (docs/moving-data.md)"),
+                    .with_fix(fix)
+                    .with_risk_of_advice("a new claim starts empty (docs/moving-data.md)"),
             );
         }
     }
 }
 
 /// Returns the StorageClass called `name`, or the cluster's default StorageClass if `name` is `None`.
-fn find_class<'a>(scene: &Scene<'a>, name: Option<&str>) -> Option<&'a Value> {
-    let mut classes = scene.list_everywhere(&Kind::STORAGE_CLASS)?.iter().map(|class| &**class);
+fn find_named_or_default_storage_class<'a>(scene: &Scene<'a>, name: Option<&str>) -> Option<&'a Value> {
+    let mut classes = scene.list_in_all_namespaces(&Kind::STORAGE_CLASS)?.iter().map(|class| &**class);
     if let Some(name) = name {
         return classes.find(|class| text(class, "/metadata/name") == name);
     }
     // If several StorageClasses are the default, Kubernetes takes the newest, then the first by name. A class without a
     // `creationTimestamp` is yet to be created, so it counts as the newest.
-    classes.filter(|class| is_default(class)).max_by_key(|class| {
+    classes.filter(|class| is_default_storage_class(class)).max_by_key(|class| {
         let created = text(class, "/metadata/creationTimestamp");
         (created.is_empty(), created, Reverse(text(class, "/metadata/name")))
     })
 }
 
-fn is_default(storage_class: &Value) -> bool {
+fn is_default_storage_class(storage_class: &Value) -> bool {
     let keys = ["storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"];
     keys.iter().any(|key| field(storage_class, "/metadata/annotations", key) == Some("true"))
 }
 
-fn find_slow_medium(storage_class: &Value) -> Option<&'static str> {
+fn describe_storage_type_if_slow(storage_class: &Value) -> Option<&'static str> {
     // The names of StorageClass parameters are compared in lower case, because Azure's drivers ignore their case.
     let parameters = json::at(storage_class, "/parameters").and_then(Value::as_object).into_iter().flatten();
     let mut types = parameters
@@ -207,8 +207,8 @@ mod tests {
     fn follows_the_good_and_bad_classes_of_the_policy() {
         let names = vec!["disk".to_owned()];
         let slow = Fixture::new(&with_default_class("provisioner: nfs.csi.k8s.io"));
-        assert!(slow.findings_of(VolumeNotSsd { good: names.clone(), bad: Vec::new() }).is_empty());
+        assert!(slow.findings_of_scene_rule(VolumeNotSsd { good: names.clone(), bad: Vec::new() }).is_empty());
         let unknown = Fixture::new(&CLAIMED.replace("spec: {}", "spec: {storageClassName: disk}"));
-        assert_eq!(unknown.findings_of(VolumeNotSsd { good: Vec::new(), bad: names }).len(), 1);
+        assert_eq!(unknown.findings_of_scene_rule(VolumeNotSsd { good: Vec::new(), bad: names }).len(), 1);
     }
 }

@@ -2,21 +2,21 @@
 
 use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{Place, Quantity};
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
-use crate::rules::maxmemory::disk::copies_on_disk;
+use crate::rules::maxmemory::disk::max_data_copies_on_disk;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::ruleset::Ruleset;
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 rule! {
@@ -91,8 +91,8 @@ rule! {
         needs: &["PersistentVolumeClaim"],
     }
     RuleTraits {
-        explains: &[Fault::VolumeFull],
-        in_values: Some(in_values),
+        explains: &[OutageCause::VolumeFull],
+        in_values: Some(advise_claim_size_in_helm_values),
         replaces: &[StorageEphemeral::INFO.id],
     }
 }
@@ -105,23 +105,30 @@ impl ModelRule for VolumeTooSmall {
                 continue;
             };
             let claimed = server.storage.as_ref().and_then(|storage| storage.claimed());
-            let (Some((volume, claim)), Some(data_set)) = (claimed, DataSet::of(workload, server)) else { continue };
-            let Room { bytes: required_bytes, text } = data_set.measure_room(context, workload, server, *persistence);
+            let (Some((volume, claim)), Some(data_set)) =
+                (claimed, MaxDataSetSize::from_maxmemory_or_limit(workload, server))
+            else {
+                continue;
+            };
+            let RequiredDiskSpace { bytes: required_bytes, text } =
+                data_set.compute_required_disk_space(context, workload, server, *persistence);
             let Some(storage) = claim.storage.as_ref().filter(|storage| storage.bytes < required_bytes) else {
                 continue;
             };
-            let message =
-                Message::in_container(&server.name, format!("its volume of {} is below {text}", storage.text));
+            let message = ViolationMessage::with_container_label(
+                &server.name,
+                format!("its volume of {} is below {text}", storage.text),
+            );
             let place = Place::new(claim.object.clone(), storage.at.clone());
             let mut finding = Self::finding(workload, &server.name, place.clone(), message)
-                .effect("a save can fill the volume and fail")
-                .gap(share(required_bytes - storage.bytes, required_bytes))
-                .fix(grow_claim(&volume.source, place, required_bytes));
+                .with_consequence("a save can fill the volume and fail")
+                .with_gap_to_allowed_value(fraction_of(required_bytes - storage.bytes, required_bytes))
+                .with_fix(suggest_larger_claim(&volume.source, place, required_bytes));
             if storage.bytes >= data_set.bytes.saturating_mul(2) {
-                finding = finding.since(Ruleset::V0_7);
+                finding = finding.since_ruleset(Ruleset::V0_7);
             }
             if let Some(origin) = data_set.origin {
-                finding = finding.related(origin, "the most that the data set can grow to");
+                finding = finding.with_related_place(origin, "the most that the data set can grow to");
             }
             findings.push(finding);
         }
@@ -129,7 +136,7 @@ impl ModelRule for VolumeTooSmall {
 }
 
 /// The largest size that a server's data set can reach: its maxmemory, or else its memory limit.
-struct DataSet {
+struct MaxDataSetSize {
     bytes: u64,
     text: String,
     origin: Option<Place>,
@@ -138,19 +145,19 @@ struct DataSet {
 }
 
 /// The disk space that a server's data files need at worst, with the calculation as text, such as `2 x maxmemory 1gb`.
-struct Room {
+struct RequiredDiskSpace {
     bytes: u64,
     text: String,
 }
 
-impl DataSet {
-    fn of(workload: &Workload, server: &Container) -> Option<Self> {
+impl MaxDataSetSize {
+    fn from_maxmemory_or_limit(workload: &Workload, server: &Container) -> Option<Self> {
         let maxmemory = &server.config.as_ref()?.maxmemory;
         if maxmemory.is_unknown() {
             return None;
         }
         if let Some(setting) = maxmemory.value().filter(|setting| setting.value > 0) {
-            let text = format!("maxmemory {}", size::as_written(server, setting.value));
+            let text = format!("maxmemory {}", size::format_maxmemory_as_configured(server, setting.value));
             return Some(Self {
                 bytes: setting.value,
                 text,
@@ -168,49 +175,56 @@ impl DataSet {
         })
     }
 
-    fn measure_room(
+    fn compute_required_disk_space(
         &self,
         context: &Context,
         workload: &Workload,
         server: &Container,
         persistence: Persistence,
-    ) -> Room {
-        let copies = copies_on_disk(persistence);
+    ) -> RequiredDiskSpace {
+        let copies = max_data_copies_on_disk(persistence);
         if self.has_maxmemory {
-            return Room { bytes: self.bytes.saturating_mul(copies), text: format!("{copies} x {}", self.text) };
+            return RequiredDiskSpace {
+                bytes: self.bytes.saturating_mul(copies),
+                text: format!("{copies} x {}", self.text),
+            };
         }
         // The claim must also be large enough for the maxmemory that Plimsoll may set later.
         let derived = context.maxmemory_for(workload, server, self.bytes).unwrap_or(0);
         let [of_derived, of_limit] = [derived.saturating_mul(copies), self.bytes.saturating_mul(2)];
         if of_derived > of_limit {
-            let text = format!("{copies} x the maxmemory {} that its limit allows", size::directive(derived));
-            return Room { bytes: of_derived, text };
+            let text = format!("{copies} x the maxmemory {} that its limit allows", size::format_redis_size(derived));
+            return RequiredDiskSpace { bytes: of_derived, text };
         }
-        Room { bytes: of_limit, text: format!("2 x {}", self.text) }
+        RequiredDiskSpace { bytes: of_limit, text: format!("2 x {}", self.text) }
     }
 }
 
-fn grow_claim(source: &VolumeSource, request: Place, required_bytes: u64) -> Remedy {
+fn suggest_larger_claim(source: &VolumeSource, request: Place, required_bytes: u64) -> AdviceOption {
     const MIB: u64 = 1 << 20;
     let size = Quantity::of_bytes(required_bytes.div_ceil(MIB).saturating_mul(MIB)).to_string();
     let is_claim = request.object.kind == "PersistentVolumeClaim";
-    let step = Step::ClaimSize { request, size };
+    let step = AdviceStep::ClaimSize { request, size };
     match source {
         VolumeSource::ClaimTemplate(_) if is_claim => {
-            step.note("expand each PersistentVolumeClaim of the StatefulSet").into()
+            step.suggest_with_note("expand each PersistentVolumeClaim of the StatefulSet").into()
         }
-        VolumeSource::ClaimTemplate(_) => step.note("expand the claims that exist too").into(),
+        VolumeSource::ClaimTemplate(_) => step.suggest_with_note("expand the claims that exist too").into(),
         _ => step.into(),
     }
 }
 
 /// Returns the advice in terms of the Helm value that sets the claim's size; `None` if the chart has no such value.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_claim_size_in_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let key = chart.keys.section.claim_size?;
     // The Helm value resizes only the volumeClaimTemplate, not the claims that were already created from it.
     let is_existing_claim =
         chart.workload.object.kind == "StatefulSet" && chart.finding.at.object != chart.workload.object;
-    if is_existing_claim { Some(chart.point_to(key)) } else { chart.word_remedies() }
+    if is_existing_claim {
+        Some(chart.note_referring_to_key(key))
+    } else {
+        chart.translate_own_suggestions_to_helm_advice()
+    }
 }
 
 #[cfg(test)]

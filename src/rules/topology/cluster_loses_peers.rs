@@ -1,15 +1,15 @@
 //! Reports Redis Cluster nodes that can't find each other again after their Pods are replaced.
 
 use crate::operators::Feature;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Commands, NodesFile, Scene, Scripts, StartVariant, Written};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, ConfiguredValue, NodesConfFile, Scene, ScriptText, StartVariant};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 rule! {
@@ -79,12 +79,12 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::OldAddresses],
+        explains: &[OutageCause::OldAddresses],
         feature: Some(Feature::NodesFileClaim),
     }
 }
 
-const FILE_IS_LOST: &str =
+const NODES_FILE_LOST_MESSAGE: &str =
     "nodes.conf is deleted with the Pod, so its replacement starts with a new identity, outside the Cluster";
 
 const RISK: &str = "a node that restarts without its nodes.conf has to join the Cluster again";
@@ -92,20 +92,30 @@ const RISK: &str = "a node that restarts without its nodes.conf has to join the 
 impl SceneRule for ClusterLosesPeers {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if scene.lacks_feature(Feature::NodesFileClaim)
+        if scene.is_operator_feature_off(Feature::NodesFileClaim)
             && let Some(server) = workload.servers().next()
         {
-            let message = Message::in_container(&server.name, FILE_IS_LOST);
+            let message = ViolationMessage::with_container_label(&server.name, NODES_FILE_LOST_MESSAGE);
             let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message);
-            findings.push(finding.since(Ruleset::V0_3).fix(Fix::display("keep nodes.conf on a claim")).risk(RISK));
+            findings.push(
+                finding
+                    .since_ruleset(Ruleset::V0_3)
+                    .with_fix(Fix::display("keep nodes.conf on a claim"))
+                    .with_risk_of_advice(RISK),
+            );
         }
-        let Some(NodesFile { server, way: variant, is_lost }) = scene.find_unmended_nodes_file() else { return };
+        let Some(NodesConfFile { server, start_variant: variant, is_lost_with_pod: is_lost }) =
+            scene.find_nodes_conf_without_rejoin()
+        else {
+            return;
+        };
         let (problem, fix) = if is_lost {
             (
-                FILE_IS_LOST,
+                NODES_FILE_LOST_MESSAGE,
                 "keep nodes.conf on a claim: mount one at the data directory, or point cluster-config-file into one",
             )
-        } else if has_changing_address(scene, server, variant, scene.scripts(Commands::All)) {
+        } else if announces_address_that_changes_with_pod(scene, server, variant, scene.script_text(CommandScope::All))
+        {
             (
                 "nodes.conf holds Pod IPs that nothing updates, so the Cluster stays down after all Pods were replaced at once",
                 "run CLUSTER MEET with the other Pods' IPs after each start, or announce the IP of a Service for each Pod",
@@ -113,17 +123,22 @@ impl SceneRule for ClusterLosesPeers {
         } else {
             return;
         };
-        let message = Message::in_container(&server.name, problem);
-        let finding = Self::finding(workload, &server.name, variant.place_of("cluster-enabled"), message);
-        findings.push(finding.fix(Fix::display(fix)).risk(RISK));
+        let message = ViolationMessage::with_container_label(&server.name, problem);
+        let finding = Self::finding(workload, &server.name, variant.place_of_directive("cluster-enabled"), message);
+        findings.push(finding.with_fix(Fix::display(fix)).with_risk_of_advice(RISK));
     }
 }
 
-fn has_changing_address(scene: &Scene, server: &Container, variant: StartVariant, scripts: &Scripts) -> bool {
-    let announced = match variant.value("cluster-announce-ip") {
-        Written::Unset => None,
-        Written::Text(address) | Written::Open(address) => Some(address),
-        Written::Unknown => return false,
+fn announces_address_that_changes_with_pod(
+    scene: &Scene,
+    server: &Container,
+    variant: StartVariant,
+    scripts: &ScriptText,
+) -> bool {
+    let announced = match variant.directive_value("cluster-announce-ip") {
+        ConfiguredValue::Unset => None,
+        ConfiguredValue::Text(address) | ConfiguredValue::WithPlaceholder(address) => Some(address),
+        ConfiguredValue::Unknown => return false,
     };
     // Announcing the Pod's DNS name does not help: the other nodes store the IP address that it resolves to at the
     // time.

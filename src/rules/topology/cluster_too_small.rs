@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Door, Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene};
-use crate::rules::step::Step;
+use crate::rules::scene::{CommandScope, Scene};
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
@@ -71,14 +71,16 @@ impl SceneRule for ClusterTooSmall {
             return;
         }
         let Some(server) = workload.servers().next() else { return };
-        let Some(own_nodes) = scene.server_count().filter(|own_nodes| *own_nodes > 0) else { return };
-        let replicas = scene.scripts(Commands::Start).cluster_replicas().unwrap_or(0);
+        let Some(own_nodes) = scene.count_own_servers().filter(|own_nodes| *own_nodes > 0) else { return };
+        let replicas = scene.script_text(CommandScope::Start).cluster_replicas_per_master().unwrap_or(0);
         let required_nodes = replicas.saturating_add(1).saturating_mul(MIN_MASTERS);
-        let Some(nodes) = count_nodes(scene, own_nodes, required_nodes).filter(|nodes| *nodes < required_nodes) else {
+        let Some(nodes) = count_cluster_nodes_across_workloads(scene, own_nodes, required_nodes)
+            .filter(|nodes| *nodes < required_nodes)
+        else {
             return;
         };
         let counted = if nodes == 1 { "1 node".to_owned() } else { format!("{nodes} nodes") };
-        let (message, fix) = if scene.operator_kind().is_some() {
+        let (message, fix) = if scene.custom_resource_kind().is_some() {
             (
                 format!("the Cluster has {nodes} of the 3 masters that it takes to agree on a failover"),
                 "run 3 shards".to_owned(),
@@ -96,35 +98,40 @@ impl SceneRule for ClusterTooSmall {
                 format!("run at least {required_nodes} nodes"),
             )
         };
-        let fix =
-            if nodes == own_nodes && scene.operator_kind().is_none() && workload.replicas.value() == Some(&own_nodes) {
-                Step::replicas(required_nodes).note("a running Cluster has to be told of the new nodes").into()
-            } else {
-                Remedy::decision(fix)
-            };
+        let fix = if nodes == own_nodes
+            && scene.custom_resource_kind().is_none()
+            && workload.replicas.value() == Some(&own_nodes)
+        {
+            AdviceStep::set_replicas(required_nodes)
+                .suggest_with_note("a running Cluster has to be told of the new nodes")
+                .into()
+        } else {
+            AdviceOption::from_decision_text(fix)
+        };
         let finding = Self::finding(workload, &server.name, workload.place(Pointer::new("/spec/replicas")), message);
-        findings.push(finding.fix(fix).gap(share(required_nodes - nodes, required_nodes)));
+        findings
+            .push(finding.with_fix(fix).with_gap_to_allowed_value(fraction_of(required_nodes - nodes, required_nodes)));
     }
 }
 
-fn count_nodes(scene: &Scene, own_nodes: u64, required_nodes: u64) -> Option<u64> {
+fn count_cluster_nodes_across_workloads(scene: &Scene, own_nodes: u64, required_nodes: u64) -> Option<u64> {
     let workload = scene.workload();
-    if scene.operator_kind().is_some() {
+    if scene.custom_resource_kind().is_some() {
         // The OpsTree Redis operator puts all masters in one workload, whose name ends in `-leader`.
-        return scene.valkey_shards().or(workload.object.name.ends_with("-leader").then_some(own_nodes));
+        return scene.count_valkey_cluster_shards().or(workload.object.name.ends_with("-leader").then_some(own_nodes));
     }
-    let is_whole_cluster = scene.context().door == Door::Admission && !scene.is_named_as_part();
+    let is_whole_cluster = scene.context().door == Door::Admission && !scene.has_role_or_shard_in_name();
     if is_whole_cluster { Some(own_nodes) } else { scene.count_cluster_nodes(required_nodes) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::ClusterTooSmall;
-    use crate::rules::replication_fixtures::{at_admission, server, set};
+    use crate::rules::replication_fixtures::{repeat_as_old_and_new_object, server_container_yaml, stateful_set_yaml};
     use crate::rules::testing::{finds, passes};
 
     fn shard(name: &str, nodes: u64) -> String {
-        set(name, nodes, &[server("--cluster-enabled yes")])
+        stateful_set_yaml(name, nodes, &[server_container_yaml("--cluster-enabled yes")])
     }
 
     #[test]
@@ -133,7 +140,7 @@ mod tests {
         for nodes in [0, 3, 4, 6] {
             passes::<ClusterTooSmall>(&shard("cart", nodes));
         }
-        passes::<ClusterTooSmall>(&set("cart", 1, &[server("")]));
+        passes::<ClusterTooSmall>(&stateful_set_yaml("cart", 1, &[server_container_yaml("")]));
     }
 
     #[test]
@@ -154,7 +161,10 @@ mod tests {
         passes::<ClusterTooSmall>(&["cart-a", "cart-b", "cart-c"].map(|name| shard(name, 2)).concat());
         passes::<ClusterTooSmall>(&["cart-shard1", "cart-shard2", "cart-shard3"].map(|name| shard(name, 1)).concat());
         finds::<ClusterTooSmall>(&(shard("cart", 2) + &shard("orders", 6)), "has 2 nodes");
-        finds::<ClusterTooSmall>(&(shard("cart-a", 2) + &set("cart-b", 4, &[server("")])), "has 2 nodes");
-        passes::<ClusterTooSmall>(&at_admission(&shard("cart-a", 2)));
+        finds::<ClusterTooSmall>(
+            &(shard("cart-a", 2) + &stateful_set_yaml("cart-b", 4, &[server_container_yaml("")])),
+            "has 2 nodes",
+        );
+        passes::<ClusterTooSmall>(&repeat_as_old_and_new_object(&shard("cart-a", 2)));
     }
 }

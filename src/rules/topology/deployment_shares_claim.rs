@@ -6,12 +6,12 @@ use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::find_overlapped_volume;
-use crate::rules::step::Step;
-use crate::rules::topology::servers_share_claim::shared_claim;
+use crate::rules::scene::find_volume_shared_during_rollout;
+use crate::rules::step::AdviceStep;
+use crate::rules::topology::servers_share_claim::find_data_claim_shared_by_all_pods;
 use crate::rules::violation::Violation;
 use crate::workload::{Strategy, VolumeSource, Workload};
 
@@ -99,11 +99,13 @@ impl ModelRule for DeploymentSharesClaim {
         // several servers of that Pod use it.
         let mut shared = claimed.filter(|(server, (volume, claim))| match volume.source {
             VolumeSource::Claim(_, _) if claim.is_exclusive() => true,
-            VolumeSource::Claim(_, _) => workload.replicas.value() == Some(&1) && shared_claim(server).is_some(),
+            VolumeSource::Claim(_, _) => {
+                workload.replicas.value() == Some(&1) && find_data_claim_shared_by_all_pods(server).is_some()
+            }
             _ => false,
         });
         let Some((_, (volume, claim))) = shared.next() else {
-            return findings.extend(check_host_path(workload, surges));
+            return findings.extend(check_host_path_shared_during_rollout(workload, surges));
         };
         let (severity, consequence) = match surges {
             true if claim.is_exclusive() => {
@@ -119,13 +121,14 @@ impl ModelRule for DeploymentSharesClaim {
             format!("volume {}: RollingUpdate starts a Pod on a {mode} claim while {consequence}", volume.name);
         let place = workload.place(Pointer::new("/spec/strategy"));
         let modes = Place::new(claim.object.clone(), Pointer::new("/spec/accessModes"));
-        let finding = Self::finding(workload, &volume.name, place, message).severity(severity);
-        findings.push(finding.related(modes, "the claim").fix(advise(workload)));
+        let finding = Self::finding(workload, &volume.name, place, message).with_severity(severity);
+        findings.push(finding.with_related_place(modes, "the claim").with_fix(suggest_recreate_strategy(workload)));
     }
 }
 
-fn check_host_path(workload: &Workload, has_max_surge: bool) -> Option<Violation> {
-    let volume = find_overlapped_volume(workload).filter(|volume| matches!(volume.source, VolumeSource::HostPath))?;
+fn check_host_path_shared_during_rollout(workload: &Workload, has_max_surge: bool) -> Option<Violation> {
+    let volume =
+        find_volume_shared_during_rollout(workload).filter(|volume| matches!(volume.source, VolumeSource::HostPath))?;
     workload.replicas.value().filter(|replicas| **replicas == 1)?;
     let (severity, consequence) = if has_max_surge {
         (Severity::Medium, "has it: two servers write")
@@ -136,13 +139,15 @@ fn check_host_path(workload: &Workload, has_max_surge: bool) -> Option<Violation
         format!("volume {}: RollingUpdate starts a Pod on a hostPath while the old one {consequence}", volume.name);
     let finding =
         DeploymentSharesClaim::finding(workload, &volume.name, workload.place(Pointer::new("/spec/strategy")), message);
-    Some(finding.severity(severity).fix(advise(workload)).since(Ruleset::V0_6))
+    Some(finding.with_severity(severity).with_fix(suggest_recreate_strategy(workload)).since_ruleset(Ruleset::V0_6))
 }
 
-fn advise(workload: &Workload) -> Remedy {
+fn suggest_recreate_strategy(workload: &Workload) -> AdviceOption {
     match workload.object.kind.as_str() {
-        "Rollout" => Remedy::decision("use a StatefulSet with the same claim: a Rollout has no strategy Recreate"),
-        _ => Step::Recreate.into(),
+        "Rollout" => AdviceOption::from_decision_text(
+            "use a StatefulSet with the same claim: a Rollout has no strategy Recreate",
+        ),
+        _ => AdviceStep::Recreate.into(),
     }
 }
 

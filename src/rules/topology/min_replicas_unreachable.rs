@@ -1,18 +1,18 @@
 //! Reports a master whose `min-replicas-to-write` is not below the number of its replicas.
 
 use crate::kubernetes::Place;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, StartsAs};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, Scene, StartupRole};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Topology};
 
 rule! {
@@ -61,24 +61,25 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::TooFewReplicas],
+        explains: &[OutageCause::TooFewReplicas],
         is_essential: true,
     }
 }
 
 const DIRECTIVE: &str = "min-replicas-to-write";
 /// The number of masters in the smallest possible Redis Cluster.
-const CLUSTER_MASTERS: u64 = 3;
+const MIN_CLUSTER_MASTERS: u64 = 3;
 
 impl SceneRule for MinReplicasUnreachable {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some((server, (min_replicas, at))) =
-            workload.servers().find_map(|server| Some((server, read_wanted(server)?)))
+            workload.servers().find_map(|server| Some((server, read_min_replicas_to_write(server)?)))
         else {
             return;
         };
-        let Some(replicas) = count_replicas(scene, min_replicas).filter(|replicas| *replicas <= min_replicas) else {
+        let Some(replicas) = count_replicas_of_master(scene, min_replicas).filter(|replicas| *replicas <= min_replicas)
+        else {
             return;
         };
         let (severity, outcome) = if replicas < min_replicas {
@@ -87,24 +88,26 @@ impl SceneRule for MinReplicasUnreachable {
             (Severity::Medium, "writes fail whenever one of them is away")
         };
         let noun = if replicas == 1 { "replica" } else { "replicas" };
-        let message = Message::in_container(
+        let message = ViolationMessage::with_container_label(
             &server.name,
             format!("{DIRECTIVE} is {min_replicas} and the master has {replicas} {noun}, so {outcome} (NOREPLICAS)"),
         );
-        let lower = Step::directive(DIRECTIVE, replicas.saturating_sub(1).to_string());
-        let fix = Proposal::by_hand(match workload.replicas.value() {
-            Some(pods) if scene.starts_as() == Some(StartsAs::Both) => {
-                vec![Step::replicas(pods + min_replicas + 1 - replicas).into(), lower.into()]
+        let lower = AdviceStep::set_directive(DIRECTIVE, replicas.saturating_sub(1).to_string());
+        let fix = ProposedFix::manual_from_options(match workload.replicas.value() {
+            Some(pods) if scene.find_startup_role() == Some(StartupRole::Both) => {
+                vec![AdviceStep::set_replicas(pods + min_replicas + 1 - replicas).into(), lower.into()]
             }
-            _ => vec![lower.into(), Remedy::decision(format!("run {} replicas", min_replicas + 1))],
+            _ => vec![lower.into(), AdviceOption::from_decision_text(format!("run {} replicas", min_replicas + 1))],
         });
-        let finding = Self::finding(workload, &server.name, at, message).severity(severity);
-        findings.push(finding.fix(fix).gap(share(min_replicas + 1 - replicas, min_replicas + 1)));
+        let finding = Self::finding(workload, &server.name, at, message).with_severity(severity);
+        findings.push(
+            finding.with_fix(fix).with_gap_to_allowed_value(fraction_of(min_replicas + 1 - replicas, min_replicas + 1)),
+        );
     }
 }
 
 /// Returns the value of `min-replicas-to-write` and the place that sets it; `None` if the setting is off or unknown.
-fn read_wanted(server: &Container) -> Option<(u64, Place)> {
+fn read_min_replicas_to_write(server: &Container) -> Option<(u64, Place)> {
     let config = server.config.as_ref()?;
     let Fact::Set(setting) = config.directive(DIRECTIVE) else { return None };
     let min_replicas: u32 = setting.value.parse().ok().filter(|min_replicas| *min_replicas > 0)?;
@@ -115,35 +118,37 @@ fn read_wanted(server: &Container) -> Option<(u64, Place)> {
 
 /// Counts the replicas that a master of the workload can have; `None` if unknown. Counting may stop once the number
 /// exceeds `min_replicas`.
-fn count_replicas(scene: &Scene, min_replicas: u64) -> Option<u64> {
+fn count_replicas_of_master(scene: &Scene, min_replicas: u64) -> Option<u64> {
     let workload = scene.workload();
-    let servers = scene.server_count().filter(|servers| *servers > 0)?;
+    let servers = scene.count_own_servers().filter(|servers| *servers > 0)?;
     if workload.topology == Topology::Cluster {
-        if let Some(replicas_per_master) = scene.scripts(Commands::Start).cluster_replicas() {
+        if let Some(replicas_per_master) = scene.script_text(CommandScope::Start).cluster_replicas_per_master() {
             return Some(replicas_per_master);
         }
         let nodes = scene
-            .count_cluster_nodes((min_replicas + 2) * CLUSTER_MASTERS)
-            .filter(|_| scene.operator_kind().is_none())?;
-        return (nodes / CLUSTER_MASTERS).checked_sub(1);
+            .count_cluster_nodes((min_replicas + 2) * MIN_CLUSTER_MASTERS)
+            .filter(|_| scene.custom_resource_kind().is_none())?;
+        return (nodes / MIN_CLUSTER_MASTERS).checked_sub(1);
     }
-    let mut replicas = match scene.starts_as()? {
-        StartsAs::Replica(_) => return None,
-        StartsAs::Master => 0,
-        StartsAs::Both => servers - 1,
+    let mut replicas = match scene.find_startup_role()? {
+        StartupRole::Replica(_) => return None,
+        StartupRole::Master => 0,
+        StartupRole::Both => servers - 1,
     };
-    if replicas > min_replicas || (replicas > 0 && !scene.knows_partners()) {
+    if replicas > min_replicas || (replicas > 0 && !scene.can_list_other_workloads()) {
         return Some(replicas);
     }
-    let followers = scene.followers()?;
+    let followers = scene.list_replica_workloads()?;
     // A master that is configured for replication has replicas somewhere. If none is found, they are missing from the
     // checked files, so their number is unknown.
-    if followers.is_empty() && workload.topology == Topology::Replication && scene.starts_as() == Some(StartsAs::Master)
+    if followers.is_empty()
+        && workload.topology == Topology::Replication
+        && scene.find_startup_role() == Some(StartupRole::Master)
     {
         return None;
     }
     for follower in &followers {
-        replicas = replicas.saturating_add(scene.of(follower).server_count()?);
+        replicas = replicas.saturating_add(scene.scene_for_peer_workload(follower).count_own_servers()?);
     }
     Some(replicas)
 }
@@ -152,36 +157,43 @@ fn count_replicas(scene: &Scene, min_replicas: u64) -> Option<u64> {
 mod tests {
     use super::MinReplicasUnreachable;
     use crate::rules::finding::Severity;
-    use crate::rules::replication_fixtures::{at_admission, replicas, server, service, set, trio};
+    use crate::rules::replication_fixtures::{
+        repeat_as_old_and_new_object, replica_workload_yaml, server_container_yaml, service_yaml, stateful_set_yaml,
+        three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{Fixture, finds, passes};
 
     fn master(options: &str) -> String {
-        set("cart", 1, &[server(options)])
+        stateful_set_yaml("cart", 1, &[server_container_yaml(options)])
     }
 
     #[test]
     fn replicas_of_all_workloads_count() {
         let wants_two = master("--min-slaves-to-write 2");
         finds::<MinReplicasUnreachable>(&wants_two, "has 0 replicas, so every write fails");
-        finds::<MinReplicasUnreachable>(&(wants_two.clone() + &replicas(1, "")), "has 1 replica, so every write fails");
-        passes::<MinReplicasUnreachable>(&(wants_two.clone() + &replicas(3, "--min-replicas-to-write 2")));
-        let by_service = set("reports", 3, &[server("--replicaof writes.shop.svc 6379")]);
+        finds::<MinReplicasUnreachable>(
+            &(wants_two.clone() + &replica_workload_yaml(1, "")),
+            "has 1 replica, so every write fails",
+        );
+        passes::<MinReplicasUnreachable>(&(wants_two.clone() + &replica_workload_yaml(3, "--min-replicas-to-write 2")));
+        let by_service = stateful_set_yaml("reports", 3, &[server_container_yaml("--replicaof writes.shop.svc 6379")]);
         passes::<MinReplicasUnreachable>(
-            &(wants_two.clone() + &by_service + &service("writes", "selector: {app: cart}")),
+            &(wants_two.clone() + &by_service + &service_yaml("writes", "selector: {app: cart}")),
         );
         finds::<MinReplicasUnreachable>(
-            &(wants_two + &by_service + &service("writes", "selector: {app: other}")),
+            &(wants_two + &by_service + &service_yaml("writes", "selector: {app: other}")),
             "has 0 replicas",
         );
     }
 
     #[test]
     fn is_medium_if_the_minimum_equals_the_replicas() {
-        let findings = Fixture::new(&trio("--min-replicas-to-write 2", "")).findings_of(MinReplicasUnreachable {});
+        let findings = Fixture::new(&three_servers_with_sentinels_yaml("--min-replicas-to-write 2", ""))
+            .findings_of_scene_rule(MinReplicasUnreachable {});
         assert_eq!(findings.iter().map(|finding| finding.severity).collect::<Vec<_>>(), [Severity::Medium]);
-        passes::<MinReplicasUnreachable>(&trio("--min-replicas-to-write 1", ""));
+        passes::<MinReplicasUnreachable>(&three_servers_with_sentinels_yaml("--min-replicas-to-write 1", ""));
         finds::<MinReplicasUnreachable>(
-            &set("cart", 6, &[server("--cluster-enabled yes --min-replicas-to-write 1")]),
+            &stateful_set_yaml("cart", 6, &[server_container_yaml("--cluster-enabled yes --min-replicas-to-write 1")]),
             "has 1 replica",
         );
     }
@@ -190,17 +202,23 @@ mod tests {
     fn a_setting_that_is_off_and_unknown_replicas_pass() {
         let wants_one = master("--min-replicas-to-write 1");
         passes::<MinReplicasUnreachable>(&master("--min-replicas-to-write 1 --min-slaves-max-lag 0"));
-        passes::<MinReplicasUnreachable>(&at_admission(&wants_one));
+        passes::<MinReplicasUnreachable>(&repeat_as_old_and_new_object(&wants_one));
         passes::<MinReplicasUnreachable>(
-            &(wants_one + &set("cart-replicas", 2, &[server("--replicaof \"$(cat /etc/master)\" 6379")])),
+            &(wants_one
+                + &stateful_set_yaml(
+                    "cart-replicas",
+                    2,
+                    &[server_container_yaml("--replicaof \"$(cat /etc/master)\" 6379")],
+                )),
         );
     }
 
     #[test]
     fn a_large_namespace_is_searched_by_name() {
-        let others: Vec<String> = (0..300).map(|index| set(&format!("cart{index}"), 1, &[server("")])).collect();
+        let others: Vec<String> =
+            (0..300).map(|index| stateful_set_yaml(&format!("cart{index}"), 1, &[server_container_yaml("")])).collect();
         finds::<MinReplicasUnreachable>(
-            &(replicas(1, "") + &others.concat() + &master("--min-replicas-to-write 2")),
+            &(replica_workload_yaml(1, "") + &others.concat() + &master("--min-replicas-to-write 2")),
             "has 1 replica,",
         );
     }

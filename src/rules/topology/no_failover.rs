@@ -1,12 +1,12 @@
 //! Reports a master without automatic failover by Sentinel or Redis Cluster.
 
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, StartsAs};
+use crate::rules::scene::{CommandScope, Scene, StartupRole};
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
@@ -54,27 +54,27 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        in_values: Some(advise_failover_in_helm_values),
     }
 }
 
 /// The number of nodes in the smallest possible Redis Cluster, in which every node is a master.
-const SMALLEST_CLUSTER: u64 = 3;
+const MIN_CLUSTER_NODES: u64 = 3;
 
 impl SceneRule for NoFailover {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let (message, fix) = match workload.topology {
-            Topology::Standalone if is_lone_server(scene) => (
+            Topology::Standalone if is_single_server_without_sentinel(scene) => (
                 "a single server, which no Sentinel watches: Redis is down until its Pod is back",
                 "if that is too long, run replicas with 3 Sentinels, or a Cluster",
             ),
-            Topology::Replication if is_unwatched_master(scene) => (
+            Topology::Replication if is_master_without_sentinel(scene) => (
                 "no Sentinel promotes a replica: writes fail until the master's Pod is back",
                 "if that is too long, add 3 Sentinels",
             ),
-            Topology::Cluster if has_only_masters(scene) => (
+            Topology::Cluster if is_cluster_without_replicas(scene) => (
                 "the Cluster's masters have no replicas: it is down until the Pod of a failed master is back",
                 "if that is too long, give each master a replica",
             ),
@@ -82,35 +82,37 @@ impl SceneRule for NoFailover {
         };
         let finding = Self::finding(workload, &server.name, workload.place(server.at.clone()), message.to_owned());
         findings.push(
-            finding.fix(Fix::display(fix)).risk("another topology may start empty, and needs clients that can use it"),
+            finding
+                .with_fix(Fix::display(fix))
+                .with_risk_of_advice("another topology may start empty, and needs clients that can use it"),
         );
     }
 }
 
-fn is_lone_server(scene: &Scene) -> bool {
-    scene.server_count() == Some(1)
-        && (scene.knows_partners() || !scene.is_named_as_part())
-        && !scene.may_have_unknown_sentinels()
+fn is_single_server_without_sentinel(scene: &Scene) -> bool {
+    scene.count_own_servers() == Some(1)
+        && (scene.can_list_other_workloads() || !scene.has_role_or_shard_in_name())
+        && !scene.has_nearby_sentinels_with_unknown_master()
 }
 
-fn is_unwatched_master(scene: &Scene) -> bool {
+fn is_master_without_sentinel(scene: &Scene) -> bool {
     // An operator's workload is skipped, because the operator may perform the failover itself.
-    scene.operator_kind().is_none()
-        && scene.knows_partners()
-        && matches!(scene.starts_as(), Some(StartsAs::Master | StartsAs::Both))
-        && !scene.may_have_unknown_sentinels()
+    scene.custom_resource_kind().is_none()
+        && scene.can_list_other_workloads()
+        && matches!(scene.find_startup_role(), Some(StartupRole::Master | StartupRole::Both))
+        && !scene.has_nearby_sentinels_with_unknown_master()
 }
 
-fn has_only_masters(scene: &Scene) -> bool {
-    scene.operator_kind().is_none()
-        && scene.server_count() == Some(SMALLEST_CLUSTER)
-        && scene.count_cluster_nodes(SMALLEST_CLUSTER + 1) == Some(SMALLEST_CLUSTER)
+fn is_cluster_without_replicas(scene: &Scene) -> bool {
+    scene.custom_resource_kind().is_none()
+        && scene.count_own_servers() == Some(MIN_CLUSTER_NODES)
+        && scene.count_cluster_nodes(MIN_CLUSTER_NODES + 1) == Some(MIN_CLUSTER_NODES)
         // If the start script asks for replicas, the rule `cluster-too-small` reports the missing nodes instead.
-        && scene.scripts(Commands::Start).cluster_replicas().is_none_or(|replicas| replicas == 0)
+        && scene.script_text(CommandScope::Start).cluster_replicas_per_master().is_none_or(|replicas| replicas == 0)
 }
 
 /// Returns advice that names the Helm values which turn on failover; `None` if the chart has none for this topology.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_failover_in_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let is_cluster = chart.workload.topology == Topology::Cluster;
     if is_cluster != chart.keys.chart.cluster_pods.is_some() {
         return None;
@@ -120,36 +122,61 @@ fn in_values(chart: &ChartFix) -> Option<Advice> {
     } else {
         "clients must then ask a Sentinel, and the servers may get other keys and new claims"
     };
-    let settings = chart.list_settings(chart.keys.chart.failover?);
-    Some(chart.ask_for(&format!("if that is too long, set {settings}; {remark}")))
+    let settings = chart.format_helm_settings(chart.keys.chart.failover?);
+    Some(chart.helm_advice_without_edits(&format!("if that is too long, set {settings}; {remark}")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::NoFailover;
-    use crate::rules::replication_fixtures::{at_admission, by_ordinal, replicas, script, server, set, trio, watchers};
+    use crate::rules::replication_fixtures::{
+        master_or_replica_container_yaml, repeat_as_old_and_new_object, replica_workload_yaml, script_container_yaml,
+        sentinel_workload_yaml, server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     #[test]
     fn the_master_is_reported_once() {
         finds::<NoFailover>("{}", "a single server");
-        finds::<NoFailover>(&set("cart", 3, &[by_ordinal("", "")]), "no Sentinel promotes a replica");
-        finds::<NoFailover>(&(set("cart", 1, &[server("")]) + &replicas(2, "")), "no Sentinel watches");
+        finds::<NoFailover>(
+            &stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", "")]),
+            "no Sentinel promotes a replica",
+        );
+        finds::<NoFailover>(
+            &(stateful_set_yaml("cart", 1, &[server_container_yaml("")]) + &replica_workload_yaml(2, "")),
+            "no Sentinel watches",
+        );
         finds::<NoFailover>("{args: [--cluster-enabled, 'yes'], set: {replicas: 3}}", "have no replicas");
     }
 
     #[test]
     fn passes_with_sentinels_in_any_workload() {
-        passes::<NoFailover>(&trio("", ""));
-        passes::<NoFailover>(&(set("cart", 1, &[server("")]) + &replicas(2, "") + &watchers("")));
-        let unknown = set("watch", 3, &[script("sentinel", "exec redis-sentinel /etc/unknown.conf")]);
-        passes::<NoFailover>(&(set("cart", 3, &[by_ordinal("", "")]) + &unknown));
+        passes::<NoFailover>(&three_servers_with_sentinels_yaml("", ""));
+        passes::<NoFailover>(
+            &(stateful_set_yaml("cart", 1, &[server_container_yaml("")])
+                + &replica_workload_yaml(2, "")
+                + &sentinel_workload_yaml("")),
+        );
+        let unknown = stateful_set_yaml(
+            "watch",
+            3,
+            &[script_container_yaml("sentinel", "exec redis-sentinel /etc/unknown.conf")],
+        );
+        passes::<NoFailover>(&(stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", "")]) + &unknown));
     }
 
     #[test]
     fn unknown_partners_and_stopped_workloads_pass() {
-        passes::<NoFailover>(&at_admission(&set("cart", 3, &[by_ordinal("", "")])));
-        passes::<NoFailover>(&at_admission(&set("cart-master", 1, &[server("")])));
+        passes::<NoFailover>(&repeat_as_old_and_new_object(&stateful_set_yaml(
+            "cart",
+            3,
+            &[master_or_replica_container_yaml("", "")],
+        )));
+        passes::<NoFailover>(&repeat_as_old_and_new_object(&stateful_set_yaml(
+            "cart-master",
+            1,
+            &[server_container_yaml("")],
+        )));
         passes::<NoFailover>("set: {replicas: 0}");
         passes::<NoFailover>("args: [/etc/unknown.conf]");
     }

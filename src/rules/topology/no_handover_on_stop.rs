@@ -8,9 +8,9 @@ use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, Scene};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Topology};
 
 rule! {
@@ -110,40 +110,47 @@ impl SceneRule for NoHandoverOnStop {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
-        if workload.topology != Topology::Sentinel || scene.operator_kind().is_some() || !scene.feeds_replicas() {
+        if workload.topology != Topology::Sentinel
+            || scene.custom_resource_kind().is_some()
+            || !scene.has_replicas_now_or_after_failover()
+        {
             return;
         }
-        let hooks = scene.scripts(Commands::Stop);
-        let finding = if hooks.mentions("failover") {
+        let hooks = scene.script_text(CommandScope::Stop);
+        let finding = if hooks.contains_phrase("failover") {
             let grace_seconds =
                 scene.pod_spec()["terminationGracePeriodSeconds"].as_u64().unwrap_or(DEFAULT_GRACE_SECONDS);
-            let failover_seconds = hooks.numbers_after("sleep").fold(FAILOVER_SECONDS, u64::max);
-            if grace_seconds >= failover_seconds || scene.pre_stop_sleep(server) > grace_seconds {
+            let failover_seconds = hooks.list_numbers_after_word("sleep").fold(FAILOVER_SECONDS, u64::max);
+            if grace_seconds >= failover_seconds || scene.longest_pre_stop_sleep_seconds(server) > grace_seconds {
                 return;
             }
             let message = format!(
                 "the grace period of {grace_seconds} s ends before the preStop failover, which takes {failover_seconds} s"
             );
-            let at = workload.place(scene.pod_pointer("spec/terminationGracePeriodSeconds"));
-            let fix = Step::field(at.at.clone(), failover_seconds.saturating_add(DEFAULT_GRACE_SECONDS));
-            Self::finding(workload, &server.name, at, message).fix(fix)
-        } else if hooks.is_complete && !may_hand_over_otherwise(scene) {
-            let message = Message::in_container(
+            let at = workload.place(scene.pointer_in_pod_template("spec/terminationGracePeriodSeconds"));
+            let fix =
+                AdviceStep::set_workload_field(at.at.clone(), failover_seconds.saturating_add(DEFAULT_GRACE_SECONDS));
+            Self::finding(workload, &server.name, at, message).with_fix(fix)
+        } else if hooks.is_complete && !may_fail_over_by_http_hook_or_signal_trap(scene) {
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 "the master stops without a failover, so writes fail at each rollout until the Sentinels notice",
             );
             let mut fix = "add a preStop hook that pauses the master with `CLIENT PAUSE MILLISECONDS WRITE`, \
                            runs SENTINEL FAILOVER, and waits for the new master"
                 .to_owned();
-            if scene.governing_service_without_stopping_pods().is_some() {
+            if scene.governing_service_hiding_terminating_pods().is_some() {
                 fix.push_str("; set publishNotReadyAddresses in the governing Service");
             }
             let at = workload.place(server.at.join("lifecycle"));
-            let lines = lines::add_handover(scene, server).unwrap_or_default();
+            let lines = lines::build_pre_stop_failover_snippets(scene, server).unwrap_or_default();
             let lacks_hooks =
                 ChartRelease::of(scene.object(), &server.name).is_some_and(|release| release.chart.lacks_hooks);
             let severity = if lacks_hooks { Severity::Info } else { Severity::Low };
-            Self::finding(workload, &server.name, at, message).severity(severity).fix(Fix::display(&fix)).lines(lines)
+            Self::finding(workload, &server.name, at, message)
+                .with_severity(severity)
+                .with_fix(Fix::display(&fix))
+                .with_example_lines(lines)
         } else {
             return;
         };
@@ -153,28 +160,32 @@ impl SceneRule for NoHandoverOnStop {
 
 /// Returns true if the Pod has an `httpGet` preStop hook, which may call an agent that fails over, or a script that
 /// traps a signal and runs `SENTINEL FAILOVER`.
-fn may_hand_over_otherwise(scene: &Scene) -> bool {
-    let scripts = scene.scripts(Commands::All);
+fn may_fail_over_by_http_hook_or_signal_trap(scene: &Scene) -> bool {
+    let scripts = scene.script_text(CommandScope::All);
     scene.all_containers().any(|container| json::at(container, "/lifecycle/preStop/httpGet").is_some())
-        || (scripts.mentions("trap ") && scripts.mentions("sentinel failover"))
+        || (scripts.contains_phrase("trap ") && scripts.contains_phrase("sentinel failover"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::NoHandoverOnStop;
-    use crate::rules::replication_fixtures::{by_ordinal, sentinel, set, trio, watchers, with};
+    use crate::rules::replication_fixtures::{
+        add_container_fields, master_or_replica_container_yaml, sentinel_container_yaml, sentinel_workload_yaml,
+        stateful_set_yaml, three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     fn with_pre_stop_hook(hook: &str) -> String {
-        let server = with(&by_ordinal("", ""), &format!("lifecycle: {{preStop: {hook}}}"));
-        set("cart", 3, &[server, sentinel("cart-0.cart", "")])
+        let server =
+            add_container_fields(&master_or_replica_container_yaml("", ""), &format!("lifecycle: {{preStop: {hook}}}"));
+        stateful_set_yaml("cart", 3, &[server, sentinel_container_yaml("cart-0.cart", "")])
     }
 
     const FAILOVER: &str = "{exec: {command: [sh, -c, 'redis-cli -p 26379 SENTINEL FAILOVER main; sleep 20']}}";
 
     #[test]
     fn a_hook_counts_if_it_may_fail_over() {
-        finds::<NoHandoverOnStop>(&trio("", ""), "stops without a failover");
+        finds::<NoHandoverOnStop>(&three_servers_with_sentinels_yaml("", ""), "stops without a failover");
         finds::<NoHandoverOnStop>(
             &with_pre_stop_hook("{exec: {command: [/bin/sh, -c, 'sleep 5; redis-cli save']}}"),
             "without a failover",
@@ -189,15 +200,22 @@ mod tests {
     fn requires_a_grace_period_as_long_as_the_hook() {
         let grace = "terminationGracePeriodSeconds: 10, containers:";
         passes::<NoHandoverOnStop>(&with_pre_stop_hook(FAILOVER).replace("containers:", grace));
-        let sentinel = with(&sentinel("cart-0.cart", ""), &format!("lifecycle: {{preStop: {FAILOVER}}}"));
-        let short = set("cart", 3, &[by_ordinal("", ""), sentinel]).replace("containers:", grace);
+        let sentinel = add_container_fields(
+            &sentinel_container_yaml("cart-0.cart", ""),
+            &format!("lifecycle: {{preStop: {FAILOVER}}}"),
+        );
+        let short = stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", ""), sentinel])
+            .replace("containers:", grace);
         finds::<NoHandoverOnStop>(&short, "of 10 s ends before the preStop failover, which takes 20 s");
     }
 
     #[test]
     fn only_a_master_with_sentinels_and_replicas_can_hand_over() {
-        passes::<NoHandoverOnStop>(&set("cart", 3, &[by_ordinal("", "")]));
-        passes::<NoHandoverOnStop>(&watchers(""));
-        finds::<NoHandoverOnStop>(&(set("cart", 3, &[by_ordinal("", "")]) + &watchers("")), "without a failover");
+        passes::<NoHandoverOnStop>(&stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", "")]));
+        passes::<NoHandoverOnStop>(&sentinel_workload_yaml(""));
+        finds::<NoHandoverOnStop>(
+            &(stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", "")]) + &sentinel_workload_yaml("")),
+            "without a failover",
+        );
     }
 }

@@ -1,15 +1,15 @@
 //! Reports a master under Sentinel whose replicas all have `replica-priority 0`, so that none can be promoted.
 
 use crate::kubernetes::Place;
-use crate::rules::fault::Fault;
+use crate::rules::fault::OutageCause;
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Scene, StartVariant, StartsAs};
-use crate::rules::step::Step;
+use crate::rules::scene::{Scene, StartVariant, StartupRole};
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
@@ -75,7 +75,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[Fault::DeadMaster],
+        explains: &[OutageCause::DeadMaster],
     }
 }
 
@@ -88,27 +88,31 @@ impl SceneRule for NoPromotableReplica {
             return;
         }
         let Some(server) = workload.servers().next() else { return };
-        let Some(at) = find_priority(scene) else { return };
+        let Some(at) = find_place_if_all_replicas_have_priority_zero(scene) else { return };
         let message = format!("every replica has {DIRECTIVE} 0, so the Sentinels can't fail over");
-        let fix = match find_zero(workload) {
-            Some(own_place) if own_place == at => Step::directive(DIRECTIVE, "100").into(),
-            _ => Remedy::decision(format!("remove {DIRECTIVE} from the replicas that may become the master")),
+        let fix = match find_place_of_replica_priority_zero(workload) {
+            Some(own_place) if own_place == at => AdviceStep::set_directive(DIRECTIVE, "100").into(),
+            _ => AdviceOption::from_decision_text(format!(
+                "remove {DIRECTIVE} from the replicas that may become the master"
+            )),
         };
-        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+        findings.push(Self::finding(workload, &server.name, at, message).with_fix(fix));
     }
 }
 
 /// Returns a place that sets `replica-priority 0`, if the master has replicas and all of them have that priority.
-fn find_priority(scene: &Scene) -> Option<Place> {
+fn find_place_if_all_replicas_have_priority_zero(scene: &Scene) -> Option<Place> {
     let mut at = None;
-    match scene.starts_as()? {
-        StartsAs::Replica(_) => return None,
-        StartsAs::Both if scene.server_count()? > 1 => at = Some(find_zero(scene.workload())?),
-        StartsAs::Both | StartsAs::Master => {}
+    match scene.find_startup_role()? {
+        StartupRole::Replica(_) => return None,
+        StartupRole::Both if scene.count_own_servers()? > 1 => {
+            at = Some(find_place_of_replica_priority_zero(scene.workload())?)
+        }
+        StartupRole::Both | StartupRole::Master => {}
     }
-    if scene.knows_partners() {
-        for follower in scene.followers()? {
-            at = at.or(Some(find_zero(&follower.workload)?));
+    if scene.can_list_other_workloads() {
+        for follower in scene.list_replica_workloads()? {
+            at = at.or(Some(find_place_of_replica_priority_zero(&follower.workload)?));
         }
     }
     at
@@ -116,47 +120,62 @@ fn find_priority(scene: &Scene) -> Option<Place> {
 
 /// Returns a place that sets `replica-priority 0`, if the workload's server has that priority in every execution path
 /// of its start script that starts a replica.
-fn find_zero(workload: &Workload) -> Option<Place> {
+fn find_place_of_replica_priority_zero(workload: &Workload) -> Option<Place> {
     let server = workload.servers().next()?;
     let mut variants: Vec<(StartVariant, Option<&str>)> =
-        StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()).collect();
+        StartVariant::list_for_container(server).zip(server.config.as_ref()?.master_hosts()).collect();
     if variants.iter().any(|(_, host)| host.is_some()) {
         variants.retain(|(_, host)| host.is_some());
     }
     let (first, _) = variants.first()?;
-    variants.iter().all(|(variant, _)| variant.value(DIRECTIVE).is("0")).then(|| first.place_of(DIRECTIVE))
+    variants
+        .iter()
+        .all(|(variant, _)| variant.directive_value(DIRECTIVE).equals_ignoring_case("0"))
+        .then(|| first.place_of_directive(DIRECTIVE))
 }
 
 #[cfg(test)]
 mod tests {
     use super::NoPromotableReplica;
-    use crate::rules::replication_fixtures::{by_ordinal, replicas, sentinel, server, set, trio, watchers};
+    use crate::rules::replication_fixtures::{
+        master_or_replica_container_yaml, replica_workload_yaml, sentinel_container_yaml, sentinel_workload_yaml,
+        server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     const NEVER: &str = "--slave-priority 0";
 
     #[test]
     fn ignores_the_priority_of_the_master() {
-        finds::<NoPromotableReplica>(&trio(NEVER, ""), "can't fail over");
+        finds::<NoPromotableReplica>(&three_servers_with_sentinels_yaml(NEVER, ""), "can't fail over");
         finds::<NoPromotableReplica>(
-            &set("cart", 3, &[by_ordinal("", NEVER), sentinel("cart-0.cart", "")]),
+            &stateful_set_yaml(
+                "cart",
+                3,
+                &[master_or_replica_container_yaml("", NEVER), sentinel_container_yaml("cart-0.cart", "")],
+            ),
             "can't fail over",
         );
         finds::<NoPromotableReplica>(
-            &(set("cart", 1, &[server("")]) + &replicas(2, NEVER) + &watchers("")),
+            &(stateful_set_yaml("cart", 1, &[server_container_yaml("")])
+                + &replica_workload_yaml(2, NEVER)
+                + &sentinel_workload_yaml("")),
             "can't fail over",
         );
     }
 
     #[test]
     fn one_promotable_replica_is_enough() {
-        passes::<NoPromotableReplica>(&(trio("", "") + &replicas(1, NEVER)));
-        passes::<NoPromotableReplica>(&(trio(NEVER, "") + &replicas(1, "")));
-        passes::<NoPromotableReplica>(&trio("--replica-priority \"$(cat /etc/priority)\"", ""));
+        passes::<NoPromotableReplica>(&(three_servers_with_sentinels_yaml("", "") + &replica_workload_yaml(1, NEVER)));
+        passes::<NoPromotableReplica>(&(three_servers_with_sentinels_yaml(NEVER, "") + &replica_workload_yaml(1, "")));
+        passes::<NoPromotableReplica>(&three_servers_with_sentinels_yaml(
+            "--replica-priority \"$(cat /etc/priority)\"",
+            "",
+        ));
     }
 
     #[test]
     fn passes_without_sentinels() {
-        passes::<NoPromotableReplica>(&set("cart", 3, &[by_ordinal(NEVER, NEVER)]));
+        passes::<NoPromotableReplica>(&stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml(NEVER, NEVER)]));
     }
 }

@@ -7,9 +7,9 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, MountedFile, Scene, runs_bitnami_script};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, MountedFile, Scene, runs_bitnami_probe_script};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -64,7 +64,7 @@ rule! {
 }
 
 /// The smallest number of Pods that can form a Redis Cluster or a quorum of Sentinels without other workloads.
-const WHOLE_SET: u64 = 3;
+const MIN_PODS_FOR_QUORUM: u64 = 3;
 
 impl SceneRule for OrderedStartDeadlocks {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -72,22 +72,26 @@ impl SceneRule for OrderedStartDeadlocks {
         let policy = text(scene.object(), "/spec/podManagementPolicy");
         let is_ordered = workload.object.kind == "StatefulSet" && matches!(policy, "" | "OrderedReady");
         let pod_count = workload.replicas.value().copied().unwrap_or(0);
-        if !is_ordered || pod_count < WHOLE_SET || scene.operator_kind().is_some() {
+        if !is_ordered || pod_count < MIN_PODS_FOR_QUORUM || scene.custom_resource_kind().is_some() {
             return;
         }
         for redis in workload.redis_containers() {
             for (name, probe) in redis.probes.declared().filter(|(name, _)| *name != "livenessProbe") {
-                let Some(requirement) = find_demand(scene, redis, probe, pod_count) else { continue };
-                let message = Message::in_container(
+                let Some(requirement) = find_probe_condition_that_needs_other_pods(scene, redis, probe, pod_count)
+                else {
+                    continue;
+                };
+                let message = ViolationMessage::with_container_label(
                     &redis.name,
                     format!(
                         "{name} demands {requirement}, but the other Pods start only when the first is ready: \
                      the set stays at one Pod"
                     ),
                 );
-                let fix = Step::field(Pointer::new("/spec/podManagementPolicy"), "Parallel");
+                let fix = AdviceStep::set_workload_field(Pointer::new("/spec/podManagementPolicy"), "Parallel");
                 let at = if policy.is_empty() { probe.at.clone() } else { Pointer::new("/spec/podManagementPolicy") };
-                findings.push(Self::finding(workload, "podManagementPolicy", workload.place(at), message).fix(fix));
+                findings
+                    .push(Self::finding(workload, "podManagementPolicy", workload.place(at), message).with_fix(fix));
                 return;
             }
         }
@@ -96,32 +100,41 @@ impl SceneRule for OrderedStartDeadlocks {
 
 /// Returns the condition that `probe` requires and that the StatefulSet's first Pod can't meet alone: a Sentinel quorum
 /// or `cluster_state:ok`.
-fn find_demand(scene: &Scene, redis: &Container, probe: &Probe, pod_count: u64) -> Option<&'static str> {
+fn find_probe_condition_that_needs_other_pods(
+    scene: &Scene,
+    redis: &Container,
+    probe: &Probe,
+    pod_count: u64,
+) -> Option<&'static str> {
     const STATE: &str = "cluster_state:ok";
     if redis.role == Role::Sentinel {
         let master = scene.workload().sentinels.as_ref()?.masters.first()?;
-        let script = scene.probe_script(redis, probe);
+        let script = scene.parse_probe_script(redis, probe);
         let needs_others = master.quorum.value > 1 && master.named == 0 && master.fellows == Some(0);
-        return (needs_others && script.mentions("ckquorum") && script.always_demands("ok")).then_some("a quorum");
+        return (needs_others
+            && script.contains_text_outside_echo("ckquorum")
+            && script.requires_text_without_alternative("ok"))
+        .then_some("a quorum");
     }
     if scene.workload().topology != Topology::Cluster {
         return None;
     }
-    let demands_state = if runs_bitnami_script(probe) {
+    let demands_state = if runs_bitnami_probe_script(probe) {
         // The readiness script of Bitnami's Cluster charts requires `cluster_state:ok` until it has succeeded once.
-        let files = scene.mounted_files(scene.container(redis));
-        let script = files.iter().find(|file| file.name() == "ping_readiness_local.sh").and_then(MountedFile::text);
+        let files = scene.list_mounted_files(scene.container_json(redis));
+        let script =
+            files.iter().find(|file| file.file_name() == "ping_readiness_local.sh").and_then(MountedFile::contents);
         script.is_some_and(|script| script.contains(STATE)) && probe.declared.to_string().contains("ping_readiness")
     } else {
-        scene.probe_script(redis, probe).always_demands(STATE)
+        scene.parse_probe_script(redis, probe).requires_text_without_alternative(STATE)
     };
     if !demands_state {
         return None;
     }
     let is_alone = match scene.count_cluster_nodes(pod_count.saturating_add(1)) {
         Some(nodes) => nodes == pod_count,
-        None => !scene.is_named_as_part(),
+        None => !scene.has_role_or_shard_in_name(),
     };
     // A node whose script runs `CLUSTER ADDSLOTS` may form a complete Cluster alone, and then passes the probe.
-    (is_alone && !scene.scripts(Commands::All).mentions("addslots")).then_some(STATE)
+    (is_alone && !scene.script_text(CommandScope::All).contains_phrase("addslots")).then_some(STATE)
 }

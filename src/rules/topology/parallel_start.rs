@@ -6,8 +6,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, StartsAs};
-use crate::rules::step::Step;
+use crate::rules::scene::{CommandScope, Scene, StartupRole};
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 
 rule! {
@@ -66,7 +66,7 @@ rule! {
 }
 
 /// Text fragments which suggest that a start script distinguishes Pod 0 from the other Pods by its ordinal.
-const BY_ORDINAL: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "pod_index"];
+const ORDINAL_CHECK_MARKERS: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "pod_index"];
 
 impl SceneRule for ParallelStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -74,36 +74,45 @@ impl SceneRule for ParallelStart {
         let is_parallel = text(scene.object(), "/spec/podManagementPolicy") == "Parallel";
         let Some(pods) = workload.replicas.value().filter(|pods| is_parallel && **pods > 1) else { return };
         let Some(server) = workload.servers().next() else { return };
-        if scene.operator_kind().is_some() || scene.starts_as() != Some(StartsAs::Both) || !elects_itself(scene) {
+        if scene.custom_resource_kind().is_some()
+            || scene.find_startup_role() != Some(StartupRole::Both)
+            || !may_every_pod_start_as_master(scene)
+        {
             return;
         }
         let message = format!("{pods} Pods start at once, and each becomes a master if no Sentinel answers yet");
         let at = workload.place(Pointer::new("/spec/podManagementPolicy"));
-        let fix = Step::field(at.at.clone(), "OrderedReady");
-        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+        let fix = AdviceStep::set_workload_field(at.at.clone(), "OrderedReady");
+        findings.push(Self::finding(workload, &server.name, at, message).with_fix(fix));
     }
 }
 
-fn elects_itself(scene: &Scene) -> bool {
-    let scripts = scene.scripts(Commands::Start);
-    let asks_sentinel = scripts.mentions("get-master-addr-by-name") || scripts.mentions("get-primary-addr-by-name");
+fn may_every_pod_start_as_master(scene: &Scene) -> bool {
+    let scripts = scene.script_text(CommandScope::Start);
+    let asks_sentinel =
+        scripts.contains_phrase("get-master-addr-by-name") || scripts.contains_phrase("get-primary-addr-by-name");
     let first_pod = format!("{}-0", scene.workload().object.name);
-    asks_sentinel && !scripts.mentions(&first_pod) && !BY_ORDINAL.iter().any(|marker| scripts.mentions(marker))
+    asks_sentinel
+        && !scripts.contains_phrase(&first_pod)
+        && !ORDINAL_CHECK_MARKERS.iter().any(|marker| scripts.contains_phrase(marker))
 }
 
 #[cfg(test)]
 mod tests {
     use super::ParallelStart;
-    use crate::rules::replication_fixtures::{by_ordinal, script, sentinel, server, set};
+    use crate::rules::replication_fixtures::{
+        master_or_replica_container_yaml, script_container_yaml, sentinel_container_yaml, server_container_yaml,
+        stateful_set_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     fn parallel(containers: &[String]) -> String {
-        set("cart", 3, containers).replace("replicas: 3", "replicas: 3, podManagementPolicy: Parallel")
+        stateful_set_yaml("cart", 3, containers).replace("replicas: 3", "replicas: 3, podManagementPolicy: Parallel")
     }
 
     fn electing(fallback: &str) -> String {
         let ask = "M=$(redis-cli -h cart -p 26379 SENTINEL get-master-addr-by-name main | head -1)";
-        script(
+        script_container_yaml(
             "redis",
             &format!(
                 "{ask}\nif [ -z \"$M\" ]{fallback}; then exec redis-server; fi\nexec redis-server --replicaof \"$M\" 6379"
@@ -113,10 +122,16 @@ mod tests {
 
     #[test]
     fn only_pods_that_may_all_become_masters_are_reported() {
-        finds::<ParallelStart>(&parallel(&[electing(""), sentinel("localhost", "")]), "3 Pods start at once");
+        finds::<ParallelStart>(
+            &parallel(&[electing(""), sentinel_container_yaml("localhost", "")]),
+            "3 Pods start at once",
+        );
         passes::<ParallelStart>(&parallel(&[electing(" && [ \"$HOSTNAME\" = cart-0 ]")]));
-        passes::<ParallelStart>(&parallel(&[by_ordinal("", ""), sentinel("cart-0.cart", "")]));
-        passes::<ParallelStart>(&parallel(&[server("--cluster-enabled yes")]));
+        passes::<ParallelStart>(&parallel(&[
+            master_or_replica_container_yaml("", ""),
+            sentinel_container_yaml("cart-0.cart", ""),
+        ]));
+        passes::<ParallelStart>(&parallel(&[server_container_yaml("--cluster-enabled yes")]));
         passes::<ParallelStart>(&parallel(&[electing("")]).replace("replicas: 3", "replicas: 1"));
     }
 }

@@ -1,13 +1,13 @@
 //! Reports a PodDisruptionBudget that allows more simultaneous evictions than the Redis topology can survive.
 
-use crate::rules::chart_fix::{Advice, ChartFix};
+use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{Sentinels, Topology, ValueSetting, Workload};
 
@@ -66,7 +66,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        in_values: Some(in_values),
+        in_values: Some(advise_pdb_in_helm_values),
     }
 }
 
@@ -77,25 +77,33 @@ impl SceneRule for PdbAllowsQuorumLoss {
             return;
         }
         // Kubernetes refuses to evict a Pod that two PodDisruptionBudgets select, so only a single budget is checked.
-        let [budget] = scene.disruption_budgets()[..] else { return };
-        let Some(pods) = scene.counted_pods(budget) else { return };
-        let Some(evicted) = budget.evictions(pods.all).map(|allowed| allowed.min(pods.own)) else { return };
-        let Some(outcome) = describe_loss(workload, evicted, pods.own) else { return };
+        let [budget] = scene.list_disruption_budgets()[..] else { return };
+        let Some(pods) = scene.count_pods_selected_by_budget(budget) else { return };
+        let Some(evicted) =
+            budget.count_allowed_evictions(pods.in_all_workloads).map(|allowed| allowed.min(pods.in_this_workload))
+        else {
+            return;
+        };
+        let Some(outcome) = describe_outage_from_evictions(workload, evicted, pods.in_this_workload) else { return };
         let message = format!(
             "PodDisruptionBudget {} lets a drain evict {evicted} of its {} Pods at once: {outcome}",
             budget.name(),
-            pods.own
+            pods.in_this_workload
         );
-        let fix = scene.allow_one_eviction(budget);
-        findings.push(Self::finding(workload, "budget", budget.place(), message).fix(fix));
+        let fix = scene.advise_allowing_one_eviction(budget);
+        findings.push(Self::finding(workload, "budget", budget.place_of_availability_field(), message).with_fix(fix));
     }
 }
 
-fn describe_loss(workload: &Workload, evicted_pods: u64, total_pods: u64) -> Option<&'static str> {
+fn describe_outage_from_evictions(workload: &Workload, evicted_pods: u64, total_pods: u64) -> Option<&'static str> {
     if evicted_pods < 2 {
         return None; // If one eviction is too many, the fault is in the number of Sentinels or the quorum.
     }
-    if workload.sentinels.as_ref().is_some_and(|sentinels| loses_quorum(sentinels, evicted_pods, total_pods)) {
+    if workload
+        .sentinels
+        .as_ref()
+        .is_some_and(|sentinels| loses_sentinel_quorum_after_evictions(sentinels, evicted_pods, total_pods))
+    {
         return Some("too few Sentinels remain for a failover");
     }
     let server = workload.servers().next()?;
@@ -110,7 +118,7 @@ fn describe_loss(workload: &Workload, evicted_pods: u64, total_pods: u64) -> Opt
     }
 }
 
-fn loses_quorum(sentinels: &Sentinels, evicted_pods: u64, total_pods: u64) -> bool {
+fn loses_sentinel_quorum_after_evictions(sentinels: &Sentinels, evicted_pods: u64, total_pods: u64) -> bool {
     let Some((own_sentinels, all_sentinels)) = sentinels.count.zip(sentinels.known()) else { return false };
     let quorum = sentinels.quorum.value().map_or(0, |quorum| quorum.value);
     all_sentinels.saturating_sub(evicted_pods.saturating_mul((own_sentinels / total_pods).max(1)))
@@ -118,13 +126,13 @@ fn loses_quorum(sentinels: &Sentinels, evicted_pods: u64, total_pods: u64) -> bo
 }
 
 /// Returns the advice as Helm values, if the budget is the chart's own and has a `minAvailable` by default.
-fn in_values(chart: &ChartFix) -> Option<Advice> {
+fn advise_pdb_in_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let settings = chart.keys.section.disruption_budget?;
     let resets_minimum = settings.iter().any(|setting| matches!(setting, ValueSetting::To("pdb.minAvailable", _)));
     if !resets_minimum || !chart.workload.object.name.starts_with(&chart.finding.at.object.name) {
         return None;
     }
-    chart.advise(Step::DisruptionBudget)
+    chart.translate_suggestion_to_helm_advice(AdviceStep::DisruptionBudget)
 }
 
 #[cfg(test)]

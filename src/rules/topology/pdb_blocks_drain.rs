@@ -4,7 +4,7 @@ use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DisruptionBudget, Scene};
 use crate::rules::violation::Violation;
@@ -70,7 +70,7 @@ impl SceneRule for PdbBlocksDrain {
         if workload.replicas.value() == Some(&0) {
             return;
         }
-        let (budget, fault, fix) = match scene.disruption_budgets().as_slice() {
+        let (budget, fault, fix) = match scene.list_disruption_budgets().as_slice() {
             [first, second, ..] => (
                 *second,
                 format!(
@@ -78,25 +78,25 @@ impl SceneRule for PdbBlocksDrain {
                     first.name(),
                     second.name()
                 ),
-                Remedy::decision("remove one of the budgets, or narrow its selector"),
+                AdviceOption::from_decision_text("remove one of the budgets, or narrow its selector"),
             ),
-            [only] if allows_none(scene, *only) => (
+            [only] if allows_no_eviction(scene, *only) => (
                 *only,
                 format!("PodDisruptionBudget {} allows no eviction even while all Pods are healthy", only.name()),
-                scene.allow_one_eviction(*only),
+                scene.advise_allowing_one_eviction(*only),
             ),
             _ => return,
         };
         let message = format!("{fault}: node drains and upgrades hang");
-        findings.push(Self::finding(workload, "budget", budget.place(), message).fix(fix));
+        findings.push(Self::finding(workload, "budget", budget.place_of_availability_field(), message).with_fix(fix));
     }
 }
 
-fn allows_none(scene: &Scene, budget: DisruptionBudget) -> bool {
+fn allows_no_eviction(scene: &Scene, budget: DisruptionBudget) -> bool {
     /// A large Pod count, used if the budget may also select an unknown number of other Pods.
     const MANY: u64 = 1_000_000;
-    let Some(pods) = scene.counted_pods(budget) else { return false };
-    budget.evictions(if pods.may_be_more { MANY } else { pods.all }) == Some(0)
+    let Some(pods) = scene.count_pods_selected_by_budget(budget) else { return false };
+    budget.count_allowed_evictions(if pods.may_select_other_pods { MANY } else { pods.in_all_workloads }) == Some(0)
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
@@ -89,7 +89,7 @@ impl ModelRule for PdbMissing {
         let message = format!("no PodDisruptionBudget covers its {replicas} Pods: a drain may evict {evicted} at once");
 
         let place = workload.place(Pointer::new("/spec/replicas"));
-        findings.push(Self::finding(workload, "replicas", place, message).fix(Step::DisruptionBudget));
+        findings.push(Self::finding(workload, "replicas", place, message).with_fix(AdviceStep::DisruptionBudget));
     }
 }
 

@@ -4,14 +4,14 @@ use super::too_few_sentinels::TooFewSentinels;
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Strongest};
-use crate::rules::input::Input;
+use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::{Described, ModelRule};
 use crate::rules::same_cause::SameCause;
-use crate::rules::sentinel_set::counts_on_others;
-use crate::rules::step::Step;
+use crate::rules::sentinel_set::likely_has_sentinels_elsewhere;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{FactName, Setting, Workload};
 
@@ -90,7 +90,7 @@ rule! {
         at_scale: Strongest::Deny,
     }
     RuleTraits {
-        input: Some(Input::Fact(FactName::Quorum)),
+        input: Some(RequiredRuleInput::Fact(FactName::Quorum)),
         same_cause: Some(SameCause::AsInWorkload(TooFewSentinels::INFO.id)),
         is_essential: true,
     }
@@ -104,8 +104,8 @@ impl ModelRule for QuorumNotMajority {
         let mut worst: Option<Violation> = None;
         for master in &sentinels.masters {
             let Some(count) = sentinels.known_for(master).filter(|count| *count > 0) else { continue };
-            let finding = check_quorum(context, workload, &master.quorum, count);
-            if finding.as_ref().map(severity_of) > worst.as_ref().map(severity_of) {
+            let finding = check_quorum_against_sentinel_count(context, workload, &master.quorum, count);
+            if finding.as_ref().map(violation_severity) > worst.as_ref().map(violation_severity) {
                 worst = finding;
             }
         }
@@ -113,12 +113,12 @@ impl ModelRule for QuorumNotMajority {
     }
 }
 
-fn severity_of(finding: &Violation) -> Severity {
+fn violation_severity(finding: &Violation) -> Severity {
     finding.severity
 }
 
 /// Returns a violation if the quorum for one master is below a majority of `sentinel_count`, or not below that count.
-fn check_quorum(
+fn check_quorum_against_sentinel_count(
     context: &Context,
     workload: &Workload,
     quorum: &Setting<u64>,
@@ -126,7 +126,8 @@ fn check_quorum(
 ) -> Option<Violation> {
     let value = quorum.value;
     let majority = sentinel_count / 2 + 1;
-    let counts_on_others = workload.sentinels.as_ref().is_some_and(|sentinels| counts_on_others(context, sentinels));
+    let counts_on_others =
+        workload.sentinels.as_ref().is_some_and(|sentinels| likely_has_sentinels_elsewhere(context, sentinels));
     let (severity, consequence) = if value > sentinel_count && counts_on_others {
         (Severity::Medium, "unless others watch the same master, they never agree that it is down")
     } else if value > sentinel_count {
@@ -140,22 +141,24 @@ fn check_quorum(
     };
     let noun = if sentinel_count == 1 { "Sentinel" } else { "Sentinels" };
     let message = format!("quorum {value} of {sentinel_count} {noun}: {consequence}");
-    let fix = suggest_majority(workload, quorum, sentinel_count);
+    let fix = suggest_majority_quorum(workload, quorum, sentinel_count);
     #[expect(clippy::cast_precision_loss, reason = "a gap is compared, not added up")]
     let gap = value.abs_diff(majority) as f64 / majority as f64;
     let finding = QuorumNotMajority::finding(workload, "quorum", quorum.origin.clone(), message);
-    Some(finding.severity(severity).fix(fix).gap(gap))
+    Some(finding.with_severity(severity).with_fix(fix).with_gap_to_allowed_value(gap))
 }
 
-fn suggest_majority(workload: &Workload, quorum: &Setting<u64>, sentinel_count: u64) -> Remedy {
-    let set_quorum = |new| Step::Quorum { line: quorum.origin.clone(), old: quorum.value, new };
+fn suggest_majority_quorum(workload: &Workload, quorum: &Setting<u64>, sentinel_count: u64) -> AdviceOption {
+    let set_quorum = |new| AdviceStep::Quorum { line: quorum.origin.clone(), old: quorum.value, new };
     if sentinel_count >= 3 {
-        return set_quorum(sentinel_count / 2 + 1).note(format!("the majority of {sentinel_count}")).into();
+        return set_quorum(sentinel_count / 2 + 1)
+            .suggest_with_note(format!("the majority of {sentinel_count}"))
+            .into();
     }
     if workload.replicas.value() != Some(&sentinel_count) {
-        return Remedy::decision("run three Sentinels with a quorum of 2");
+        return AdviceOption::from_decision_text("run three Sentinels with a quorum of 2");
     }
-    let mut steps = vec![Step::replicas(3)];
+    let mut steps = vec![AdviceStep::set_replicas(3)];
     steps.extend((quorum.value != 2).then(|| set_quorum(2)));
     steps.into()
 }

@@ -7,8 +7,8 @@ use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, StartVariant};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, Scene, StartVariant};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -76,12 +76,12 @@ rule! {
 }
 
 /// The commands that Sentinel sends during a failover.
-const NEEDED: [&str; 4] = ["CONFIG", "SLAVEOF", "CLIENT", "INFO"];
+const FAILOVER_COMMANDS: [&str; 4] = ["CONFIG", "SLAVEOF", "CLIENT", "INFO"];
 /// The kinds of custom resource whose operators send `CONFIG` to running servers.
-const NEED_CONFIG: [&str; 2] = ["RedisFailover", "ValkeyCluster"];
+const KINDS_NEEDING_CONFIG_COMMAND: [&str; 2] = ["RedisFailover", "ValkeyCluster"];
 
 /// One `rename-command` line of a server. The new name is as secret as a password, so no message shows it.
-struct Renamed<'a> {
+struct RenamedCommand<'a> {
     command: &'static str,
     new_name: &'a str,
     at: Place,
@@ -91,57 +91,62 @@ impl SceneRule for RenamedCommandBreaksFailover {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let mut renamed = read_renamed(server);
-            let (consequence, fix) = if scene.operator_kind().is_some_and(|kind| NEED_CONFIG.contains(&kind)) {
-                renamed.retain(|renamed| renamed.command == "CONFIG");
-                ("the operator can't configure the server", "remove the rename-command line")
-            } else {
-                renamed.retain(|renamed| is_unknown_to_sentinels(scene, renamed));
-                (
-                    "the Sentinels can't fail over",
-                    "remove the rename-command line, or give the command a name and add \
+            let mut renamed = list_renamed_failover_commands(server);
+            let (consequence, fix) =
+                if scene.custom_resource_kind().is_some_and(|kind| KINDS_NEEDING_CONFIG_COMMAND.contains(&kind)) {
+                    renamed.retain(|renamed| renamed.command == "CONFIG");
+                    ("the operator can't configure the server", "remove the rename-command line")
+                } else {
+                    renamed.retain(|renamed| is_new_name_unknown_to_monitoring_sentinels(scene, renamed));
+                    (
+                        "the Sentinels can't fail over",
+                        "remove the rename-command line, or give the command a name and add \
                      `sentinel rename-command <master name> <command> <new name>`",
-                )
-            };
+                    )
+                };
             let Some(first) = renamed.first() else { continue };
             let commands: Vec<&str> = renamed.iter().map(|renamed| renamed.command).collect();
             let verb = if commands.len() == 1 { "is" } else { "are" };
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("{} {verb} renamed, so {consequence}", commands.join(", ")),
             );
-            findings.push(Self::finding(workload, &server.name, first.at.clone(), message).fix(Fix::display(fix)));
+            findings.push(Self::finding(workload, &server.name, first.at.clone(), message).with_fix(Fix::display(fix)));
         }
     }
 }
 
 /// Lists the commands that a Sentinel failover needs and that the server renames, without duplicates.
-fn read_renamed(server: &Container) -> Vec<Renamed<'_>> {
-    let mut renamed: Vec<Renamed> = Vec::new();
-    for variant in StartVariant::all(server) {
-        for line in variant.lines_read().iter().filter(|line| line.name == "rename-command") {
+fn list_renamed_failover_commands(server: &Container) -> Vec<RenamedCommand<'_>> {
+    let mut renamed: Vec<RenamedCommand> = Vec::new();
+    for variant in StartVariant::list_for_container(server) {
+        for line in variant.known_config_lines().iter().filter(|line| line.name == "rename-command") {
             let [Some(old_name), Some(new_name)] = [0, 1].map(|index| line.words.get(index)?.text()) else { continue };
-            let Some(command) = NEEDED.into_iter().find(|command| command.eq_ignore_ascii_case(old_name)) else {
+            let Some(command) = FAILOVER_COMMANDS.into_iter().find(|command| command.eq_ignore_ascii_case(old_name))
+            else {
                 continue;
             };
             if !command.eq_ignore_ascii_case(new_name) && renamed.iter().all(|known| known.command != command) {
-                renamed.push(Renamed { command, new_name, at: variant.place(line) });
+                renamed.push(RenamedCommand { command, new_name, at: variant.place_of_line(line) });
             }
         }
     }
     renamed
 }
 
-fn is_unknown_to_sentinels(scene: &Scene, renamed: &Renamed) -> bool {
+fn is_new_name_unknown_to_monitoring_sentinels(scene: &Scene, renamed: &RenamedCommand) -> bool {
     let workload = scene.workload();
     if workload.sentinels.is_some() || (workload.topology == Topology::Sentinel && renamed.new_name.is_empty()) {
-        return is_unknown_in(scene, renamed);
+        return is_new_name_unknown_to_sentinels_in_workload(scene, renamed);
     }
-    scene.sentinel_partners().iter().any(|partner| is_unknown_in(&scene.of(partner), renamed))
+    scene
+        .list_watching_sentinel_workloads()
+        .iter()
+        .any(|partner| is_new_name_unknown_to_sentinels_in_workload(&scene.scene_for_peer_workload(partner), renamed))
 }
 
 /// Returns true if the Sentinels in the scene's workload are certain not to be configured with the command's new name.
-fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
+fn is_new_name_unknown_to_sentinels_in_workload(scene: &Scene, renamed: &RenamedCommand) -> bool {
     if renamed.new_name.is_empty() {
         return true;
     }
@@ -149,8 +154,8 @@ fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
     if sentinels.clone().all(|sentinel| scene.lacks_sentinel_line(sentinel, "rename-command")) {
         return true;
     }
-    for variant in sentinels.flat_map(StartVariant::all) {
-        let Some(lines) = variant.lines("sentinel") else { return false };
+    for variant in sentinels.flat_map(StartVariant::list_for_container) {
+        let Some(lines) = variant.directive_lines("sentinel") else { return false };
         for line in lines.filter(|line| line.is_sentinel("rename-command")) {
             let [Some(old_name), Some(new_name)] = [2, 3].map(|index| line.words.get(index)?.text()) else {
                 return false;
@@ -162,45 +167,58 @@ fn is_unknown_in(scene: &Scene, renamed: &Renamed) -> bool {
             }
         }
     }
-    let scripts = scene.scripts(Commands::All);
+    let scripts = scene.script_text(CommandScope::All);
     scripts.is_complete && !scripts.lines().any(|line| line.contains("sentinel set") && line.contains("rename-command"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::RenamedCommandBreaksFailover;
-    use crate::rules::replication_fixtures::{by_ordinal, replicas, script, server, set, trio, watchers};
+    use crate::rules::replication_fixtures::{
+        master_or_replica_container_yaml, replica_workload_yaml, script_container_yaml, sentinel_workload_yaml,
+        server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     #[test]
     fn only_commands_of_a_failover_count() {
         finds::<RenamedCommandBreaksFailover>(
-            &trio("--rename-command config ''", ""),
+            &three_servers_with_sentinels_yaml("--rename-command config ''", ""),
             "CONFIG is renamed, so the Sentinels can't fail over",
         );
         finds::<RenamedCommandBreaksFailover>(
-            &trio("--rename-command CLIENT a1 --rename-command INFO a2", ""),
+            &three_servers_with_sentinels_yaml("--rename-command CLIENT a1 --rename-command INFO a2", ""),
             "CLIENT, INFO are renamed",
         );
-        passes::<RenamedCommandBreaksFailover>(&trio(
+        passes::<RenamedCommandBreaksFailover>(&three_servers_with_sentinels_yaml(
             "--rename-command REPLICAOF '' --rename-command SHUTDOWN '' --rename-command FLUSHALL ''",
             "",
         ));
-        passes::<RenamedCommandBreaksFailover>(&set("cart", 3, &[by_ordinal("--rename-command CONFIG ''", "")]));
+        passes::<RenamedCommandBreaksFailover>(&stateful_set_yaml(
+            "cart",
+            3,
+            &[master_or_replica_container_yaml("--rename-command CONFIG ''", "")],
+        ));
     }
 
     #[test]
     fn sentinels_may_know_the_new_name() {
         let renamed = "--rename-command SLAVEOF follow";
-        passes::<RenamedCommandBreaksFailover>(&trio(renamed, "sentinel rename-command main slaveof follow"));
+        passes::<RenamedCommandBreaksFailover>(&three_servers_with_sentinels_yaml(
+            renamed,
+            "sentinel rename-command main slaveof follow",
+        ));
         finds::<RenamedCommandBreaksFailover>(
-            &trio(renamed, "sentinel rename-command main SLAVEOF other"),
+            &three_servers_with_sentinels_yaml(renamed, "sentinel rename-command main SLAVEOF other"),
             "SLAVEOF is renamed",
         );
-        passes::<RenamedCommandBreaksFailover>(&set(
+        passes::<RenamedCommandBreaksFailover>(&stateful_set_yaml(
             "cart",
             3,
-            &[server(renamed), script("sentinel", "exec redis-sentinel /etc/unknown.conf")],
+            &[
+                server_container_yaml(renamed),
+                script_container_yaml("sentinel", "exec redis-sentinel /etc/unknown.conf"),
+            ],
         ));
     }
 
@@ -208,18 +226,22 @@ mod tests {
     fn sentinels_of_another_workload_count() {
         let renamed = "--rename-command CONFIG setup";
         finds::<RenamedCommandBreaksFailover>(
-            &(set("cart", 3, &[by_ordinal(renamed, renamed)]) + &watchers("")),
+            &(stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml(renamed, renamed)])
+                + &sentinel_workload_yaml("")),
             "CONFIG is renamed",
         );
-        let pair = set("cart", 1, &[server("")]) + &replicas(2, renamed);
-        finds::<RenamedCommandBreaksFailover>(&(pair.clone() + &watchers("")), "CONFIG is renamed");
-        passes::<RenamedCommandBreaksFailover>(&(pair + &watchers("sentinel rename-command main CONFIG setup")));
+        let pair = stateful_set_yaml("cart", 1, &[server_container_yaml("")]) + &replica_workload_yaml(2, renamed);
+        finds::<RenamedCommandBreaksFailover>(&(pair.clone() + &sentinel_workload_yaml("")), "CONFIG is renamed");
+        passes::<RenamedCommandBreaksFailover>(
+            &(pair + &sentinel_workload_yaml("sentinel rename-command main CONFIG setup")),
+        );
     }
 
     #[test]
     fn an_operator_needs_config() {
         let owner = "ownerReferences: [{apiVersion: databases.spotahome.com/v1, kind: RedisFailover}], namespace";
-        let child = set("rfr-cart", 3, &[server("--rename-command CONFIG ''")]).replace("namespace", owner);
+        let child = stateful_set_yaml("rfr-cart", 3, &[server_container_yaml("--rename-command CONFIG ''")])
+            .replace("namespace", owner);
         finds::<RenamedCommandBreaksFailover>(&child, "the operator can't configure the server");
     }
 }

@@ -6,8 +6,8 @@ use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, StartVariant};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, Scene, StartVariant};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, split_image};
 
 rule! {
@@ -68,52 +68,56 @@ rule! {
 impl SceneRule for SentinelIdentityLost {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        if scene.operator_kind().is_some() || workload.replicas.value() == Some(&0) {
+        if scene.custom_resource_kind().is_some() || workload.replicas.value() == Some(&0) {
             return;
         }
         for sentinel in workload.containers.iter().filter(|container| container.role == Role::Sentinel) {
-            let loses_file = StartVariant::all(sentinel).all(|variant| loses_file(scene, sentinel, variant));
+            let loses_file = StartVariant::list_for_container(sentinel)
+                .all(|variant| is_config_file_deleted_with_pod(scene, sentinel, variant));
             if !loses_file || !scene.lacks_sentinel_line(sentinel, "myid") {
                 continue;
             }
-            let scripts = scene.scripts(Commands::All);
+            let scripts = scene.script_text(CommandScope::All);
             // The parsed configuration lacks an `announce-ip` line that a script writes only under a condition, so the
             // scripts' text is searched too.
-            let joins_as_new_sentinel = is_before_7(&sentinel.image)
-                || StartVariant::all(sentinel).all(|variant| match read_announced(variant) {
-                    None if scripts.mentions("sentinel announce-ip") => false,
+            let joins_as_new_sentinel = is_image_older_than_redis_7(&sentinel.image)
+                || StartVariant::list_for_container(sentinel).all(|variant| match read_sentinel_announce_ip(variant) {
+                    None if scripts.contains_phrase("sentinel announce-ip") => false,
                     announced => scene.announces_pod_ip(sentinel, announced, scripts),
                 });
-            if !joins_as_new_sentinel || scripts.mentions("sentinel reset") {
+            if !joins_as_new_sentinel || scripts.contains_phrase("sentinel reset") {
                 continue;
             }
-            let message = Message::in_container(
+            let message = ViolationMessage::with_container_label(
                 &sentinel.name,
                 "each new Pod joins as a new Sentinel while the old one stays in the count, \
                  until no majority is left for a failover",
             );
             let fix = "in a StatefulSet, derive `sentinel myid` from the Pod's name; \
                        after the rollout, run `SENTINEL RESET *` on each Sentinel, 30 s apart";
-            let lines = lines::keep_sentinel_identity(scene, sentinel).unwrap_or_default();
+            let lines = lines::build_stable_sentinel_id_snippets(scene, sentinel).unwrap_or_default();
             let finding = Self::finding(workload, &sentinel.name, workload.place(sentinel.at.clone()), message);
-            findings.push(finding.fix(Fix::display(fix)).lines(lines));
+            findings.push(finding.with_fix(Fix::display(fix)).with_example_lines(lines));
         }
     }
 }
 
 /// Returns true if the Sentinel's configuration file is deleted with the Pod. A file that is mounted directly from a
 /// ConfigMap does not count, because such a Sentinel does not start at all.
-fn loses_file(scene: &Scene, sentinel: &Container, variant: StartVariant) -> bool {
-    variant.files().and_then(<[String]>::first).is_some_and(|file| scene.ends_with_pod(sentinel, file))
+fn is_config_file_deleted_with_pod(scene: &Scene, sentinel: &Container, variant: StartVariant) -> bool {
+    variant
+        .config_file_paths()
+        .and_then(<[String]>::first)
+        .is_some_and(|file| scene.is_path_lost_with_pod(sentinel, file))
 }
 
-fn read_announced(variant: StartVariant<'_>) -> Option<&str> {
-    variant.lines_read().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
+fn read_sentinel_announce_ip(variant: StartVariant<'_>) -> Option<&str> {
+    variant.known_config_lines().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
 }
 
 /// Returns true for an image of Redis 5 or 6. Their Sentinels keep the old entry of a peer that returns at the same
 /// address with a new id.
-fn is_before_7(image: &str) -> bool {
+fn is_image_older_than_redis_7(image: &str) -> bool {
     let (name, tag) = split_image(image);
     let is_redis = name.ends_with("redis") || name.ends_with("redis-sentinel");
     is_redis && tag.is_some_and(|tag| matches!(tag.split(['.', '-']).next(), Some("5" | "6")))
@@ -122,26 +126,35 @@ fn is_before_7(image: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::SentinelIdentityLost;
-    use crate::rules::replication_fixtures::{ON_CLAIM, sentinel, set, watchers, with};
+    use crate::rules::replication_fixtures::{
+        ON_CLAIM, add_container_fields, sentinel_container_yaml, sentinel_workload_yaml, stateful_set_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     const NAME: &str = "sentinel announce-ip $HOSTNAME.watch";
 
     #[test]
     fn reports_a_sentinel_whose_id_and_address_both_change() {
-        finds::<SentinelIdentityLost>(&watchers(""), "joins as a new Sentinel");
+        finds::<SentinelIdentityLost>(&sentinel_workload_yaml(""), "joins as a new Sentinel");
         let pod_ip = "env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]";
         finds::<SentinelIdentityLost>(
-            &set("watch", 3, &[with(&sentinel("a", "sentinel announce-ip $IP"), pod_ip)]),
+            &stateful_set_yaml(
+                "watch",
+                3,
+                &[add_container_fields(&sentinel_container_yaml("a", "sentinel announce-ip $IP"), pod_ip)],
+            ),
             "joins as",
         );
-        passes::<SentinelIdentityLost>(&watchers(NAME));
-        passes::<SentinelIdentityLost>(&watchers("sentinel myid $(hostname | sha1sum | cut -c 1-40)"));
+        passes::<SentinelIdentityLost>(&sentinel_workload_yaml(NAME));
+        passes::<SentinelIdentityLost>(&sentinel_workload_yaml("sentinel myid $(hostname | sha1sum | cut -c 1-40)"));
     }
 
     #[test]
     fn reports_a_changing_id_alone_before_redis_7() {
-        finds::<SentinelIdentityLost>(&watchers(NAME).replace("7.4.1", "6.2.14"), "joins as a new Sentinel");
+        finds::<SentinelIdentityLost>(
+            &sentinel_workload_yaml(NAME).replace("7.4.1", "6.2.14"),
+            "joins as a new Sentinel",
+        );
     }
 
     #[test]

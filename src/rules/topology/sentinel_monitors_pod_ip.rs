@@ -7,10 +7,10 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::NAMED_MASTER;
+use crate::rules::remark::WRONG_MASTER_RISK;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, Scripts, is_headless};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, Scene, ScriptText, is_headless};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Role;
 
 rule! {
@@ -65,7 +65,7 @@ rule! {
     }
 }
 
-const LOOKUPS: [&str; 3] = ["getent ", "nslookup ", "dig "];
+const DNS_LOOKUP_COMMANDS: [&str; 3] = ["getent ", "nslookup ", "dig "];
 
 impl SceneRule for SentinelMonitorsPodIp {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -73,19 +73,19 @@ impl SceneRule for SentinelMonitorsPodIp {
         let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
             return;
         };
-        if scene.operator_kind().is_some() {
+        if scene.custom_resource_kind().is_some() {
             return;
         }
-        let links = scene.links(sentinel);
+        let links = scene.list_master_links(sentinel);
         let cause =
             if !links.is_empty() && links.iter().all(|link| link.host.is_some_and(|host| is_pod_ip(scene, host))) {
                 "the Sentinels monitor a Pod's IP address"
-            } else if workload.servers().next().is_none() && monitors_looked_up_pod(scene) {
+            } else if workload.servers().next().is_none() && monitors_pod_ip_from_dns_lookup(scene) {
                 "the start script turns the master's name into its Pod's IP address"
             } else {
                 return;
             };
-        let message = Message::in_container(
+        let message = ViolationMessage::with_container_label(
             &sentinel.name,
             format!("{cause}, so no master is found once the servers' Pods are replaced"),
         );
@@ -94,39 +94,51 @@ impl SceneRule for SentinelMonitorsPodIp {
             "monitor the Pod's name, with `sentinel resolve-hostnames yes` and `sentinel announce-hostnames yes`, \
              and set each server's `replica-announce-ip` to its name",
         );
-        findings.push(Self::finding(workload, &sentinel.name, at, message).fix(fix).risk(NAMED_MASTER));
+        findings.push(
+            Self::finding(workload, &sentinel.name, at, message).with_fix(fix).with_risk_of_advice(WRONG_MASTER_RISK),
+        );
     }
 }
 
 fn is_pod_ip(scene: &Scene, host: &str) -> bool {
     let Ok(address) = host.parse::<Ipv4Addr>() else { return false };
     // Some network plugins pin a Pod's address by an annotation.
-    let is_pinned =
-        scene.workloads_at_hand().iter().any(|other| json::mentions(&other["spec"]["template"]["metadata"], host));
+    let is_pinned = scene
+        .redis_candidates_in_namespace()
+        .iter()
+        .any(|other| json::mentions(&other["spec"]["template"]["metadata"], host));
     matches!(address.octets(), [10, 244 | 42, _, _] | [10, 233, 64..=127, _])
         && !is_pinned
-        && !scene.list(&Kind::SERVICE).unwrap_or_default().iter().any(|service| json::holds(service, host))
+        && !scene
+            .list_in_own_namespace(&Kind::SERVICE)
+            .unwrap_or_default()
+            .iter()
+            .any(|service| json::holds(service, host))
 }
 
-fn monitors_looked_up_pod(scene: &Scene) -> bool {
-    let scripts = scene.scripts(Commands::All);
+fn monitors_pod_ip_from_dns_lookup(scene: &Scene) -> bool {
+    let scripts = scene.script_text(CommandScope::All);
     // A script that runs `SENTINEL REMOVE` reconfigures running Sentinels, so it can correct an outdated address.
-    if scripts.mentions("sentinel remove") {
+    if scripts.contains_phrase("sentinel remove") {
         return false;
     }
     for line in scripts.lines() {
         let Some((_, host)) = line.split_once("sentinel monitor ").and_then(|(_, rest)| rest.split_once(' ')) else {
             continue;
         };
-        let commands = if host.starts_with("$(") { vec![host] } else { list_values(scripts, host) };
+        let commands =
+            if host.starts_with("$(") { vec![host] } else { list_values_assigned_to_variable(scripts, host) };
         for command in commands {
             let command = command.trim_start_matches(['$', '(', '`', ' ']);
-            let Some(operands) = LOOKUPS.iter().find_map(|program| command.strip_prefix(program)) else { continue };
+            let Some(operands) = DNS_LOOKUP_COMMANDS.iter().find_map(|program| command.strip_prefix(program)) else {
+                continue;
+            };
             let mut names: Vec<&str> =
                 operands.split(['|', ')', '`']).next().unwrap_or_default().split_whitespace().collect();
-            let values: Vec<&str> = names.iter().flat_map(|name| list_values(scripts, name)).collect();
+            let values: Vec<&str> =
+                names.iter().flat_map(|name| list_values_assigned_to_variable(scripts, name)).collect();
             names.extend(values);
-            if names.iter().any(|name| resolves_to_pod(scene, name.trim())) {
+            if names.iter().any(|name| resolves_to_pod_ip(scene, name.trim())) {
                 return true;
             }
         }
@@ -136,18 +148,21 @@ fn monitors_looked_up_pod(scene: &Scene) -> bool {
 
 /// Lists the values that the scripts assign to the shell variable at the start of `expression`, such as `$HOST`. Each
 /// value extends to the end of its line.
-fn list_values<'a>(scripts: &'a Scripts, expression: &str) -> Vec<&'a str> {
+fn list_values_assigned_to_variable<'a>(scripts: &'a ScriptText, expression: &str) -> Vec<&'a str> {
     let Some(reference) = expression.strip_prefix('$') else { return Vec::new() };
     let assignment = format!("{}=", reference.trim_start_matches('{').split([' ', '}']).next().unwrap_or_default());
     let assignments = scripts.lines().filter_map(|line| line.split_once(&assignment));
     assignments.filter(|(before, _)| before.is_empty() || before.ends_with(' ')).map(|(_, value)| value).collect()
 }
 
-fn resolves_to_pod(scene: &Scene, host: &str) -> bool {
+fn resolves_to_pod_ip(scene: &Scene, host: &str) -> bool {
     let is_direct = match scene.resolve_host(host).service {
         Some(service) => is_headless(service),
         None => host.split_once('.').is_some_and(|(pod, _)| pod.ends_with(|last: char| last.is_ascii_digit())),
     };
     is_direct
-        && scene.workloads_behind(host).iter().any(|servers| servers["spec"]["template"]["spec"]["hostNetwork"] != true)
+        && scene
+            .list_workloads_behind_host(host)
+            .iter()
+            .any(|servers| servers["spec"]["template"]["spec"]["hostNetwork"] != true)
 }

@@ -5,10 +5,10 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
-use crate::rules::remark::NAMED_MASTER;
+use crate::rules::remark::WRONG_MASTER_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, count_pods, is_headless};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Role;
 
 rule! {
@@ -97,7 +97,7 @@ impl SceneRule for SentinelMonitorsService {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         let Some(sentinels) = &workload.sentinels else { return };
-        if scene.operator_kind().is_some() {
+        if scene.custom_resource_kind().is_some() {
             return;
         }
         let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
@@ -108,12 +108,12 @@ impl SceneRule for SentinelMonitorsService {
             let Some(service) = host.service.filter(|service| !is_headless(service)) else {
                 continue;
             };
-            let own_workload = host.reaches(scene.object()).then(|| scene.object());
-            let workloads = scene.workloads_behind(&master.host).into_iter().chain(own_workload);
+            let own_workload = host.may_refer_to_workload(scene.object()).then(|| scene.object());
+            let workloads = scene.list_workloads_behind_host(&master.host).into_iter().chain(own_workload);
             let pods = workloads.filter_map(count_pods).fold(0, u64::saturating_add);
             if pods > 1 {
                 let name = text(service, "/metadata/name");
-                let message = Message::in_container(
+                let message = ViolationMessage::with_container_label(
                     &sentinel.name,
                     format!(
                         "the Sentinels monitor Service {name}, which routes to any of {pods} Pods, \
@@ -123,8 +123,8 @@ impl SceneRule for SentinelMonitorsService {
                 let fix = Fix::display("monitor one Pod by its name under a headless Service, as in `cart-0.cart`");
                 findings.push(
                     Self::finding(workload, &sentinel.name, master.quorum.origin.clone(), message)
-                        .fix(fix)
-                        .risk(NAMED_MASTER),
+                        .with_fix(fix)
+                        .with_risk_of_advice(WRONG_MASTER_RISK),
                 );
                 return;
             }
@@ -135,11 +135,15 @@ impl SceneRule for SentinelMonitorsService {
 #[cfg(test)]
 mod tests {
     use super::SentinelMonitorsService;
-    use crate::rules::replication_fixtures::{by_ordinal, sentinel, service, set};
+    use crate::rules::replication_fixtures::{
+        master_or_replica_container_yaml, sentinel_container_yaml, service_yaml, stateful_set_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     fn watching(host: &str, spec: &str) -> String {
-        set("cart", 3, &[by_ordinal("", "")]) + &set("watch", 3, &[sentinel(host, "")]) + &service("store", spec)
+        stateful_set_yaml("cart", 3, &[master_or_replica_container_yaml("", "")])
+            + &stateful_set_yaml("watch", 3, &[sentinel_container_yaml(host, "")])
+            + &service_yaml("store", spec)
     }
 
     #[test]

@@ -6,11 +6,11 @@ use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Config, Container, Persistence, Volume, VolumeSource, Workload};
 
 /// The Redis directives that set the names of the RDB file, the AOF file and the AOF folder.
-const FILES: [&str; 3] = ["dbfilename", "appendfilename", "appenddirname"];
+const FILE_NAME_DIRECTIVES: [&str; 3] = ["dbfilename", "appendfilename", "appenddirname"];
 
 rule! {
     /// All replicas write their data to one claim
@@ -88,7 +88,9 @@ impl ModelRule for ServersShareClaim {
         let servers: Vec<&Container> = workload.servers().collect();
         for (index, server) in servers.iter().enumerate() {
             let mut earlier = servers.iter().take(index);
-            let Some((volume, other)) = earlier.find_map(|other| Some((shared_volume(server, other)?, other))) else {
+            let Some((volume, other)) =
+                earlier.find_map(|other| Some((find_volume_with_same_data_files(server, other)?, other)))
+            else {
                 continue;
             };
             let message = format!(
@@ -99,24 +101,24 @@ impl ModelRule for ServersShareClaim {
             let at = workload.place(volume.mount.clone());
             findings.push(
                 Self::finding(workload, &server.name, at, message)
-                    .effect("they overwrite each other's files")
-                    .fix(fix)
-                    .risk(STARTS_EMPTY),
+                    .with_consequence("they overwrite each other's files")
+                    .with_fix(fix)
+                    .with_risk_of_advice(STARTS_EMPTY),
             );
         }
         let Some(replicas) = workload.replicas.value().filter(|replicas| **replicas > 1) else { return };
         for server in workload.servers() {
-            let Some((volume, claim)) = shared_claim(server) else { continue };
-            let message = Message::in_container(
+            let Some((volume, claim)) = find_data_claim_shared_by_all_pods(server) else { continue };
+            let message = ViolationMessage::with_container_label(
                 &server.name,
                 format!("{replicas} servers write their data to one claim, {claim}"),
             );
             let fix = Fix::display("give each Pod a claim of its own: volumeClaimTemplates of a StatefulSet");
             findings.push(
                 Self::finding(workload, &server.name, workload.place(volume.mount.clone()), message)
-                    .effect("they overwrite each other's files")
-                    .fix(fix)
-                    .risk(STARTS_EMPTY),
+                    .with_consequence("they overwrite each other's files")
+                    .with_fix(fix)
+                    .with_risk_of_advice(STARTS_EMPTY),
             );
         }
     }
@@ -124,14 +126,14 @@ impl ModelRule for ServersShareClaim {
 
 /// Returns the server's data volume and the name of its claim, if the server writes to the same files of that claim in
 /// every Pod.
-pub(super) fn shared_claim(server: &Container) -> Option<(&Volume, &str)> {
+pub(super) fn find_data_claim_shared_by_all_pods(server: &Container) -> Option<(&Volume, &str)> {
     let volume = server.storage.as_ref()?.volume.value().filter(|volume| !volume.is_split)?;
     let VolumeSource::Claim(claim, _) = &volume.source else { return None };
-    server.config.as_ref().is_some_and(writes_data).then_some((volume, claim.as_str()))
+    server.config.as_ref().is_some_and(persists_to_known_file_names).then_some((volume, claim.as_str()))
 }
 
 /// Returns the data volume of `server`, if `other_server` in the same Pod writes to the same files in it.
-fn shared_volume<'c>(server: &'c Container, other_server: &Container) -> Option<&'c Volume> {
+fn find_volume_with_same_data_files<'c>(server: &'c Container, other_server: &Container) -> Option<&'c Volume> {
     let (config, other_config) = (server.config.as_ref()?, other_server.config.as_ref()?);
     let volume = server.storage.as_ref()?.volume.value()?;
     let other_volume = other_server.storage.as_ref()?.volume.value()?;
@@ -139,21 +141,21 @@ fn shared_volume<'c>(server: &'c Container, other_server: &Container) -> Option<
         && !volume.is_split
         && !other_volume.is_split;
     (is_same_folder
-        && writes_data(config)
-        && writes_data(other_config)
-        && file_names(config) == file_names(other_config))
+        && persists_to_known_file_names(config)
+        && persists_to_known_file_names(other_config)
+        && read_data_file_names(config) == read_data_file_names(other_config))
     .then_some(volume)
 }
 
 /// Returns the values of `dbfilename`, `appendfilename` and `appenddirname`, with `None` for each that is not set.
-fn file_names(config: &Config) -> [Option<String>; FILES.len()] {
-    FILES.map(|name| config.directive(name).value().map(|setting| setting.value.clone()))
+fn read_data_file_names(config: &Config) -> [Option<String>; FILE_NAME_DIRECTIVES.len()] {
+    FILE_NAME_DIRECTIVES.map(|name| config.directive(name).value().map(|setting| setting.value.clone()))
 }
 
 /// Returns true if persistence is on and the names of the data files are known, and so are the same in every Pod.
-fn writes_data(config: &Config) -> bool {
+fn persists_to_known_file_names(config: &Config) -> bool {
     let is_on = config.persistence.value().is_some_and(|persistence| *persistence != Persistence::None);
-    is_on && FILES.iter().all(|name| config.directive(name).is_known())
+    is_on && FILE_NAME_DIRECTIVES.iter().all(|name| config.directive(name).is_known())
 }
 
 #[cfg(test)]

@@ -6,12 +6,12 @@ use crate::kubernetes::{Pointer, text};
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remedy::Remedy;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
-use crate::rules::scene::{Commands, Scene, is_headless};
-use crate::rules::step::Step;
+use crate::rules::scene::{CommandScope, Scene, is_headless};
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
@@ -75,7 +75,7 @@ rule! {
 }
 
 /// The commands by which a script may set up replication between the servers at run time.
-const JOINING: [&str; 3] = ["replicaof", "slaveof", "sentinel monitor"];
+const REPLICATION_COMMANDS: [&str; 3] = ["replicaof", "slaveof", "sentinel monitor"];
 
 impl SceneRule for ServersSplitData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
@@ -83,70 +83,79 @@ impl SceneRule for ServersSplitData {
         let Some(pods) = workload.replicas.value().filter(|pods| **pods > 1) else { return };
         let Some(server) = workload.servers().next() else { return };
         let is_known = server.config.as_ref().is_some_and(|config| config.unseen.is_none());
-        if workload.topology != Topology::Standalone || scene.operator_kind().is_some() || !is_known {
+        if workload.topology != Topology::Standalone || scene.custom_resource_kind().is_some() || !is_known {
             return;
         }
-        let ports: Vec<u16> = scene.auth(server).ports().collect();
-        let Some(service) = scene.services().iter().find(|service| balances(scene, service, &ports)) else { return };
-        let scripts = scene.scripts(Commands::All);
-        if !scripts.is_complete || scripts.lines().any(may_join) {
+        let ports: Vec<u16> = scene.ports_and_auth(server).open_ports().collect();
+        let Some(service) =
+            scene.selecting_services().iter().find(|service| is_service_load_balancing_ports(scene, service, &ports))
+        else {
+            return;
+        };
+        let scripts = scene.script_text(CommandScope::All);
+        if !scripts.is_complete || scripts.lines().any(may_set_up_replication) {
             return;
         }
         let message = format!(
             "Service {} spreads connections over {pods} servers that don't replicate: each has other keys",
             text(service, "/metadata/name")
         );
-        let fix = Proposal::by_hand(vec![
-            Step::replicas(1).only_if("the other Pods' keys may go").into(),
-            Remedy::decision(
+        let fix = ProposedFix::manual_from_options(vec![
+            AdviceStep::set_replicas(1).suggest_with_condition("the other Pods' keys may go").into(),
+            AdviceOption::from_decision_text(
                 "run a master with replicas and Sentinels, or a Cluster (each replica loses its own keys)",
             ),
         ]);
         let at = workload.place(Pointer::new("/spec/replicas"));
-        findings.push(Self::finding(workload, &server.name, at, message).fix(fix));
+        findings.push(Self::finding(workload, &server.name, at, message).with_fix(fix));
     }
 }
 
 /// Returns true if a script line may set up replication at run time. A line that only logs or writes a file does not
 /// count, because the model already includes its effect.
-fn may_join(script_line: &str) -> bool {
+fn may_set_up_replication(script_line: &str) -> bool {
     let only_writes = ["echo ", "log "].iter().any(|program| script_line.starts_with(program))
         && !script_line.contains(['|', ';', '&'])
         && !script_line.contains("-cli");
-    !only_writes && JOINING.iter().any(|command| script_line.contains(command))
+    !only_writes && REPLICATION_COMMANDS.iter().any(|command| script_line.contains(command))
 }
 
 /// Returns true if the Service load-balances connections over the workload's Pods on one of `ports`.
-fn balances(scene: &Scene, service: &Value, ports: &[u16]) -> bool {
+fn is_service_load_balancing_ports(scene: &Scene, service: &Value, ports: &[u16]) -> bool {
     if is_headless(service) || text(service, "/spec/internalTrafficPolicy") == "Local" {
         return false;
     }
-    ports.iter().any(|port| scene.leads_to(service, *port))
+    ports.iter().any(|port| scene.service_forwards_to_port(service, *port))
 }
 
 #[cfg(test)]
 mod tests {
     use super::ServersSplitData;
-    use crate::rules::replication_fixtures::{by_ordinal, script, server, service, set, with};
+    use crate::rules::replication_fixtures::{
+        add_container_fields, master_or_replica_container_yaml, script_container_yaml, server_container_yaml,
+        service_yaml, stateful_set_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     const BALANCED: &str = "selector: {app: cart}, ports: [{port: 6379}]";
 
     fn behind(containers: &[String], spec: &str) -> String {
-        set("cart", 3, containers) + &service("clients", spec)
+        stateful_set_yaml("cart", 3, containers) + &service_yaml("clients", spec)
     }
 
     #[test]
     fn any_kind_and_flavour_is_reported() {
-        let text = behind(&[server("")], BALANCED);
+        let text = behind(&[server_container_yaml("")], BALANCED);
         finds::<ServersSplitData>(&text, "Service clients spreads connections over 3 servers");
         finds::<ServersSplitData>(&text.replace("StatefulSet", "Deployment"), "3 servers");
         for container in ["{name: v, image: 'valkey/valkey:8.1.1'}", "{name: b, image: 'bitnami/redis:7.4.1'}"] {
             finds::<ServersSplitData>(&behind(&[container.to_owned()], BALANCED), "3 servers");
         }
-        let unused = script("redis", "if false; then\necho replicaof a 1 >> /tmp/c\nfi\nexec redis-server");
+        let unused =
+            script_container_yaml("redis", "if false; then\necho replicaof a 1 >> /tmp/c\nfi\nexec redis-server");
         finds::<ServersSplitData>(&behind(&[unused], BALANCED), "3 servers");
-        let named = with(&server("--port 7000"), "ports: [{name: db, containerPort: 7000}]");
+        let named =
+            add_container_fields(&server_container_yaml("--port 7000"), "ports: [{name: db, containerPort: 7000}]");
         finds::<ServersSplitData>(
             &behind(&[named], "selector: {app: cart}, ports: [{port: 1, targetPort: db}]"),
             "3 servers",
@@ -161,7 +170,7 @@ mod tests {
             "selector: {app: cart}, ports: [{port: 8080}]",
             "selector: {app: cart, statefulset.kubernetes.io/pod-name: cart-0}, ports: [{port: 6379}]",
         ] {
-            passes::<ServersSplitData>(&behind(&[server("")], spec));
+            passes::<ServersSplitData>(&behind(&[server_container_yaml("")], spec));
         }
     }
 
@@ -169,12 +178,12 @@ mod tests {
     fn servers_that_may_be_joined_pass() {
         let hook = "lifecycle: {postStart: {exec: {command: [redis-cli, REPLICAOF, cart-0.cart, '6379']}}}";
         for containers in [
-            vec![by_ordinal("", "")],
-            vec![server("--cluster-enabled yes")],
-            vec![server("/etc/unknown.conf")],
-            vec![with(&server(""), hook)],
-            vec![server(""), "{name: agent, image: example.com/redis-manager}".to_owned()],
-            vec![server(""), "{name: join, image: busybox, command: [/join.sh]}".to_owned()],
+            vec![master_or_replica_container_yaml("", "")],
+            vec![server_container_yaml("--cluster-enabled yes")],
+            vec![server_container_yaml("/etc/unknown.conf")],
+            vec![add_container_fields(&server_container_yaml(""), hook)],
+            vec![server_container_yaml(""), "{name: agent, image: example.com/redis-manager}".to_owned()],
+            vec![server_container_yaml(""), "{name: join, image: busybox, command: [/join.sh]}".to_owned()],
         ] {
             passes::<ServersSplitData>(&behind(&containers, BALANCED));
         }

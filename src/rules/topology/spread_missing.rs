@@ -9,12 +9,12 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
-use crate::rules::step::{ANTI_AFFINITY, Step, spread_term};
+use crate::rules::step::{ANTI_AFFINITY, AdviceStep, preferred_anti_affinity_term};
 use crate::rules::violation::Violation;
 
 const PREFERRED: &str = "/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution";
@@ -79,26 +79,26 @@ impl SceneRule for SpreadMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let (workload, pod_spec) = (scene.workload(), scene.pod_spec());
         let Some(&pods) = workload.replicas.value() else { return };
-        if scene.operator_kind().is_some() && scene.resource_field("spec/affinity").is_none() {
+        if scene.custom_resource_kind().is_some() && scene.resource_field_for_pod_field("spec/affinity").is_none() {
             return;
         }
-        let selectors = spread_selectors(pod_spec);
+        let selectors = list_anti_affinity_and_spread_selectors(pod_spec);
         if pods == 0
-            || takes_host_port(pod_spec)
+            || uses_host_port_or_network(pod_spec)
             || selectors.iter().any(|selector| selects(*selector, scene.pod_labels()))
         {
             return;
         }
         let (message, workload_to_avoid) = match pods {
-            1 if selectors.is_empty() && scene.lacks_feature(Feature::ShardSpread) => (
+            1 if selectors.is_empty() && scene.is_operator_feature_off(Feature::ShardSpread) => (
                 "nothing keeps a shard's replicas off its primary's node: one node may take a shard down".to_owned(),
                 scene.object(),
             ),
             1 => {
-                let master = find_master(scene).filter(|_| selectors.is_empty());
-                let Some(master) =
-                    master.filter(|master| spread_selectors(&master["spec"]["template"]["spec"]).is_empty())
-                else {
+                let master = find_master_workload(scene).filter(|_| selectors.is_empty());
+                let Some(master) = master.filter(|master| {
+                    list_anti_affinity_and_spread_selectors(&master["spec"]["template"]["spec"]).is_empty()
+                }) else {
                     return;
                 };
                 ("nothing keeps this replica off its master's node: one node may take both down".to_owned(), master)
@@ -114,53 +114,53 @@ impl SceneRule for SpreadMissing {
                 scene.object(),
             ),
         };
-        let place = workload.place(scene.pod_pointer("spec"));
+        let place = workload.place(scene.pointer_in_pod_template("spec"));
         let mut finding = Self::finding(workload, "replicas", place, message);
-        if scene.is_in_resource("ValkeyCluster") {
-            finding = finding.since(Ruleset::V0_3);
+        if scene.is_component_of_resource_kind("ValkeyCluster") {
+            finding = finding.since_ruleset(Ruleset::V0_3);
         }
-        findings.push(finding.fix(add_anti_affinity(scene, workload_to_avoid)));
+        findings.push(finding.with_fix(suggest_anti_affinity(scene, workload_to_avoid)));
     }
 }
 
 /// Lists the label selectors of all anti-affinity terms and spread constraints.
-fn spread_selectors(pod_spec: &Value) -> Vec<Option<&Value>> {
+fn list_anti_affinity_and_spread_selectors(pod_spec: &Value) -> Vec<Option<&Value>> {
     let preferred = list(pod_spec, PREFERRED).iter().map(|weighted| &weighted["podAffinityTerm"]);
     let terms = preferred.chain(list(pod_spec, REQUIRED)).chain(list(pod_spec, "/topologySpreadConstraints"));
     terms.map(|term| term.get("labelSelector")).collect()
 }
 
 /// Returns true if the Pod uses `hostNetwork` or a `hostPort`, which keeps two such Pods off the same node.
-fn takes_host_port(pod_spec: &Value) -> bool {
+fn uses_host_port_or_network(pod_spec: &Value) -> bool {
     let mut ports = list(pod_spec, "/containers").iter().flat_map(|container| list(container, "/ports"));
     pod_spec["hostNetwork"] == true || ports.any(|port| port["hostPort"].as_u64().is_some_and(|number| number > 0))
 }
 
 /// Returns the master's workload, found by matching the replica's `replicaof` host against the names of other
 /// workloads.
-fn find_master<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
+fn find_master_workload<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     let workload = scene.workload();
     let host = workload.servers().next()?.config.as_ref()?.master_hosts().next()??.split('.').next()?;
     let name = Some(host.strip_suffix("-0").unwrap_or(host)).filter(|name| *name != workload.object.name)?;
-    let master = scene.workloads_at_hand().iter().find(|other| text(other, "/metadata/name") == name)?;
+    let master = scene.redis_candidates_in_namespace().iter().find(|other| text(other, "/metadata/name") == name)?;
     Some(master)
 }
 
-fn add_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> Proposal {
-    if let Some(field) = scene.resource_field("spec/affinity") {
+fn suggest_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> ProposedFix {
+    if let Some(field) = scene.resource_field_for_pod_field("spec/affinity") {
         return Fix::display(&format!("add {ANTI_AFFINITY} to {field}")).into();
     }
-    let Some(selector) = scene.find_selector(workload_to_avoid) else {
+    let Some(selector) = scene.selector_without_guessed_release_name(workload_to_avoid) else {
         return Fix::display(&format!("add {ANTI_AFFINITY}")).into();
     };
-    let at = scene.pod_pointer(&format!("spec{PREFERRED}"));
+    let at = scene.pointer_in_pod_template(&format!("spec{PREFERRED}"));
     // `Step::Spread` may become a Helm value, which would replace existing terms. So if there are any, the new term is
     // appended as a plain field.
     let step = match list(scene.pod_spec(), PREFERRED) {
-        [] => Step::Spread { at, selector },
-        _ => Step::field(at.key("-"), spread_term(&selector)),
+        [] => AdviceStep::Spread { at, selector },
+        _ => AdviceStep::set_workload_field(at.key("-"), preferred_anti_affinity_term(&selector)),
     };
-    Fix::unsafe_(&format!("add {ANTI_AFFINITY}")).taking(step)
+    Fix::unsafe_(&format!("add {ANTI_AFFINITY}")).with_step(step)
 }
 
 #[cfg(test)]
@@ -192,7 +192,7 @@ mod tests {
     fn the_fixed_workload_passes() {
         let fixture = Fixture::new(&trio(""));
         let mut object = (*fixture.objects[0]).clone();
-        apply_fix(&mut object, None, &fixture.findings_of(Rule::default())[0]).unwrap();
+        apply_fix(&mut object, None, &fixture.findings_of_scene_rule(Rule::default())[0]).unwrap();
         passes::<Rule>(&object.to_string());
     }
 

@@ -7,8 +7,8 @@ use crate::rules::info::{FixSafety, Stage, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::sentinel_set::{ENOUGH, counts_on_others};
-use crate::rules::step::Step;
+use crate::rules::sentinel_set::{MIN_SENTINELS, likely_has_sentinels_elsewhere};
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{Role, Workload};
 
@@ -79,9 +79,9 @@ rule! {
 impl ModelRule for TooFewSentinels {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(sentinels) = &workload.sentinels else { return };
-        let Some(count) = sentinels.known().filter(|count| (1..ENOUGH).contains(count)) else { return };
+        let Some(count) = sentinels.known().filter(|count| (1..MIN_SENTINELS).contains(count)) else { return };
         let Some(own_count) =
-            sentinels.count.filter(|own_count| *own_count > 0 && !counts_on_others(context, sentinels))
+            sentinels.count.filter(|own_count| *own_count > 0 && !likely_has_sentinels_elsewhere(context, sentinels))
         else {
             return;
         };
@@ -93,10 +93,16 @@ impl ModelRule for TooFewSentinels {
             format!("{count} {noun} the master: after the loss of one there is no majority, hence no failover");
         let at = Pointer::new("/spec/replicas");
         let per_pod = own_count / workload.replicas.value().copied().unwrap_or(1).max(1);
-        let replicas = (ENOUGH - (count - own_count)).div_ceil(per_pod.max(1));
-        let fix = Fix::unsafe_(&format!("set replicas to {replicas}")).taking(Step::replicas(replicas)).replacing(true);
+        let replicas = (MIN_SENTINELS - (count - own_count)).div_ceil(per_pod.max(1));
+        let fix = Fix::unsafe_(&format!("set replicas to {replicas}"))
+            .with_step(AdviceStep::set_replicas(replicas))
+            .with_replaces_user_value(true);
         #[expect(clippy::cast_precision_loss, reason = "counts below three")]
-        let gap = (ENOUGH - count) as f64 / ENOUGH as f64;
-        findings.push(Self::finding(workload, &container.name, workload.place(at), message).fix(fix).gap(gap));
+        let gap = (MIN_SENTINELS - count) as f64 / MIN_SENTINELS as f64;
+        findings.push(
+            Self::finding(workload, &container.name, workload.place(at), message)
+                .with_fix(fix)
+                .with_gap_to_allowed_value(gap),
+        );
     }
 }

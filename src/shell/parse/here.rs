@@ -26,7 +26,7 @@ impl<'a> Parser<'a> {
         if self.pending.len() >= MAX_PENDING {
             return Err(self.unread(format!("more than {MAX_PENDING} here-documents on one line")));
         }
-        self.pending.push(Pending { end, is_quoted, drops_tabs });
+        self.pending.push(Pending { delimiter: end, is_quoted, drops_tabs });
         Ok(RedirectKind::Here(Word::default()))
     }
 

@@ -13,7 +13,7 @@ pub(super) struct Reader<'a> {
 impl<'a> Reader<'a> {
     pub(super) fn new(text: &'a str, first_line: u32) -> Self {
         let breaks = text.match_indices('\n').map(|(at, _)| at).collect();
-        Self { text, at: 0, breaks, first_line }
+        Self { text, at: 0, line_break_offsets: breaks, first_line }
     }
 
     /// Returns the byte offset of the cursor.

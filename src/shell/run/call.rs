@@ -93,7 +93,7 @@ impl Call {
     }
 
     /// Returns the command's name for messages, or "a command" if the name is unknown.
-    pub(super) fn name(&self) -> String {
+    pub(super) fn display_name(&self) -> String {
         self.known(0).map_or_else(|| "a command".to_owned(), str::to_owned)
     }
 }

@@ -82,7 +82,7 @@ impl Interpreter<'_> {
             Some(words) => may_change(&words.join(" ")),
         };
         if may_change && self.has_server(&state) {
-            self.change_server(&call.name());
+            self.change_server(&call.display_name());
         }
         self.end_unknown("redis-cli", state)
     }

@@ -55,7 +55,7 @@ impl Interpreter<'_> {
         let is_cleared = matches!(wrapped, Behind::Cleared { .. });
         let (at, set) = match wrapped {
             Behind::Command(at) => (at, Vec::new()),
-            Behind::Variables { at, set } | Behind::Cleared { at, set } => (at, set),
+            Behind::Variables { at, variables: set } | Behind::Cleared { at, variables: set } => (at, set),
             Behind::Script(at) => {
                 let Some(text) = call.known(at).map(str::to_owned) else {
                     return self.run_unknown_program(call, &Needs::thing("its script"), state);
@@ -66,12 +66,12 @@ impl Interpreter<'_> {
         };
         let inner = call.behind(at);
         if inner.words.is_empty() && inner.rest.is_none() {
-            return Some(self.end_unknown(&call.name(), state));
+            return Some(self.end_unknown(&call.display_name(), state));
         }
         // The wrapped command is another process, so its variables and working directory do not affect the shell.
         let mut process = self.fork(&state);
         if is_cleared {
-            process.hide_values(&Needs::thing("{}").with(call.name()));
+            process.hide_values(&Needs::thing("{}").with(call.display_name()));
         }
         for (name, text) in set {
             let value = text.map_or(Value::Unset, Value::Text);

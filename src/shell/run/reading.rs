@@ -90,7 +90,7 @@ impl Interpreter<'_> {
 
     /// Marks as unknown the variables that a command such as `read` or `getopts` may set.
     pub(super) fn set_unknown_variables(&mut self, call: &Call, mut state: State) -> State {
-        let name = call.name();
+        let name = call.display_name();
         let Some(words) = call.known_arguments() else {
             state.hide_variables(&Needs::thing("`{}`").with(&name));
             return State { status: Status::Unknown, ..state };

@@ -92,7 +92,7 @@ const WRAPPERS: [Wrapper; 26] = [
 ];
 
 const fn wrapper(name: &'static str, with_value: &'static [&'static str], operands: usize) -> Wrapper {
-    Wrapper { name, with_value, operands }
+    Wrapper { name, with_value, operand_count: operands }
 }
 
 /// Returns true if the program with this base name is known to start another command.
@@ -139,7 +139,7 @@ impl Wrapper {
         }
         let options = call.words.get(1..at).unwrap_or_default();
         if self.name == "sudo" || options.iter().any(|word| self.resets_environment(word)) {
-            return Behind::Cleared { at, set: Vec::new() };
+            return Behind::Cleared { start: at, set: Vec::new() };
         }
         Behind::Command(at)
     }
@@ -187,7 +187,7 @@ fn behind_env(call: &Call) -> Behind {
             },
         }
     }
-    if is_cleared { Behind::Cleared { at, set } } else { Behind::Variables { at, set } }
+    if is_cleared { Behind::Cleared { at, variables: set } } else { Behind::Variables { at, variables: set } }
 }
 
 /// Parses `su USER -c SCRIPT`.

@@ -120,7 +120,7 @@ impl Splitter<'_> {
     /// Finishes the current field; `None` if the field is unquoted and may be empty, in which case the shell would drop
     /// it.
     fn end_field(&mut self) -> Option<()> {
-        let Some(Begun { text, may_be_pattern, is_quoted }) = self.current.take() else { return Some(()) };
+        let Some(Begun { text, may_be_glob: may_be_pattern, is_quoted }) = self.current.take() else { return Some(()) };
         if !is_quoted && !text.is_filled() {
             return None;
         }

@@ -56,7 +56,7 @@ impl Directives {
     /// Passwords and overridden directives are omitted.
     pub(crate) fn settings(&self) -> BTreeMap<String, String> {
         let mut settings_by_path = self.ways.iter().map(|path_config| path_config.loaded.settings());
-        let mut settings = ways.next().unwrap_or_default();
+        let mut settings = settings_by_path.next().unwrap_or_default();
         for other in settings_by_path {
             settings.retain(|name, value| other.get(name) == Some(value));
         }

@@ -43,7 +43,8 @@ impl LoadedWay {
     pub(crate) fn read(start: &Startup, command: &StartCommand, is_sentinel: bool) -> Self {
         let world = start.world();
         let files = WayFiles { world: &world, way: command };
-        let Command { mut words, written, hidden, is_made, is_of_image } = Command::read(start, &files, is_sentinel);
+        let Command { mut words, written, unknown_rest: hidden, is_made, starts_with_image_arguments: is_of_image } =
+            Command::read(start, &files, is_sentinel);
         let hidden = hidden.or_else(|| command.hidden.clone());
         if hidden.is_some() && words.last().is_some_and(|last| last.starts_with("--") && last != "--sentinel") {
             words.pop(); // The option's value may be the first of the unknown arguments.

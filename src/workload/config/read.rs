@@ -94,7 +94,7 @@ pub(crate) fn read_config(start: &Startup, is_sentinel: bool) -> Read {
         hidden_reading: None,
         delivery_assumptions: Vec::from_iter(needs_newest.then_some(Assumption::NewestVersion)),
     };
-    Read { config, ways: path_configs }
+    Read { config, path_configs }
 }
 
 fn chooses_persistence(path_config: &LoadedWay) -> bool {

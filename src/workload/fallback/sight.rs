@@ -30,7 +30,7 @@ pub(super) fn is_all_in_sight(
     pod_texts: &[String],
     meter: &Meter,
 ) -> bool {
-    if pod.is_injected() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
+    if pod.has_injection_annotation() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
         return false;
     }
     let argument_files: Vec<&str> =

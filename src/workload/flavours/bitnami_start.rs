@@ -104,7 +104,7 @@ pub(super) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) ->
         return Some(vec![copied]);
     }
     let mut words: Vec<String> = find(&CHANGED_FILES).into_iter().collect();
-    let variables = Variables::of(start, files);
+    let variables = Variables::for_container(start, files);
     if makes_configuration(start.container, &start.process) {
         words.extend(variables.persistence());
     }
@@ -120,7 +120,7 @@ struct Variables<'v> {
 }
 
 impl<'v> Variables<'v> {
-    fn of(start: &'v Startup<'v>, files: &'v WayFiles<'v, 'v, 'v>) -> Self {
+    fn for_container(start: &'v Startup<'v>, files: &'v WayFiles<'v, 'v, 'v>) -> Self {
         let name = image_name(text(start.container, "/image"));
         let product = ["valkey", "keydb"].into_iter().find(|product| {
             name.starts_with(product) || mounts_below(start.container, &format!("/opt/bitnami/{product}/"))

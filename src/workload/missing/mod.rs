@@ -52,7 +52,7 @@ pub(crate) enum NeededBy {
 /// Lists the first missing file of each container and init container.
 pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<MissingFile> {
     let recorder = Recorder::new(inventory);
-    let Some(pod) = Pod::of_workload(object, &recorder, None).filter(|pod| !pod.is_injected()) else {
+    let Some(pod) = Pod::of_workload(object, &recorder, None).filter(|pod| !pod.has_injection_annotation()) else {
         return Vec::new();
     };
     let prepared = Prepared::of_pod(&pod, &Flavours);

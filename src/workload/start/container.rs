@@ -93,7 +93,7 @@ impl ContainerWorld<'_, '_> {
     }
 
     fn is_injected(&self) -> bool {
-        self.meter().is_spent() || self.mounts.pod.is_injected()
+        self.meter().is_spent() || self.mounts.pod.has_injection_annotation()
     }
 
     /// Returns true if `path` is a password file in a mounted Secret, and the password may be assumed to be one shell

@@ -39,7 +39,8 @@ impl Environment {
     pub(crate) fn read(pod: &Pod, container: &Value) -> Self {
         let links = json::at(pod.template, "/spec/enableServiceLinks");
         let has_services = links != Some(&Value::Bool(false));
-        let mut environment = Self { has_services, assumptions: pod.assumptions.clone(), ..Self::default() };
+        let mut environment =
+            Self { has_service_links: has_services, assumptions: pod.assumptions.clone(), ..Self::default() };
         for from in list(container, "/envFrom") {
             if !take_variable(pod, 0) {
                 environment.hide(pod, &Needs::Budget);

@@ -117,7 +117,7 @@ impl<'a> Startup<'a> {
     /// Returns the path of the mounted file that the file at `path` begins with when `start_command` runs.
     pub(crate) fn origin_of(&self, start_command: &StartCommand, path: &str) -> Option<String> {
         let world = self.world();
-        match (WayFiles { world: &world, way: start_command }).look(path) {
+        match (WayFiles { world: &world, start_command }).look(path) {
             AtPath::File(content) => content.origin.as_deref().map(str::to_owned),
             AtPath::Missing | AtPath::Folder | AtPath::Unknown(_) => None,
         }
@@ -131,5 +131,9 @@ fn follow_process(world: &ContainerWorld, prepared: &Prepared, container_at: &Po
     if keeps_files == world.keeps_files {
         return process;
     }
-    entrypoint::follow_entrypoint(&ContainerWorld { keeps_files, ..*world }, &prepared.volumes, container_at)
+    entrypoint::follow_entrypoint(
+        &ContainerWorld { ignores_files_of_earlier_starts: keeps_files, ..*world },
+        &prepared.volumes,
+        container_at,
+    )
 }

@@ -125,7 +125,7 @@ impl<'a> Pod<'a> {
 
     /// Returns true if an annotation asks a webhook to inject files or variables into the Pod, such as
     /// `vault.hashicorp.com/agent-inject`. Service meshes don't count, since their proxies add neither.
-    pub(crate) fn is_injected(&self) -> bool {
+    pub(crate) fn has_injection_annotation(&self) -> bool {
         const MESHES: [&str; 3] = ["istio.io/", "linkerd.io/", "kuma.io/"];
         let annotations = json::at(self.template, "/metadata/annotations").and_then(Value::as_object);
         for key in annotations.into_iter().flat_map(|annotations| annotations.keys()) {

@@ -47,7 +47,7 @@ impl StartCommand {
     /// Returns the start command for the image's own entrypoint with these arguments.
     pub(super) fn of_image(arguments: &[Text], files: Shared<Files>, directory: Option<String>) -> Self {
         let (argv, hidden) = render_arguments(arguments, &[], true);
-        Self { argv, hidden, files, directory, ..Self::default() }
+        Self { argv, unknown_arguments: hidden, files, directory, ..Self::default() }
     }
 
     /// Returns the start command for a server that a simulated script starts.

@@ -16,7 +16,7 @@ use crate::workload::start::Startup;
 
 /// Reads the storage of one server container. `reading` is the configuration that the server loads.
 pub(crate) fn read_storage(startup: &Startup, reading: &Read) -> Storage {
-    let volumes = Volumes { start: startup };
+    let volumes = Volumes { startup };
     let mounts = data_mounts(startup, &volumes);
     let directory = read_directory(startup, reading);
     // Read-only mounts count here too: a directory on a read-only claim is not in the container's root file system.

@@ -22,7 +22,7 @@ pub(crate) struct Change<'a> {
 
 /// Returns the text of a document with the changes applied. Fails if a changed value is shared through an anchor.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Result<String, EditError> {
-    let Outline { root, aliased } = Outline::read(text).ok_or(EditError::Layout)?;
+    let Outline { root, aliased_anchors: aliased } = Outline::read(text).ok_or(EditError::Layout)?;
     edit_tree(text, &root, Some(aliased), changes)
 }
 
@@ -39,7 +39,7 @@ fn edit_tree(
     aliased_anchors: Option<BTreeSet<usize>>,
     changes: &[Change],
 ) -> Result<String, EditError> {
-    let mut editor = Editor { text, layout: Layout::of(text, root), aliased: aliased_anchors, splices: Vec::new() };
+    let mut editor = Editor { text, layout: Layout::of(text, root), aliased_anchors, splices: Vec::new() };
     for change in changes {
         let mut slot = Slot { key: None, node: root, is_in_flow: false };
         for key in &change.keys {

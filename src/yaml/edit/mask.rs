@@ -14,7 +14,7 @@ use super::node::{Node, Outline, Scalar, Shape};
 pub(crate) fn mask_document(text: &str, placeholder: &str, redact: fn(&Value) -> Value) -> Option<String> {
     let root = Outline::read(text)?.root;
     let redacted = redact(&to_value(&root));
-    let mut mask = Mask { text, hidden: placeholder, secret_anchors: BTreeSet::new(), splices: Vec::new() };
+    let mut mask = Mask { text, placeholder, secret_anchors: BTreeSet::new(), splices: Vec::new() };
     // An anchor may be visited before the alias that marks it as secret, so a second pass may be needed.
     mask.visit(&root, &redacted, false);
     if !mask.secret_anchors.is_empty() {

@@ -44,7 +44,9 @@ pub(crate) fn read_application_set(installer: &Installer) -> Vec<Release> {
             sources.iter().any(|source| source.below("helm").is_some() || source.below("chart").is_some())
                 || sign_of_parameters(&generator.value) == Sign::Server;
         let first = releases.len();
-        for Generated { parameters, since, is_partial } in generate(installer, generator, searches_files) {
+        for Generated { parameters, minimum_ruleset: since, is_partial } in
+            generate(installer, generator, searches_files)
+        {
             let filled = fill(&template, &parameters);
             let has_defaults = !is_partial && installer.object.text("spec/goTemplate") == "true";
             let application =
@@ -73,7 +75,7 @@ pub(crate) fn read_application_set(installer: &Installer) -> Vec<Release> {
 /// parameters.
 fn read_filled(installer: &Installer, application: &Layer, known_parameters: &Value) -> Vec<Release> {
     let is_go = installer.object.text("spec/goTemplate") == "true";
-    let mut unresolved = OpenParts { is_go, ..OpenParts::default() };
+    let mut unresolved = OpenParts { uses_go_template: is_go, ..OpenParts::default() };
     let mut value = (*application.value).clone();
     for path in list_source_paths(&application.value) {
         if let Some(source) = value.pointer_mut(&format!("/{path}")) {

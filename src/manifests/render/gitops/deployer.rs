@@ -108,7 +108,16 @@ impl Deployer {
         }
         let keys = source_path.split('/').map(str::to_owned).collect();
         let (owner, inherited) = (document.name.clone(), Variables::default());
-        Some(Self { owner, location, file, folder, options, keys, inherited, variable_files: Vec::new() })
+        Some(Self {
+            object_name: owner,
+            location,
+            file,
+            folder,
+            options,
+            keys,
+            referenced_variables: inherited,
+            variable_files: Vec::new(),
+        })
     }
 
     /// Adds the variables of the ConfigMap or Secret that one entry of Flux's `substituteFrom` refers to.

@@ -93,7 +93,7 @@ impl ChartSource {
                 // Any template may use the helpers of a library chart, so the assumption is not limited to one
                 // dependency.
                 let dependency = if chart.is_library { Vec::new() } else { names.clone() };
-                assumptions.push(Assumption { dependency, ..Assumption::of_stand_in(text) });
+                assumptions.push(Assumption { dependency_names: dependency, ..Assumption::of_stand_in(text) });
             }
             if !visited.insert(chart.folder.real.clone()) {
                 continue;
@@ -218,7 +218,7 @@ impl Chart {
         if !self.dependencies.is_empty() {
             evidence = evidence.max(Sign::Faint);
         } else if self.name.is_empty() {
-            evidence = Sign::of_text(&self.file().read().unwrap_or_default());
+            evidence = Sign::from_text(&self.file().read().unwrap_or_default());
         }
         for folder in self.local_dependencies().iter().chain([&self.folder]) {
             let listed = ChartFiles::list(folder, &RENDERED_ENTRIES);
@@ -366,6 +366,6 @@ fn sign_of_file(ChartFile { path, file }: &ChartFile) -> Sign {
         Some("md" | "txt") => Sign::Absent,
         _ if path.as_os_str() == CHART => Sign::Absent,
         Some("tgz") => Sign::of_name(&path.file_name().unwrap_or_default().to_string_lossy()).max(Sign::Faint),
-        _ => file.read().map_or(Sign::Absent, |text| Sign::of_text(&text)),
+        _ => file.read().map_or(Sign::Absent, |text| Sign::from_text(&text)),
     }
 }

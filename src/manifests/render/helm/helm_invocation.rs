@@ -100,7 +100,7 @@ impl HelmInvocation {
         for layer in self.list_layers() {
             evidence = evidence.max(Sign::of_values(&layer.value));
             // A general-purpose chart may accept its image under any key, so the whole text of the values is searched.
-            evidence = evidence.max(match Sign::of_text(&layer.value.to_string()) {
+            evidence = evidence.max(match Sign::from_text(&layer.value.to_string()) {
                 text_evidence if self.local_chart().is_some() => text_evidence.min(Sign::Mention),
                 Sign::Server => Sign::Faint,
                 _ => Sign::Absent,

@@ -208,8 +208,7 @@ pub(crate) fn read_releases(
 ) -> Vec<Job> {
     let object = layer_of(document, set.origin());
     let location = locate(document, set);
-    let installer =
-        Installer { name: &document.name, object, location, sets, boundary, unbuilt: unbuilt_kustomizations };
+    let installer = Installer { name: &document.name, object, location, sets, boundary, unbuilt_kustomizations };
     let releases = match (document.name.group(), document.name.kind.as_str()) {
         ("helm.toolkit.fluxcd.io" | "helm.fluxcd.io", "HelmRelease") => vec![flux::read_helm_release(&installer)],
         ("helm.cattle.io", "HelmChart") => vec![flux::read_k3s_chart(&installer)],

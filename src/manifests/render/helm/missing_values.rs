@@ -156,7 +156,7 @@ fn find_unrelated(error: &str, chart_folder: &Path) -> Option<String> {
 fn may_define_server(path: &str, text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     is_server(&path.to_ascii_lowercase())
-        || Sign::of_text(text) == Sign::Server
+        || Sign::from_text(text) == Sign::Server
         || text.contains("kind: PersistentVolumeClaim")
         || lower.lines().any(|line| {
             (line.starts_with("  name:") && is_server(line)) || line.trim_start_matches([' ', '-']) == "port: 6379"

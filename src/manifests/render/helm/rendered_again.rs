@@ -101,7 +101,7 @@ impl HelmRelease {
     ) -> Self {
         Self {
             title,
-            anchor: location,
+            location,
             is_assumed: false,
             invocation,
             installer: None,
@@ -274,7 +274,7 @@ impl HelmReleases {
     /// Returns true if the release's chart is in the repository and does not look like a copy of a third party's chart.
     pub(crate) fn has_own_chart(&self, release: &HelmRelease) -> bool {
         let Some(chart) = release.invocation.local_chart() else { return false };
-        let Named { name, real, .. } = &chart.folder;
+        let Named { name, canonical: real, .. } = &chart.folder;
         let is_subchart =
             real.parent().is_some_and(|parent| parent.ends_with("charts") && parent.with_file_name(CHART).is_file());
         let is_in_vendor_folder = name.iter().any(|folder| VENDOR_FOLDERS.iter().any(|vendor| folder == *vendor));

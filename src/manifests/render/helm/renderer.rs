@@ -27,7 +27,7 @@ use crate::manifests::render::tools::command::Tools;
 use crate::manifests::render::unrendered::Unrendered;
 use crate::manifests::set::ManifestSet;
 use crate::manifests::workload::ManifestWorkload;
-use crate::rules::ruleset::renders_without_all_values;
+use crate::rules::ruleset::should_render_charts_with_missing_values;
 use crate::yaml::Diagnostic;
 
 pub(crate) struct Renderer<'a> {
@@ -73,7 +73,7 @@ impl<'a> Renderer<'a> {
             let is_deployed = job.environment.as_ref().is_none_or(|guess| !guess.files.is_empty()) && !job.is_replaced;
             if job.release.weigh().is_likely()
                 && is_deployed
-                && renders_without_all_values(self.options.ruleset)
+                && should_render_charts_with_missing_values(self.options.ruleset)
                 && !may_install(job)
                 && let Ok(invocation) = &mut job.release.invocation
             {

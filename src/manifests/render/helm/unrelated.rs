@@ -50,7 +50,7 @@ impl UnrelatedCharts {
 pub(crate) fn may_have_unmarked_client(set: &ManifestSet) -> bool {
     set.workloads().iter().any(|server| {
         let services = list_all_service_names(&server.workload, server.object(), server.inventory());
-        services.iter().any(|name| Sign::of_text(name) == Sign::Absent)
+        services.iter().any(|name| Sign::from_text(name) == Sign::Absent)
     })
 }
 
@@ -112,5 +112,5 @@ fn search_files(chart: &Chart, tools: &Tools) -> Option<Vec<Chart>> {
 }
 
 fn may_matter(text: &str) -> bool {
-    Sign::of_text(text) > Sign::Absent || GITOPS_API_VERSIONS.iter().any(|version| text.contains(version))
+    Sign::from_text(text) > Sign::Absent || GITOPS_API_VERSIONS.iter().any(|version| text.contains(version))
 }

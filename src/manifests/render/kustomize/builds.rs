@@ -191,7 +191,7 @@ impl Unit {
         let resources = overlay.scan.inputs.iter().filter(|input| input.role == Role::Resource);
         let changes_deployers =
             may_change && resources.filter_map(|input| input.file.read()).any(|text| mentions_deployer(&text));
-        Self { overlay, sign: evidence, changes_deployers, generated, result: None }
+        Self { overlay, sign: evidence, changes_deployers, generated_config_maps: generated, result: None }
     }
 
     fn set(&self) -> Option<&ManifestSet> {

@@ -43,7 +43,8 @@ impl ListedChart {
 
     pub(crate) fn sign(&self) -> Sign {
         let invocation = self.to_invocation();
-        let text_evidence = invocation.list_layers().iter().map(|layer| Sign::of_text(&layer.value.to_string())).max();
+        let text_evidence =
+            invocation.list_layers().iter().map(|layer| Sign::from_text(&layer.value.to_string())).max();
         let release_evidence = Release::new(self.source.name(), &[], Ok(invocation)).weigh();
         let evidence = release_evidence.max(text_evidence.unwrap_or_default());
         if release_evidence.is_likely() { evidence.with_bundle() } else { evidence }

@@ -330,7 +330,7 @@ impl Scan {
             Ok(folder) if is_built => {
                 let plugins_of = (role == Role::Plugin).then(|| scope.plugins_of.unwrap_or(scope.folder));
                 self.changers.entry(folder.real.clone()).or_default().insert(scope.folder.real.clone());
-                self.add_folder(Scope { folder: &folder, plugins_of, ..scope }, Map::new());
+                self.add_folder(Scope { folder: &folder, plugin_user_folder: plugins_of, ..scope }, Map::new());
                 // The path is rewritten because the copy has no symbolic links, and because Kustomize would clone a
                 // path that looks like a git address.
                 return scope.folder.path_to(&folder);

@@ -116,13 +116,7 @@ impl<'a> Reduction<'a> {
                 let Err(error @ Obstacle::Download(_)) = tools.pull(&remote) else { continue };
                 entries.retain(|entry| !entry["name"].as_str().is_some_and(|name| chart.place.ends_with(name)));
                 let (title, kind) = (format!("chart {}", chart.source.name()), PartKind::Chart(number));
-                self.parts.push(MissingPart {
-                    title,
-                    kind,
-                    obstacle: error,
-                    sign: chart.sign(),
-                    owner: folder.to_owned(),
-                });
+                self.parts.push(MissingPart { title, kind, error, sign: chart.sign(), owner: folder.to_owned() });
                 break;
             }
         }
@@ -197,7 +191,7 @@ impl<'a> Reduction<'a> {
             _ if base_implies_server(path) => Sign::Implied,
             _ => Sign::of_name(path),
         };
-        self.parts.push(MissingPart { title, kind, obstacle: error, sign: evidence, owner: folder.to_owned() });
+        self.parts.push(MissingPart { title, kind, error, sign: evidence, owner: folder.to_owned() });
     }
 }
 

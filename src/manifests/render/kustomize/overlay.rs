@@ -80,9 +80,9 @@ impl Overlay {
         Self {
             file,
             folder,
-            anchor: location,
+            location,
             deployer,
-            listed: generated_resources,
+            generated_resources,
             is_component: false,
             scan,
             is_partial: OnceLock::new(),
@@ -133,7 +133,7 @@ impl Overlay {
     /// Estimates how likely the build is to contain Redis. If `wants_releases` is true, a HelmRelease or Application
     /// among the inputs counts as faint evidence.
     pub(in crate::manifests::render) fn sign(&self, wants_releases: bool) -> Sign {
-        let Scan { inputs, charts, remote, missing, is_blind, refusal, .. } = &self.scan;
+        let Scan { inputs, charts, remote, missing, has_unread_inputs: is_blind, refusal, .. } = &self.scan;
         if *is_blind {
             return Sign::Server;
         }
@@ -154,7 +154,7 @@ impl Overlay {
                 .as_ref()
                 .and_then(|variables| variables.substitute(&text).ok())
                 .map_or(text, |filled| filled.text);
-            evidence = evidence.max(Sign::of_text(&text));
+            evidence = evidence.max(Sign::from_text(&text));
             if wants_releases && ["kind: HelmRelease", "kind: Application"].iter().any(|kind| text.contains(kind)) {
                 evidence = evidence.max(Sign::Faint);
             }

@@ -151,7 +151,7 @@ impl Overlay {
 
 impl Piece {
     fn new(kind: Form, address: Address, value: Arc<Value>, namespace: &str) -> Self {
-        Self { form: kind, address, value, namespace: namespace.to_owned(), target: None }
+        Self { kind, address, value, namespace: namespace.to_owned(), target: None }
     }
 
     pub(crate) fn name(&self) -> ObjectRef {

@@ -89,17 +89,8 @@ pub(crate) fn list_sources(paths: &[PathBuf], excludes: &Excludes, boundary: &Bo
 }
 
 fn to_sources(listing: Listing, has_missing_path: bool) -> Sources {
-    let Listing { files, tool_files, unread_files, undeployed, errors, links_out, .. } = listing;
-    Sources {
-        files,
-        tool_files,
-        unread_files,
-        undeployed,
-        errors,
-        links_out,
-        absent: has_missing_path,
-        ..Sources::default()
-    }
+    let Listing { files, tool_files, unread_files, undeployed, errors, escaping_symlinks: links_out, .. } = listing;
+    Sources { files, tool_files, unread_files, undeployed, errors, links_out, has_missing_path, ..Sources::default() }
 }
 
 impl Sources {

@@ -41,7 +41,7 @@ pub(crate) enum Sign {
 }
 
 impl Sign {
-    pub(crate) fn of_text(text: &str) -> Self {
+    pub(crate) fn from_text(text: &str) -> Self {
         let text = text.to_ascii_lowercase();
         if !may_concern_redis(text.as_bytes()) && !names_server(&text) {
             return Self::Absent;
@@ -205,7 +205,7 @@ mod tests {
             ("kind: ServiceMonitor\n---\nkind: Deployment\nmetadata:\n  name: redis", true),
             ("kind: ConfigMap\ndata:\n  redis.conf: maxmemory 1gb", true),
         ] {
-            assert_eq!(Sign::of_text(text).is_likely(), is_server, "{text}");
+            assert_eq!(Sign::from_text(text).is_likely(), is_server, "{text}");
         }
     }
 }

@@ -115,8 +115,8 @@ fn hides_server(folder: &Path, sources: &Sources, excludes: &Excludes, boundary:
     }
     let mut files = inside.files.iter().chain(&inside.tool_files).filter_map(|file| Named::new(file, boundary));
     let mut heads = inside.unread_files.iter().filter_map(|file| String::from_utf8(read_head(file)?).ok());
-    files.any(|file| Sign::of_text(&file.read().unwrap_or_default()) >= Sign::Mention)
-        || heads.any(|text| Sign::of_text(&text).is_likely())
+    files.any(|file| Sign::from_text(&file.read().unwrap_or_default()) >= Sign::Mention)
+        || heads.any(|text| Sign::from_text(&text).is_likely())
 }
 
 fn read_installations(sources: &Sources, boundary: &Boundary) -> Vec<Installation> {

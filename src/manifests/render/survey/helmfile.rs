@@ -167,7 +167,7 @@ fn find_files(context: &Inventory, helmfile: &Named, path: &str) -> Vec<Named> {
 /// Returns a message for the first line that installs a Redis chart, in a helmfile whose `releases` can't be parsed.
 fn name_unparsed(context: &Inventory, file: &Named, text: &str) -> Vec<Diagnostic> {
     let is_chart = |line: &str| line.trim_start_matches([' ', '-']).starts_with("chart:");
-    let index = text.lines().position(|line| is_chart(line) && Sign::of_text(line) == Sign::Server);
+    let index = text.lines().position(|line| is_chart(line) && Sign::from_text(line) == Sign::Server);
     let location = index.map(|index| Location { file: file.label(), span: Span::of_line(text, index + 1, 1) });
     location.map(|location| describe_release(context, file, &location, "")).into_iter().collect()
 }

@@ -58,7 +58,7 @@ impl Survey {
             diagnostics.extend(lone_values::name_files(&context, &mut unpaired, &mut entries));
         }
         let others = other_files::name_files(&context, &self.unread_files, &diagnostics);
-        let Inventory { readers, tool_values, .. } = context;
+        let Inventory { local_chart_releases: readers, tool_values, .. } = context;
         project.tool_values = tool_values.0;
         project.unpaired = unpaired;
         project.releases.all.extend(readers);

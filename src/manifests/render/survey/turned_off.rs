@@ -136,7 +136,7 @@ fn try_values(tools: &Tools, chart: &Chart, values: Values) -> Outcome {
     let mut invocation = HelmInvocation::new(ChartSource::Local(chart.clone()), &chart.name, "");
     invocation.values.push(values);
     let Ok(text) = invocation.render(tools) else { return Outcome::Failed };
-    let set = ManifestSet::of_text("", &text, Some(&invocation.namespace));
+    let set = ManifestSet::from_text("", &text, Some(&invocation.namespace));
     let mut releases = ["Application", "ApplicationSet", "HelmRelease"].into_iter().flat_map(|kind| set.of_kind(kind));
     let lacks_server = LeftOut::list(&text).iter().any(|dependency| dependency.sign.is_likely());
     if holds_redis(&set) || lacks_server || releases.any(installs_server) { Outcome::Redis } else { Outcome::NoRedis }
@@ -173,7 +173,7 @@ impl Definition {
             let text = template.file.read().unwrap_or_default();
             let is_named = is_server(&template.path.to_string_lossy().to_ascii_lowercase());
             let is_workload = text.lines().any(names_server_kind);
-            if !is_workload || !(is_named || Sign::of_text(&text) == Sign::Server) {
+            if !is_workload || !(is_named || Sign::from_text(&text) == Sign::Server) {
                 continue;
             }
             definition.is_clear |= is_named && text.contains("containers:");

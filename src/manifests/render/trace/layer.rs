@@ -55,7 +55,7 @@ impl Layer {
     pub(crate) fn below_keys(&self, keys: &[String]) -> Option<Self> {
         let value = find(&self.value, keys).filter(|value| !value.is_null())?;
         let above = [self.above.as_slice(), keys].concat();
-        Some(Self { above, ..Self::new(Arc::new(value.clone()), self.written.clone()) })
+        Some(Self { keys_from_root: above, ..Self::new(Arc::new(value.clone()), self.written.clone()) })
     }
 
     /// Returns the items of the list under `path`.

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::amount::amount;
 use crate::report::saved::{Headroom, SavedPeak, SavedServer};
-use crate::rules::maxmemory::headroom::BorneRate;
+use crate::rules::maxmemory::headroom::SafeWriteRate;
 
 /// The full width of a memory bar, in hundredths of a percent.
 const WHOLE: u64 = 10_000;
@@ -145,7 +145,7 @@ pub(super) fn key() -> Markup {
 }
 
 /// Renders the size of each segment of a server's memory bar, and the write load that its snapshot is estimated with.
-pub(super) fn legend(server: &SavedServer, max_write_rate: Option<BorneRate>) -> Markup {
+pub(super) fn legend(server: &SavedServer, max_write_rate: Option<SafeWriteRate>) -> Markup {
     let (Some(parts), Some(used_at_peak), Some(peak)) = (split_peak(server), peak_bytes(server), server.peak) else {
         return html! {};
     };

@@ -10,7 +10,7 @@ use crate::report::saved::{BySeverity, Headroom, Outgrows, SavedFinding, SavedRe
 use crate::report::summary::{Concern, Standing};
 use crate::report::tally::Counts;
 use crate::report::triage::Risk;
-use crate::rules::maxmemory::headroom::BorneRate;
+use crate::rules::maxmemory::headroom::SafeWriteRate;
 
 /// A workload with everything reported about it.
 pub(super) struct Row<'a> {
@@ -67,9 +67,9 @@ pub(super) fn render_headings(forecast: &Forecast) -> Markup {
 impl Row<'_> {
     /// Returns the write rate above which a snapshot takes `server` over its memory limit; `None` if the report has no
     /// such rate, as in reports from earlier releases.
-    pub(super) fn borne_rate(&self, server: &SavedServer) -> Option<BorneRate> {
+    pub(super) fn borne_rate(&self, server: &SavedServer) -> Option<SafeWriteRate> {
         let snapshot = self.snapshots.iter().find(|snapshot| snapshot.container == server.container)?;
-        Some(BorneRate(snapshot.writes_per_second))
+        Some(SafeWriteRate(snapshot.writes_per_second))
     }
 
     /// Returns true if only a replica's output buffer takes the workload's peak memory above the limit.

@@ -13,7 +13,7 @@ use super::wrapping::write_wrapped;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
 use crate::report::trial::{Trial, TrialCounts, TrialEvent, TrialInput, TrialStage, TrialStory};
-use crate::rules::ruleset::{Ruleset, shows_bounded};
+use crate::rules::ruleset::{Ruleset, should_try_demo_use_bounded_profile};
 
 impl ToText for Trial {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
@@ -57,7 +57,8 @@ fn write_heading(page: &mut Page<'_>, text: &str) -> io::Result<()> {
 
 fn write_stage(page: &mut Page<'_>, stage: &TrialStage, ruleset: Ruleset) -> io::Result<()> {
     let production = format!("profile production, ruleset {ruleset}");
-    let bounded = shows_bounded(Some(ruleset)).then(|| format!("profile bounded, ruleset {ruleset}"));
+    let bounded =
+        should_try_demo_use_bounded_profile(Some(ruleset)).then(|| format!("profile bounded, ruleset {ruleset}"));
     match stage {
         TrialStage::Manifests(settings) => {
             write_heading(page, &format!("Your manifests, in the order that Helm uses ({settings})"))

@@ -2,127 +2,129 @@
 //! validators and its `dfly_main.cc`.
 
 use crate::kubernetes::Place;
-use crate::rules::scene::{Answer, Dragonfly, Scene};
+use crate::rules::scene::{DragonflyServer, Scene, Tristate};
 
 /// The first Dragonfly release that reads `DFLY_` environment variables, and exits if one of them is unknown.
-const READS_VARIABLES: (u16, u16) = (1, 11);
+const FIRST_RELEASE_READING_VARIABLES: (u16, u16) = (1, 11);
 /// The oldest Dragonfly release whose flag validation was compared with the checks in this file.
-const FIRST_VALIDATED: (u16, u16) = (1, 20);
-const FLAGS: &str = include_str!("flags.txt");
+const OLDEST_CHECKED_RELEASE: (u16, u16) = (1, 20);
+const KNOWN_FLAGS: &str = include_str!("flags.txt");
 
 /// One reason why Dragonfly exits at startup. The messages never quote a flag's value, which may be a secret.
-pub(super) struct Exit {
+pub(super) struct DragonflyStartupError {
     pub(super) topic: &'static str,
     pub(super) at: Place,
-    pub(super) why: String,
+    pub(super) reason: String,
     pub(super) advice: String,
 }
 
 /// A check for values of one flag that make Dragonfly exit. The check is only called with a non-empty value.
-struct Validator {
+struct FlagValidator {
     flag: &'static str,
-    refuses: fn(&Dragonfly, &str) -> bool,
-    why: &'static str,
+    refuses: fn(&DragonflyServer, &str) -> bool,
+    reason: &'static str,
     advice: &'static str,
 }
 
-const VALIDATORS: [Validator; 11] = [
-    Validator {
+const VALIDATORS: [FlagValidator; 11] = [
+    FlagValidator {
         flag: "notify_keyspace_events",
         refuses: |server, value| {
             if server.is_known_release() { value != "Ex" } else { !value.eq_ignore_ascii_case("Ex") }
         },
-        why: "supports only the value Ex",
+        reason: "supports only the value Ex",
         advice: "set `--notify_keyspace_events=Ex`, or use Redis if clients need other events",
     },
-    Validator {
+    FlagValidator {
         flag: "cluster_mode",
         refuses: |_, value| !matches!(value, "yes" | "emulated"),
-        why: "is neither yes nor emulated",
+        reason: "is neither yes nor emulated",
         advice: "set one of these values, or remove the flag",
     },
-    Validator {
+    FlagValidator {
         flag: "cluster_node_id",
         refuses: |server, _| server.flags.get("cluster_mode").value().is_some_and(|mode| mode.value == "emulated"),
-        why: "is set for an emulated cluster",
+        reason: "is set for an emulated cluster",
         advice: "remove the flag",
     },
-    Validator {
+    FlagValidator {
         flag: "dbnum",
         refuses: |_, value| value.parse::<u64>().is_ok_and(|count| count > 1024),
-        why: "is above 1024",
+        reason: "is above 1024",
         advice: "use at most 1024 databases",
     },
-    Validator {
+    FlagValidator {
         flag: "dbfilename",
-        refuses: refuses_file_name,
-        why: "has quotes, a folder, or an extension that does not fit the snapshot's format",
+        refuses: is_invalid_dbfilename,
+        reason: "has quotes, a folder, or an extension that does not fit the snapshot's format",
         advice: "write a name without an extension, and its folder in `--dir`; `.rdb` needs `--nodf_snapshot_format`",
     },
-    Validator {
+    FlagValidator {
         flag: "snapshot_cron",
         refuses: |_, value| value.starts_with(['"', '\'']) || value.split_whitespace().count() < 5,
-        why: "has quotes, or fewer than five fields",
+        reason: "has quotes, or fewer than five fields",
         advice: "write five fields without quotes of their own, such as `*/5 * * * *`",
     },
-    Validator {
+    FlagValidator {
         flag: "replicaof",
         refuses: |_, value| value.rsplit_once(':').is_none_or(|(host, port)| host.is_empty() || port.is_empty()),
-        why: "lacks a host or a port",
+        reason: "lacks a host or a port",
         advice: "write `--replicaof=HOST:PORT`",
     },
-    Validator {
+    FlagValidator {
         flag: "port",
         refuses: |server, value| match value.parse::<i64>() {
-            Ok(0) => server.has("unixsocket") == Answer::No,
+            Ok(0) => server.has_nonempty_flag("unixsocket") == Tristate::No,
             Ok(port) => !(-1..=65535).contains(&port),
             Err(_) => false,
         },
-        why: "leaves it nothing to listen on",
+        reason: "leaves it nothing to listen on",
         advice: "set a port from 1 to 65535",
     },
-    Validator {
+    FlagValidator {
         flag: "memcached_port",
         refuses: |server, _| {
             server.flags.get("port").needs().is_none()
-                && server.memcached_port().is_some_and(|port| Some(port) == server.port(""))
+                && server.memcached_port().is_some_and(|port| Some(port) == server.port_reachable_by_other_pods(""))
         },
-        why: "is also the main port",
+        reason: "is also the main port",
         advice: "give it a port of its own, such as 11211",
     },
-    Validator {
+    FlagValidator {
         flag: "tls",
-        refuses: |server, _| server.is_on("tls") == Answer::Yes && server.has("tls_key_file") == Answer::No,
-        why: "is on without a key",
+        refuses: |server, _| {
+            server.is_flag_enabled("tls") == Tristate::Yes && server.has_nonempty_flag("tls_key_file") == Tristate::No
+        },
+        reason: "is on without a key",
         advice: "set `--tls_key_file` and `--tls_cert_file`",
     },
-    Validator {
+    FlagValidator {
         flag: "tls_replication",
-        refuses: lacks_login_at_master,
-        why: "is on without a client certificate or a password for the master",
+        refuses: tls_replication_lacks_credentials,
+        reason: "is on without a client certificate or a password for the master",
         advice: "set `--tls_key_file` and `--tls_cert_file`",
     },
 ];
 
-pub(super) fn find_exits(scene: &Scene, server: &Dragonfly) -> Vec<Exit> {
+pub(super) fn find_startup_errors(scene: &Scene, server: &DragonflyServer) -> Vec<DragonflyStartupError> {
     let mut exits = Vec::new();
-    if server.release().is_none_or(|release| release >= READS_VARIABLES) {
+    if server.major_minor_version().is_none_or(|release| release >= FIRST_RELEASE_READING_VARIABLES) {
         exits.extend(find_unknown_variable(server));
-        exits.extend(find_service_link(scene, server));
+        exits.extend(find_conflicting_service_link_variables(scene, server));
     }
-    if server.release().is_some_and(|release| release < FIRST_VALIDATED) {
+    if server.major_minor_version().is_some_and(|release| release < OLDEST_CHECKED_RELEASE) {
         return exits;
     }
     exits.extend(find_unknown_flag(server));
-    for Validator { flag, refuses, why, advice } in VALIDATORS {
+    for FlagValidator { flag, refuses, reason: why, advice } in VALIDATORS {
         if let Some(setting) = server.flags.get(flag).value()
             && !setting.value.is_empty()
             && refuses(server, &setting.value)
         {
-            exits.push(Exit {
+            exits.push(DragonflyStartupError {
                 topic: flag,
                 at: setting.origin.clone(),
-                why: format!("--{flag} {why}"),
+                reason: format!("--{flag} {why}"),
                 advice: advice.to_owned(),
             });
         }
@@ -130,7 +132,7 @@ pub(super) fn find_exits(scene: &Scene, server: &Dragonfly) -> Vec<Exit> {
     exits
 }
 
-fn refuses_file_name(server: &Dragonfly, file_name: &str) -> bool {
+fn is_invalid_dbfilename(server: &DragonflyServer, file_name: &str) -> bool {
     if file_name.contains("://") {
         return false;
     }
@@ -138,79 +140,84 @@ fn refuses_file_name(server: &Dragonfly, file_name: &str) -> bool {
         return true;
     }
     let Some((_, extension)) = file_name.trim_start_matches('.').rsplit_once('.') else { return false };
-    let has_own_format =
-        server.flags.get("df_snapshot_format").is_unset() || server.is_on("df_snapshot_format") == Answer::Yes;
+    let has_own_format = server.flags.get("df_snapshot_format").is_unset()
+        || server.is_flag_enabled("df_snapshot_format") == Tristate::Yes;
     has_own_format || !extension.eq_ignore_ascii_case("rdb")
 }
 
-fn lacks_login_at_master(server: &Dragonfly, _: &str) -> bool {
-    let needed = match server.has("tls_key_file") {
-        Answer::Yes => "tls_cert_file",
-        Answer::No => "masterauth",
-        Answer::Unknown => return false,
+fn tls_replication_lacks_credentials(server: &DragonflyServer, _: &str) -> bool {
+    let needed = match server.has_nonempty_flag("tls_key_file") {
+        Tristate::Yes => "tls_cert_file",
+        Tristate::No => "masterauth",
+        Tristate::Unknown => return false,
     };
-    server.is_on("tls_replication") == Answer::Yes && server.has(needed) == Answer::No
+    server.is_flag_enabled("tls_replication") == Tristate::Yes && server.has_nonempty_flag(needed) == Tristate::No
 }
 
-fn is_listed(flag_name: &str) -> bool {
-    FLAGS.lines().filter(|line| !line.starts_with('#')).flat_map(str::split_whitespace).any(|flag| flag == flag_name)
+fn is_known_flag(flag_name: &str) -> bool {
+    KNOWN_FLAGS
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .flat_map(str::split_whitespace)
+        .any(|flag| flag == flag_name)
 }
 
 /// Returns true if Dragonfly may have a flag of this name. A release whose source was not checked for this rule may
 /// have any lowercase flag.
-fn may_be_flag(server: &Dragonfly, name: &str) -> bool {
+fn may_be_valid_flag(server: &DragonflyServer, name: &str) -> bool {
     let is_lowercase = !name.contains(|letter: char| letter.is_ascii_uppercase());
-    (is_lowercase && (!server.is_known_release() || name.contains("log") || name.contains("help"))) || is_listed(name)
+    (is_lowercase && (!server.is_known_release() || name.contains("log") || name.contains("help")))
+        || is_known_flag(name)
 }
 
-fn find_unknown_flag(server: &Dragonfly) -> Option<Exit> {
+fn find_unknown_flag(server: &DragonflyServer) -> Option<DragonflyStartupError> {
     if !server.flags.get("undefok").is_unset() {
         return None;
     }
     // Skip words such as `-1`: a negative number is not a flag, but the value of the preceding flag.
     let mut flags = server.flags.written().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
-    let (.., at) =
-        flags.find(|(name, ..)| !may_be_flag(server, name) && !name.strip_prefix("no").is_some_and(is_listed))?;
-    Some(Exit {
+    let (.., at) = flags
+        .find(|(name, ..)| !may_be_valid_flag(server, name) && !name.strip_prefix("no").is_some_and(is_known_flag))?;
+    Some(DragonflyStartupError {
         topic: "unknown-flag",
         at: at.clone(),
-        why: "it has no flag of this name".to_owned(),
+        reason: "it has no flag of this name".to_owned(),
         advice: "correct or remove the flag; `dragonfly --helpfull` lists all".to_owned(),
     })
 }
 
-fn find_unknown_variable(server: &Dragonfly) -> Option<Exit> {
+fn find_unknown_variable(server: &DragonflyServer) -> Option<DragonflyStartupError> {
     // `DFLY_PASSWORD` is skipped, because a separate check reports that variable.
     let name = server
         .flags
         .variable_names()
-        .find(|name| !matches!(*name, "DEV_ENV" | "PASSWORD") && !may_be_flag(server, name))?;
+        .find(|name| !matches!(*name, "DEV_ENV" | "PASSWORD") && !may_be_valid_flag(server, name))?;
     let lowercase = name.to_ascii_lowercase();
-    let mut exit = Exit {
+    let mut exit = DragonflyStartupError {
         topic: "variable",
         at: server.flags.variable_place(name),
-        why: "a variable begins with DFLY_, and names none of its flags".to_owned(),
+        reason: "a variable begins with DFLY_, and names none of its flags".to_owned(),
         advice: "remove the variable, or give it another prefix".to_owned(),
     };
     // Quote the variable only if it is a known flag in upper case: another name may be a key of a ConfigMap.
-    if is_listed(&lowercase) {
-        exit.why = format!("the variable DFLY_{name} names none of its flags, which are in lower case");
+    if is_known_flag(&lowercase) {
+        exit.reason = format!("the variable DFLY_{name} names none of its flags, which are in lower case");
         exit.advice = format!("rename the variable to DFLY_{lowercase}");
     }
     Some(exit)
 }
 
-fn find_service_link(scene: &Scene, server: &Dragonfly) -> Option<Exit> {
-    let service = scene.find_dfly_service()?;
-    let advice = if scene.operator_kind().is_some() {
+fn find_conflicting_service_link_variables(scene: &Scene, server: &DragonflyServer) -> Option<DragonflyStartupError> {
+    let service = scene.find_service_injecting_dfly_variables()?;
+    let advice = if scene.custom_resource_kind().is_some() {
         "rename the Service; for that of a Dragonfly, set spec.serviceSpec.name and delete the old one"
     } else {
         "set `enableServiceLinks: false` in the Pod's spec, or rename the Service"
     };
-    Some(Exit {
+    Some(DragonflyStartupError {
         topic: "service-link",
         at: scene.workload().place(server.container.at.clone()),
-        why: format!(
+        reason: format!(
             "Service {service} gives every new Pod of the namespace variables that begin with DFLY_, and name none of its flags"
         ),
         advice: advice.to_owned(),

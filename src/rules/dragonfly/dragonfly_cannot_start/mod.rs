@@ -2,10 +2,10 @@
 
 mod exits;
 
-use self::exits::find_exits;
+use self::exits::find_startup_errors;
 use crate::kubernetes::Place;
 use crate::rules::finding::Severity;
-use crate::rules::gap::share;
+use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
@@ -13,9 +13,9 @@ use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Dragonfly, DragonflyMaxmemory as Maxmemory, DragonflyThreads as Threads, Scene};
-use crate::rules::step::Step;
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene, Tristate};
+use crate::rules::step::AdviceStep;
+use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly exits at its start
@@ -87,116 +87,139 @@ rule! {
 }
 
 /// The number of CPU cores that a Kubernetes node is assumed to be able to have.
-const USUAL_CORES: u64 = 16;
+const PLAUSIBLE_NODE_CORES: u64 = 16;
 /// The first Dragonfly release that exits at startup if the variable `DFLY_PASSWORD` is set.
-const REFUSES_OLD_PASSWORD: (u16, u16) = (1, 14);
+const FIRST_RELEASE_REFUSING_DFLY_PASSWORD: (u16, u16) = (1, 14);
 /// Redis options that Dragonfly lacks. Options with a hyphen are not listed, because Dragonfly lacks all of them.
 const REDIS_OPTIONS: [&str; 6] = ["appendfsync", "appendonly", "databases", "loglevel", "maxmemory_policy", "save"];
 
 impl SceneRule for DragonflyCannotStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
-        for server in scene.dragonflies() {
-            findings.extend(check_threads(scene, &server));
-            findings.extend(check_flags(scene, &server));
-            findings.extend(check_password(scene, &server));
-            add_exits(findings, scene, &server);
+        for server in scene.list_dragonfly_servers() {
+            findings.extend(check_maxmemory_suffices_for_threads(scene, &server));
+            findings.extend(check_malformed_or_redis_only_flags(scene, &server));
+            findings.extend(check_password_settings_allow_start(scene, &server));
+            report_startup_errors(findings, scene, &server);
         }
     }
 }
 
-fn add_exits(findings: &mut Vec<Violation>, scene: &Scene, server: &Dragonfly) {
+fn report_startup_errors(findings: &mut Vec<Violation>, scene: &Scene, server: &DragonflyServer) {
     let (severity, releases) =
         if server.is_known_release() { (Severity::High, "") } else { (Severity::Medium, " up to v1.40") };
-    for exit in find_exits(scene, server) {
-        let message = format!("Dragonfly{releases} exits at its start: {}", exit.why);
-        let finding = new_finding(scene, server, exit.topic, exit.at, &message);
+    for exit in find_startup_errors(scene, server) {
+        let message = format!("Dragonfly{releases} exits at its start: {}", exit.reason);
+        let finding = build_startup_finding(scene, server, exit.topic, exit.at, &message);
         // A Redis option is also an unknown flag, so skip a place that already has a finding.
         if !findings.iter().any(|other| other.rule == finding.rule && other.at == finding.at) {
-            findings.push(finding.severity(severity).fix(server.advise(&exit.advice)).since(Ruleset::V0_4));
+            findings.push(
+                finding
+                    .with_severity(severity)
+                    .with_fix(server.build_manual_fix(&exit.advice))
+                    .since_ruleset(Ruleset::V0_4),
+            );
         }
     }
 }
 
-fn new_finding(scene: &Scene, server: &Dragonfly, topic: &str, at: Place, message: &str) -> Violation {
+fn build_startup_finding(scene: &Scene, server: &DragonflyServer, topic: &str, at: Place, message: &str) -> Violation {
     let name = &server.container.name;
     DragonflyCannotStart::finding(
         scene.workload(),
         &format!("{name}/{topic}"),
         at,
-        Message::in_container(name, message),
+        ViolationMessage::with_container_label(name, message),
     )
 }
 
-fn check_threads(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
-    let maxmemory = server.maxmemory()?;
-    let max_threads = maxmemory.bytes / Dragonfly::THREAD_BYTES;
+fn check_maxmemory_suffices_for_threads(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+    let maxmemory = server.effective_maxmemory()?;
+    let max_threads = maxmemory.bytes / DragonflyServer::THREAD_BYTES;
     let resources = scene.workload().place(server.container.at.key("resources"));
     let maxmemory_text = match (&maxmemory.flag, server.container.memory.limit_text()) {
         (None, Some(limit)) => format!("{}Mi (80% of the limit {limit})", maxmemory.bytes >> 20),
         _ => format!("{}Mi", maxmemory.bytes >> 20),
     };
-    let by_flag = server.set_flag("proactor_threads", &max_threads);
-    let by_limit = Step::field(resources.at.join("limits/cpu"), max_threads);
-    let threads = scene.dragonfly_threads(server);
-    let is_proven = max_threads == 0 || !matches!(threads, Threads::FlagUnlessDefault(..));
+    let by_flag = server.step_to_set_flag("proactor_threads", &max_threads);
+    let by_limit = AdviceStep::set_workload_field(resources.at.join("limits/cpu"), max_threads);
+    let threads = scene.count_dragonfly_threads(server);
+    let is_proven = max_threads == 0 || !matches!(threads, DragonflyThreadCount::FlagUnlessDefault(..));
     let (count, at, source, fewer_threads) = match threads {
-        Threads::FlagUnlessDefault(count, at) => (count, at, " (unless a LimitRange gives a CPU limit)", by_flag),
-        Threads::Flag(count, at) => (count, at, "", by_flag),
-        Threads::CpuLimit(count) => (count, resources, " (by the CPU limit)", by_limit),
-        Threads::CpuLimitOverFlag(count) => {
+        DragonflyThreadCount::FlagUnlessDefault(count, at) => {
+            (count, at, " (unless a LimitRange gives a CPU limit)", by_flag)
+        }
+        DragonflyThreadCount::Flag(count, at) => (count, at, "", by_flag),
+        DragonflyThreadCount::CpuLimit(count) => (count, resources, " (by the CPU limit)", by_limit),
+        DragonflyThreadCount::CpuLimitOverFlag(count) => {
             (count, resources, " (by the CPU limit, which wins over the flag before v1.38)", by_limit)
         }
-        Threads::Node if max_threads == 0 => (1, resources, " or more (one for each core of the node)", by_flag),
-        Threads::Unknown if max_threads == 0 => (1, resources, " or more", by_flag),
-        Threads::Node if max_threads < USUAL_CORES => {
+        DragonflyThreadCount::Node if max_threads == 0 => {
+            (1, resources, " or more (one for each core of the node)", by_flag)
+        }
+        DragonflyThreadCount::Unknown if max_threads == 0 => (1, resources, " or more", by_flag),
+        DragonflyThreadCount::Node if max_threads < PLAUSIBLE_NODE_CORES => {
             let cores = if max_threads == 1 { "1 core".to_owned() } else { format!("{max_threads} cores") };
             let message = format!(
                 "Dragonfly exits on a node with more than {cores}: it runs a thread for each, a thread needs 256Mi, and \
                  maxmemory is {maxmemory_text}"
             );
-            let fix = server.suggest(vec![server.set_flag("proactor_threads", &max_threads.min(2)).into()]);
+            let fix = server
+                .build_manual_advice(vec![server.step_to_set_flag("proactor_threads", &max_threads.min(2)).into()]);
             return Some(
-                new_finding(scene, server, "threads", resources, &message).severity(Severity::Medium).fix(fix),
+                build_startup_finding(scene, server, "threads", resources, &message)
+                    .with_severity(Severity::Medium)
+                    .with_fix(fix),
             );
         }
-        Threads::Node | Threads::Unknown => return None,
+        DragonflyThreadCount::Node | DragonflyThreadCount::Unknown => return None,
     };
     if count <= max_threads {
         return None;
     }
-    let needed_bytes = count.saturating_mul(Dragonfly::THREAD_BYTES);
+    let needed_bytes = count.saturating_mul(DragonflyServer::THREAD_BYTES);
     let threads = if count == 1 { format!("1 thread{source} needs") } else { format!("{count} threads{source} need") };
     let message = format!(
         "Dragonfly exits at its start: {threads} a maxmemory of {}, and it is {maxmemory_text}",
-        size::quantity(needed_bytes)
+        size::format_quantity(needed_bytes)
     );
-    let mut more_memory = advise_memory(server, &maxmemory, needed_bytes);
-    more_memory.extend(source.starts_with(" or more").then(|| server.set_flag("proactor_threads", &1)));
+    let mut more_memory = build_steps_raising_maxmemory(server, &maxmemory, needed_bytes);
+    more_memory.extend(source.starts_with(" or more").then(|| server.step_to_set_flag("proactor_threads", &1)));
     let advice =
         if max_threads == 0 { vec![more_memory.into()] } else { vec![fewer_threads.into(), more_memory.into()] };
-    let finding = new_finding(scene, server, "threads", at, &message).fix(server.suggest(advice));
+    let finding =
+        build_startup_finding(scene, server, "threads", at, &message).with_fix(server.build_manual_advice(advice));
     let severity = if is_proven { Severity::High } else { Severity::Medium };
-    Some(finding.severity(severity).gap(share(needed_bytes - maxmemory.bytes, needed_bytes)))
+    Some(
+        finding
+            .with_severity(severity)
+            .with_gap_to_allowed_value(fraction_of(needed_bytes - maxmemory.bytes, needed_bytes)),
+    )
 }
 
 /// Returns the steps that raise maxmemory to `needed_bytes`, and raise the memory limit too if that is necessary.
-fn advise_memory(server: &Dragonfly, maxmemory: &Maxmemory, needed_bytes: u64) -> Vec<Step> {
-    let limit = Dragonfly::limit_for(needed_bytes);
+fn build_steps_raising_maxmemory(
+    server: &DragonflyServer,
+    maxmemory: &EffectiveMaxmemory,
+    needed_bytes: u64,
+) -> Vec<AdviceStep> {
+    let limit = DragonflyServer::memory_limit_for_maxmemory(needed_bytes);
     let mut steps = Vec::new();
     if maxmemory.flag.is_some() {
-        steps.push(server.set_flag("maxmemory", &size::quantity(needed_bytes)));
+        steps.push(server.step_to_set_flag("maxmemory", &size::format_quantity(needed_bytes)));
     }
     if maxmemory.flag.is_none() || server.container.memory.most_bytes() < Some(limit) {
-        steps.push(Step::Memory(size::rounded_up(limit)));
+        steps.push(AdviceStep::Memory(size::format_mi_rounded_up(limit)));
     }
     steps
 }
 
-fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
-    if let Some(at) = server.refused_maxmemory() {
-        let fix = server.advise("write a size such as `--maxmemory=512Mi`, or remove the flag to get 80% of the limit");
+fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+    if let Some(at) = server.find_unparsable_maxmemory() {
+        let fix = server
+            .build_manual_fix("write a size such as `--maxmemory=512Mi`, or remove the flag to get 80% of the limit");
         return Some(
-            new_finding(scene, server, "flags", at, "Dragonfly exits at its start: maxmemory is no size").fix(fix),
+            build_startup_finding(scene, server, "flags", at, "Dragonfly exits at its start: maxmemory is no size")
+                .with_fix(fix),
         );
     }
     // With `--undefok`, Dragonfly may ignore unknown flags instead of exiting.
@@ -215,30 +238,40 @@ fn check_flags(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
         } else {
             continue;
         };
-        let is_newer = server.release().is_some() && !server.is_known_release();
+        let is_newer = server.major_minor_version().is_some() && !server.is_known_release();
         let (severity, releases) = if is_newer { (Severity::Medium, " up to v1.40") } else { (Severity::High, "") };
         let message = format!("Dragonfly{releases} exits at its start: {message}");
         return Some(
-            new_finding(scene, server, "flags", at.clone(), &message).severity(severity).fix(server.advise(advice)),
+            build_startup_finding(scene, server, "flags", at.clone(), &message)
+                .with_severity(severity)
+                .with_fix(server.build_manual_fix(advice)),
         );
     }
     None
 }
 
-fn check_password(scene: &Scene, server: &Dragonfly) -> Option<Violation> {
-    let release = server.release();
-    if server.flags.has_variable("PASSWORD") && release.is_none_or(|release| release >= REFUSES_OLD_PASSWORD) {
+fn check_password_settings_allow_start(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+    let release = server.major_minor_version();
+    if server.flags.has_variable("PASSWORD")
+        && release.is_none_or(|release| release >= FIRST_RELEASE_REFUSING_DFLY_PASSWORD)
+    {
         let at = scene.workload().place(server.container.at.key("env"));
         let message = "since v1.14 Dragonfly exits at its start if the variable DFLY_PASSWORD is set";
         let severity = if release.is_some() { Severity::High } else { Severity::Medium };
-        let fix = server.advise("rename the variable to DFLY_requirepass");
-        return Some(new_finding(scene, server, "password", at, message).severity(severity).fix(fix));
+        let fix = server.build_manual_fix("rename the variable to DFLY_requirepass");
+        return Some(
+            build_startup_finding(scene, server, "password", at, message).with_severity(severity).with_fix(fix),
+        );
     }
-    let lacks_authority = ["tls_ca_cert_file", "tls_ca_cert_dir"].iter().all(|name| server.has(name) == Answer::No);
-    if server.is_on("tls") != Answer::Yes || !server.lacks_requirepass() || !lacks_authority {
+    let lacks_authority =
+        ["tls_ca_cert_file", "tls_ca_cert_dir"].iter().all(|name| server.has_nonempty_flag(name) == Tristate::No);
+    if server.is_flag_enabled("tls") != Tristate::Yes || !server.lacks_requirepass() || !lacks_authority {
         return None;
     }
     let at = server.flags.get("tls").value()?.origin.clone();
     let message = "Dragonfly exits at its start: TLS is on without a password or a CA for client certificates";
-    Some(new_finding(scene, server, "password", at, message).fix(server.advise(server.keys.password)))
+    Some(
+        build_startup_finding(scene, server, "password", at, message)
+            .with_fix(server.build_manual_fix(server.keys.password_advice)),
+    )
 }

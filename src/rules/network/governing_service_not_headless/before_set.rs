@@ -12,55 +12,55 @@ use crate::kubernetes::{field, json, list, text};
 const HEADLESS_ANNOTATION: &str = "plimsoll.dev/headless";
 
 /// The port of the Redis Cluster bus, which only the nodes of a Cluster use.
-const CLUSTER_BUS: i64 = 16379;
+const CLUSTER_BUS_PORT: i64 = 16379;
 /// The default ports of Redis, Sentinel and the Redis Cluster bus.
-const PORTS: [i64; 3] = [6379, 26379, CLUSTER_BUS];
+const REDIS_PORTS: [i64; 3] = [6379, 26379, CLUSTER_BUS_PORT];
 
 /// Returns true if a Service has the annotation `plimsoll.dev/headless` and can be made headless. Every port must equal
 /// its `targetPort`, because no StatefulSet is known yet that could resolve a named port.
-pub(super) fn asks_to_be_headless(service: &Value) -> bool {
+pub(super) fn has_usable_headless_annotation(service: &Value) -> bool {
     field(service, "/metadata/annotations", HEADLESS_ANNOTATION) == Some("true")
         && can_be_headless(service)
-        && list(service, "/spec/ports").iter().all(is_straight)
+        && list(service, "/spec/ports").iter().all(port_equals_target_port)
 }
 
 /// Returns true if the name, the selector and the ports all suggest that this is the headless Service of a Redis.
 /// Charts use named target ports; such a port is assumed to equal the Service's port, as a headless Service requires.
-pub(super) fn is_meant_to_be_headless(service: &Value) -> bool {
+pub(super) fn looks_like_headless_redis_service(service: &Value) -> bool {
     let ports = list(service, "/spec/ports");
-    has_headless_name(service)
+    has_headless_name_suffix(service)
         && can_be_headless(service)
-        && selects_redis(service)
+        && selects_redis_pods(service)
         && !selects_one_pod(service)
         && ports.iter().any(is_redis_port)
-        && ports.iter().all(may_be_straight)
+        && ports.iter().all(port_may_equal_target_port)
 }
 
 /// Returns true for a Service that has the Redis Cluster bus port and can be made headless. The clients of a Cluster
 /// connect to each Pod directly, so they need no cluster IP either.
-pub(super) fn is_for_cluster(service: &Value) -> bool {
+pub(super) fn looks_like_redis_cluster_service(service: &Value) -> bool {
     let ports = list(service, "/spec/ports");
     can_be_headless(service)
         && json::at(service, "/spec/selector").and_then(Value::as_object).is_some_and(|selector| !selector.is_empty())
         && !selects_one_pod(service)
         // If 16379 is the only port and has a named `targetPort`, it may be the client port of a single server.
-        && ports.iter().any(|port| is_bus(port) && (ports.len() > 1 || is_straight(port)))
-        && ports.iter().all(may_be_straight)
+        && ports.iter().any(|port| is_cluster_bus_port(port) && (ports.len() > 1 || port_equals_target_port(port)))
+        && ports.iter().all(port_may_equal_target_port)
 }
 
 /// Returns true if a Service port equals its `targetPort`, or if the `targetPort` is a name.
-fn may_be_straight(port: &Value) -> bool {
-    is_straight(port) || port.get("targetPort").is_some_and(Value::is_string)
+fn port_may_equal_target_port(port: &Value) -> bool {
+    port_equals_target_port(port) || port.get("targetPort").is_some_and(Value::is_string)
 }
 
-fn has_headless_name(service: &Value) -> bool {
+fn has_headless_name_suffix(service: &Value) -> bool {
     let name = text(service, "/metadata/name");
     name.ends_with("-headless") || name.ends_with("-hl")
 }
 
 /// Returns true if the Service is of type `ClusterIP` and sets neither a cluster IP nor external IPs.
 fn can_be_headless(service: &Value) -> bool {
-    is_plain(service)
+    has_type_cluster_ip(service)
         && text(service, "/spec/clusterIP").is_empty()
         && list(service, "/spec/clusterIPs").is_empty()
         && list(service, "/spec/externalIPs").is_empty()
@@ -69,12 +69,12 @@ fn can_be_headless(service: &Value) -> bool {
 /// Returns true if a value of the Service's selector contains a Redis name. A Redis name in the Service's labels counts
 /// too if those labels include the selector, because Helm's `nameOverride` changes the selector but not the chart
 /// label.
-fn selects_redis(service: &Value) -> bool {
+fn selects_redis_pods(service: &Value) -> bool {
     let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
     let is_own_release = !selector.is_empty()
         && selector.iter().all(|(key, value)| field(service, "/metadata/labels", key) == value.as_str());
-    list_values(service, "/spec/selector").any(is_redis_name)
-        || (is_own_release && list_values(service, "/metadata/labels").any(is_redis_name))
+    list_map_values_at(service, "/spec/selector").any(contains_redis_product_name)
+        || (is_own_release && list_map_values_at(service, "/metadata/labels").any(contains_redis_product_name))
 }
 
 /// Returns true if the Service selects one Pod by name, which gives that Pod a stable address.
@@ -82,14 +82,15 @@ fn selects_one_pod(service: &Value) -> bool {
     field(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some()
 }
 
-fn is_redis_name(text: &str) -> bool {
+fn contains_redis_product_name(text: &str) -> bool {
     ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name))
 }
 
 /// Returns the evidence, as part of a message, that Redis Pods find each other through a Service that has a cluster IP;
 /// `None` if the Service may be for clients.
-pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
-    if text(service, "/spec/clusterIP") == "None" || !is_plain(service) || !names_redis(service) {
+pub(super) fn find_evidence_of_peer_discovery(service: &Value) -> Option<&'static str> {
+    if text(service, "/spec/clusterIP") == "None" || !has_type_cluster_ip(service) || !looks_like_redis_service(service)
+    {
         return None;
     }
     if selects_one_pod(service) {
@@ -97,44 +98,46 @@ pub(super) fn why_for_peers(service: &Value) -> Option<&'static str> {
     }
     // `publishNotReadyAddresses` is no evidence, because some charts also set it on Services for clients.
     let mentions_headless = |text: &str| text.split(['-', '.', '_']).any(|word| word == "headless");
-    if has_headless_name(service)
+    if has_headless_name_suffix(service)
         || mentions_headless(text(service, "/metadata/name"))
-        || list_values(service, "/metadata/labels").any(mentions_headless)
+        || list_map_values_at(service, "/metadata/labels").any(mentions_headless)
     {
         return Some("is named like a headless Service");
     }
-    list(service, "/spec/ports").iter().any(is_bus).then_some("port 16379 is the Redis Cluster bus")
+    list(service, "/spec/ports").iter().any(is_cluster_bus_port).then_some("port 16379 is the Redis Cluster bus")
 }
 
 /// Returns true if the Service is of type `ClusterIP`, the only type that can be headless.
-fn is_plain(service: &Value) -> bool {
+fn has_type_cluster_ip(service: &Value) -> bool {
     matches!(text(service, "/spec/type"), "" | "ClusterIP")
 }
 
 /// Returns true if the `targetPort` of a Service port is absent or equals its `port`.
-fn is_straight(port: &Value) -> bool {
+fn port_equals_target_port(port: &Value) -> bool {
     matches!(port.get("targetPort"), None | Some(Value::Null)) || port.get("targetPort") == port.get("port")
 }
 
 /// Returns true if the name, labels, selector or ports of a Service suggest Redis.
-fn names_redis(service: &Value) -> bool {
-    is_redis_name(text(service, "/metadata/name"))
-        || list_values(service, "/metadata/labels").chain(list_values(service, "/spec/selector")).any(is_redis_name)
+fn looks_like_redis_service(service: &Value) -> bool {
+    contains_redis_product_name(text(service, "/metadata/name"))
+        || list_map_values_at(service, "/metadata/labels")
+            .chain(list_map_values_at(service, "/spec/selector"))
+            .any(contains_redis_product_name)
         || list(service, "/spec/ports").iter().any(is_redis_port)
 }
 
 fn is_redis_port(port: &Value) -> bool {
-    port.get("port").and_then(Value::as_i64).is_some_and(|port| PORTS.contains(&port))
+    port.get("port").and_then(Value::as_i64).is_some_and(|port| REDIS_PORTS.contains(&port))
 }
 
 /// Returns true if a Service port is 16379, the Redis Cluster bus, and is not mapped to another port number.
-fn is_bus(port: &Value) -> bool {
-    port.get("port").and_then(Value::as_i64) == Some(CLUSTER_BUS)
-        && port.get("targetPort").and_then(Value::as_i64).is_none_or(|target| target == CLUSTER_BUS)
+fn is_cluster_bus_port(port: &Value) -> bool {
+    port.get("port").and_then(Value::as_i64) == Some(CLUSTER_BUS_PORT)
+        && port.get("targetPort").and_then(Value::as_i64).is_none_or(|target| target == CLUSTER_BUS_PORT)
 }
 
 /// Lists the string values of the map at a JSON pointer, such as the labels of an object.
-fn list_values<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = &'a str> {
+fn list_map_values_at<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = &'a str> {
     let map = json::at(object, pointer).and_then(Value::as_object);
     map.into_iter().flat_map(|map| map.values()).filter_map(Value::as_str)
 }
@@ -149,7 +152,7 @@ mod tests {
     fn detect_peer_service(name: &str, labels: &Value, spec: &Value) -> Option<&'static str> {
         let service =
             json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "labels": labels}, "spec": spec});
-        why_for_peers(&service)
+        find_evidence_of_peer_discovery(&service)
     }
 
     #[test]
@@ -168,7 +171,7 @@ mod tests {
             let mut service =
                 json!({"spec": {"selector": {"app": "carts"}, "ports": [{"port": 6379}, {"port": 16379}]}});
             json_patch::merge(&mut service["spec"], &change);
-            is_for_cluster(&service)
+            looks_like_redis_cluster_service(&service)
         };
         assert!(is_for_cluster_with(json!({})));
         assert!(is_for_cluster_with(json!({"ports": [{"port": 16379, "targetPort": "gossip"}, {"port": 6379}]})));

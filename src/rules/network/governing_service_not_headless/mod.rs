@@ -6,18 +6,18 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ObjectRef, Place, Pointer, json};
 use crate::rules::context::Context;
-use crate::rules::cost::Cost;
+use crate::rules::cost::FixSideEffect;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::proposal::Proposal;
+use crate::rules::proposal::ProposedFix;
 use crate::rules::registry::rule;
-use crate::rules::remark::Remark;
-use crate::rules::remedy::Remedy;
+use crate::rules::remark::ViolationRemark;
+use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
-use crate::rules::step::Step;
+use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
 use crate::workload::{GoverningService, Service, Topology, Workload};
 
@@ -112,8 +112,11 @@ impl ModelRule for GoverningServiceNotHeadless {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
-        let severity =
-            if is_single_pod(workload, governing) { Severity::Info } else { choose_severity(workload, governing) };
+        let severity = if is_single_pod_without_need_of_dns_name(workload, governing) {
+            Severity::Info
+        } else {
+            choose_severity_by_topology(workload, governing)
+        };
         let place_in_service = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
         let service_name_place = workload.place(Pointer::new("/spec/serviceName"));
         if !service.headless {
@@ -123,9 +126,9 @@ impl ModelRule for GoverningServiceNotHeadless {
             );
             findings.push(
                 Self::finding(workload, "serviceName", place_in_service("/spec/clusterIP"), message)
-                    .severity(severity)
-                    .fix(make_headless(context, workload, governing, service))
-                    .related(service_name_place, "named here"),
+                    .with_severity(severity)
+                    .with_fix(propose_headless_service_fix(context, workload, governing, service))
+                    .with_related_place(service_name_place, "named here"),
             );
         } else if !service.mapped_ports.is_empty() {
             let message = format!(
@@ -135,8 +138,8 @@ impl ModelRule for GoverningServiceNotHeadless {
             );
             let fix = Fix::display("make port equal targetPort");
             let finding =
-                Self::finding(workload, "ports", place_in_service("/spec/ports"), message).severity(Severity::Low);
-            findings.push(finding.fix(fix).related(service_name_place, "named here"));
+                Self::finding(workload, "ports", place_in_service("/spec/ports"), message).with_severity(Severity::Low);
+            findings.push(finding.with_fix(fix).with_related_place(service_name_place, "named here"));
         }
     }
 
@@ -144,41 +147,42 @@ impl ModelRule for GoverningServiceNotHeadless {
         let earlier_count = findings.len();
         ModelRule::check(self, scene.context(), findings, scene.workload());
         for finding in findings.iter_mut().skip(earlier_count) {
-            if finding.severity == Severity::High && are_sentinels_without_names(scene) {
+            if finding.severity == Severity::High && is_sentinel_set_without_pod_dns_names(scene) {
                 finding.severity = Severity::Low;
             }
         }
     }
 
-    fn check_unnamed(&self, findings: &mut Vec<Violation>, service: &Value) {
+    fn check_object_without_workload(&self, findings: &mut Vec<Violation>, service: &Value) {
         let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/clusterIP"));
         let name = &object.name;
         let new_finding =
-            |message| Self::finding_on(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
-        if before_set::asks_to_be_headless(service) {
-            let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
-            findings.push(new_finding(format!("Service {name} is annotated as headless")).fix(fix));
-        } else if before_set::is_meant_to_be_headless(service) {
-            let fix = Fix::safe(MAKE_HEADLESS).taking(Step::field(at.clone(), "None"));
+            |message| Self::finding_on_object(&object, "clusterIP", Place::new(object.clone(), at.clone()), message);
+        if before_set::has_usable_headless_annotation(service) {
+            let fix = Fix::safe(MAKE_HEADLESS).with_step(AdviceStep::set_workload_field(at.clone(), "None"));
+            findings.push(new_finding(format!("Service {name} is annotated as headless")).with_fix(fix));
+        } else if before_set::looks_like_headless_redis_service(service) {
+            let fix = Fix::safe(MAKE_HEADLESS).with_step(AdviceStep::set_workload_field(at.clone(), "None"));
             findings.push(
-                new_finding(format!("Service {name} is named as a headless one, but would get a cluster IP")).fix(fix),
+                new_finding(format!("Service {name} is named as a headless one, but would get a cluster IP"))
+                    .with_fix(fix),
             );
-        } else if before_set::is_for_cluster(service) {
+        } else if before_set::looks_like_redis_cluster_service(service) {
             let fix = Fix::safe(MAKE_HEADLESS)
-                .taking(Step::field(at.clone(), "None"))
-                .remark(Remark::Cost(Cost::NoClusterIp));
+                .with_step(AdviceStep::set_workload_field(at.clone(), "None"))
+                .with_remark(ViolationRemark::Cost(FixSideEffect::NoClusterIp));
             let message = format!("Service {name} has the Redis Cluster's bus port 16379, but would get a cluster IP");
-            findings.push(new_finding(message).since(Ruleset::V0_7).fix(fix));
+            findings.push(new_finding(message).since_ruleset(Ruleset::V0_7).with_fix(fix));
         }
-        if let Some(evidence) = before_set::why_for_peers(service) {
+        if let Some(evidence) = before_set::find_evidence_of_peer_discovery(service) {
             let fix = Fix::display("if a StatefulSet is to name it, write clusterIP: None: it can't be changed later");
             let message = format!("Service {name} has a cluster IP, but {evidence}");
-            findings.push(new_finding(message).severity(Severity::Medium).fix(fix));
+            findings.push(new_finding(message).with_severity(Severity::Medium).with_fix(fix));
         }
     }
 }
 
-fn choose_severity(workload: &Workload, governing: &GoverningService) -> Severity {
+fn choose_severity_by_topology(workload: &Workload, governing: &GoverningService) -> Severity {
     match workload.topology {
         Topology::Replication if workload.follows_without_pod_names(&governing.name) => Severity::Low,
         Topology::Standalone | Topology::Unknown => Severity::Low,
@@ -188,7 +192,7 @@ fn choose_severity(workload: &Workload, governing: &GoverningService) -> Severit
 
 /// Returns true if the workload runs only Sentinels, and neither they nor any client use the DNS name of a Pod. Returns
 /// false at admission, because the webhook does not read the clients.
-fn are_sentinels_without_names(scene: &Scene) -> bool {
+fn is_sentinel_set_without_pod_dns_names(scene: &Scene) -> bool {
     let workload = scene.workload();
     let Some(governing) = &workload.governing else { return false };
     if scene.context().door == Door::Admission || workload.servers().next().is_some() {
@@ -196,39 +200,45 @@ fn are_sentinels_without_names(scene: &Scene) -> bool {
     }
     let domain = format!(".{}", governing.name);
     for evidence in ["announce-ip", "announce-hostnames yes", "known-sentinel", domain.as_str()] {
-        let mut files = scene.all_containers().flat_map(|container| scene.mounted_files(container));
+        let mut files = scene.all_containers().flat_map(|container| scene.list_mounted_files(container));
         // A file whose text is unknown, such as one from a Secret, may contain any configuration.
         if json::mentions(scene.pod_spec(), evidence)
-            || files.any(|file| file.text().is_none_or(|text| text.contains(evidence)))
+            || files.any(|file| file.contents().is_none_or(|text| text.contains(evidence)))
         {
             return false;
         }
     }
     let roles = [ClientRole::Application, ClientRole::Exporter, ClientRole::Backup, ClientRole::Tool];
-    let mut connections = roles.into_iter().flat_map(|role| scene.connections(role));
-    let has_files = scene.all_containers().any(|container| !scene.mounted_files(container).is_empty());
+    let mut connections = roles.into_iter().flat_map(|role| scene.list_client_connections(role));
+    let has_files = scene.all_containers().any(|container| !scene.list_mounted_files(container).is_empty());
     (has_files || json::mentions(scene.pod_spec(), "sentinel monitor"))
         && connections.all(|connection| connection.mentions.iter().all(|mention| mention.host.pod.is_none()))
 }
 
 /// Returns true if the StatefulSet runs at most one Pod, and nothing is known to use the DNS name of that Pod.
-fn is_single_pod(workload: &Workload, governing: &GoverningService) -> bool {
-    choose_severity(workload, governing) == Severity::Low && workload.replicas.value().is_some_and(|pods| *pods <= 1)
+fn is_single_pod_without_need_of_dns_name(workload: &Workload, governing: &GoverningService) -> bool {
+    choose_severity_by_topology(workload, governing) == Severity::Low
+        && workload.replicas.value().is_some_and(|pods| *pods <= 1)
 }
 
-fn make_headless(context: &Context, workload: &Workload, governing: &GoverningService, service: &Service) -> Proposal {
+fn propose_headless_service_fix(
+    context: &Context,
+    workload: &Workload,
+    governing: &GoverningService,
+    service: &Service,
+) -> ProposedFix {
     let name = &service.object.name;
     // The API server allocates a cluster IP before validation, so at admission the user may not have written the IP.
     let may_be_allocated_ip = context.door == Door::Admission && service.allocated;
-    if (!context.service_is_new || may_be_allocated_ip) && is_single_pod(workload, governing) {
+    if (!context.service_is_new || may_be_allocated_ip) && is_single_pod_without_need_of_dns_name(workload, governing) {
         return Fix::display(
             "leave it while there is one Pod, which clients reach through it; more replicas need a headless Service as serviceName",
         ).into();
     }
     if let Some(exposure) = &service.exposed {
-        return use_other_service(
+        return propose_switch_to_other_headless_service(
             governing,
-            Remedy::decision(format!(
+            AdviceOption::from_decision_text(format!(
                 "{name} {exposure}, and can't be headless: create a second Service with clusterIP: None, and name that in serviceName"
             )),
         );
@@ -236,19 +246,19 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
     let has_plain_ports = service.mapped_ports.is_empty() && service.unresolved_ports.is_empty();
     if context.service_is_new && service.allocated && (has_plain_ports || !may_be_allocated_ip) {
         let start = if may_be_allocated_ip { "create it again with" } else { "its clusterIP is set explicitly: write" };
-        return use_other_service(
+        return propose_switch_to_other_headless_service(
             governing,
-            Remedy::decision(format!(
+            AdviceOption::from_decision_text(format!(
                 "{start} clusterIP: None if no client uses {}, or else name a second, headless Service in serviceName",
                 if may_be_allocated_ip { "its IP" } else { "that IP" }
             )),
         );
     }
-    let step = Step::field_of(&service.object, Pointer::new("/spec/clusterIP"), "None");
+    let step = AdviceStep::set_field_of_object(&service.object, Pointer::new("/spec/clusterIP"), "None");
     if context.service_is_new && has_plain_ports {
-        let fix = Fix::safe(MAKE_HEADLESS).taking(step.clone());
+        let fix = Fix::safe(MAKE_HEADLESS).with_step(step.clone());
         // A Service in a file may already be deployed, so the advice must also cover an existing Service.
-        return if context.door == Door::Files { fix.offering(vec![step.into()]) } else { fix };
+        return if context.door == Door::Files { fix.with_advice_options(vec![step.into()]) } else { fix };
     }
     if !service.mapped_ports.is_empty() {
         let ports = service.mapped_ports.join(", ");
@@ -264,15 +274,17 @@ fn make_headless(context: &Context, workload: &Workload, governing: &GoverningSe
         ))
         .into();
     }
-    use_other_service(governing, step.into())
+    propose_switch_to_other_headless_service(governing, step.into())
 }
 
 /// Returns a fix that points `serviceName` at another headless Service of the same Pods; `fallback` if there is none.
-fn use_other_service(governing: &GoverningService, fallback: Remedy) -> Proposal {
+fn propose_switch_to_other_headless_service(governing: &GoverningService, fallback: AdviceOption) -> ProposedFix {
     let Some(headless_name) = &governing.other_headless else { return fallback.into() };
     let at = Pointer::new("/spec/serviceName");
-    let mut proposed =
-        Proposal::from(Step::field(at.clone(), headless_name.clone()).note("it is headless and selects the same Pods"));
+    let mut proposed = ProposedFix::from(
+        AdviceStep::set_workload_field(at.clone(), headless_name.clone())
+            .suggest_with_note("it is headless and selects the same Pods"),
+    );
     proposed.fix = Fix::unsafe_(&proposed.fix.description).replace(at, headless_name.clone());
     proposed
 }

@@ -12,8 +12,8 @@ use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
-use crate::rules::scene::{Answer, Commands, Refusal, Scene, StartVariant, StartsAs, Written};
-use crate::rules::violation::{Message, Violation};
+use crate::rules::scene::{CommandScope, ConfiguredValue, LoginRefusal, Scene, StartVariant, StartupRole, Tristate};
+use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Config, Container, Role, Topology};
 
 rule! {
@@ -72,7 +72,7 @@ rule! {
         since: (0, 2),
     }
     RuleTraits {
-        explains: &[fault::Fault::MasterRefusesLogin, fault::Fault::SentinelsCutOff],
+        explains: &[fault::OutageCause::MasterRefusesLogin, fault::OutageCause::SentinelsCutOff],
         chart_topic: Some(ChartTopic::SentinelLogin),
     }
 }
@@ -81,12 +81,12 @@ const ADD_MASTERAUTH: &str =
     "set masterauth to the master's password on every server (with masteruser for an ACL user)";
 const ADD_AUTH_PASS: &str = "add `sentinel auth-pass <master name> <password>` (with auth-user for an ACL user)";
 /// The suffix of a finding's subject if the master refuses the connection because of TLS or the ACL user.
-const LOGIN: &str = "/login";
+const LOGIN_SUBJECT_SUFFIX: &str = "/login";
 
 /// A missing or superfluous password setting in one container, with its place, message and advice.
-struct Fault {
+struct PasswordProblem {
     at: Place,
-    why: &'static str,
+    message: &'static str,
     fix: &'static str,
 }
 
@@ -94,48 +94,54 @@ impl SceneRule for ReplicationCannotAuthenticate {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         // An operator's workload is skipped, because the operator gives the password to all servers and Sentinels.
-        if workload.topology == Topology::Standalone || scene.operator_kind().is_some() {
+        if workload.topology == Topology::Standalone || scene.custom_resource_kind().is_some() {
             return;
         }
         for redis in workload.redis_containers() {
-            let fault =
-                if redis.role == Role::Server { check_server(scene, redis) } else { check_sentinel(scene, redis) };
+            let fault = if redis.role == Role::Server {
+                find_masterauth_problem(scene, redis)
+            } else {
+                find_missing_sentinel_auth_pass(scene, redis)
+            };
             match fault {
-                Some(_) if may_be_set_later(scene, redis) => {}
-                Some(Fault { at, why, fix }) => {
-                    let message = Message::in_container(&redis.name, why);
-                    findings.push(Self::finding(workload, &redis.name, at, message).fix(Fix::display(fix)));
+                Some(_) if may_script_set_password_at_run_time(scene, redis) => {}
+                Some(PasswordProblem { at, message: why, fix }) => {
+                    let message = ViolationMessage::with_container_label(&redis.name, why);
+                    findings.push(Self::finding(workload, &redis.name, at, message).with_fix(Fix::display(fix)));
                 }
-                None => findings.extend(check_unknown_master(scene, redis).or_else(|| check_login(scene, redis))),
+                None => findings.extend(
+                    check_auth_pass_for_unknown_master(scene, redis)
+                        .or_else(|| check_tls_and_acl_of_master_login(scene, redis)),
+                ),
             }
         }
     }
 }
 
 /// Reports a replica or Sentinel if the master refuses all of its connections because of TLS or the ACL user.
-fn check_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
-    let mut links = scene.links(redis);
+fn check_tls_and_acl_of_master_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
+    let mut links = scene.list_master_links(redis);
     // A connection that is made at start-up goes first, since it is a better example than one made after a failover.
     links.sort_by_key(|link| link.host.is_none());
     let (link, others) = links.split_first()?;
-    let refusal = scene.link_refusal(redis, link)?;
+    let refusal = scene.find_login_refusal_for_link(redis, link)?;
     let run_time_commands = ["set masteruser", "set primaryuser", "set tls-", "sentinel set"];
-    if others.iter().any(|other| scene.link_refusal(redis, other).is_none())
-        || !scene.scripts(Commands::All).lack(&run_time_commands)
+    if others.iter().any(|other| scene.find_login_refusal_for_link(redis, other).is_none())
+        || !scene.script_text(CommandScope::All).certainly_lacks_all(&run_time_commands)
     {
         return None;
     }
-    let (why, fix) = describe(refusal, redis.role)?;
-    let harm = link.harm(redis.role);
-    let subject = format!("{}{LOGIN}", redis.name);
-    let message = Message::in_container(&redis.name, format!("{why}: {harm}"));
+    let (why, fix) = format_refusal_message_and_advice(refusal, redis.role)?;
+    let harm = link.describe_effect_of_failure(redis.role);
+    let subject = format!("{}{LOGIN_SUBJECT_SUFFIX}", redis.name);
+    let message = ViolationMessage::with_container_label(&redis.name, format!("{why}: {harm}"));
     let finding = ReplicationCannotAuthenticate::finding(scene.workload(), &subject, link.at.clone(), message);
-    Some(finding.since(Ruleset::V0_3).fix(Fix::display(&fix)))
+    Some(finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display(&fix)))
 }
 
 /// Returns the message and the advice for a refused login. Neither quotes the user name, which may come from another
 /// object.
-fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
+fn format_refusal_message_and_advice(refusal: LoginRefusal, role: Role) -> Option<(String, String)> {
     let (directive, rights) = if role == Role::Sentinel {
         (
             "sentinel auth-user",
@@ -145,21 +151,21 @@ fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
         ("masteruser", "`+psync +replconf +ping`")
     };
     let (user, denial, fix) = match refusal {
-        Refusal::PlainToTls => {
+        LoginRefusal::PlainToTls => {
             let why = "the master's port takes only TLS, but tls-replication is off";
             return Some((why.to_owned(), "set `tls-replication yes`, with the certificate, key and CA".to_owned()));
         }
-        Refusal::TlsToPlain => {
+        LoginRefusal::TlsToPlain => {
             let why = "tls-replication is on, but the master's port does not take TLS";
             return Some((why.to_owned(), "name the master's tls-port, or turn tls-replication off".to_owned()));
         }
-        Refusal::NoCertificate => return None,
-        Refusal::DefaultUser(denial) => (
+        LoginRefusal::NoCertificate => return None,
+        LoginRefusal::DefaultUser(denial) => (
             format!("without {directive} it logs in as the user default, which"),
             denial,
             format!("set {directive} to a user of the master that has {rights}"),
         ),
-        Refusal::NamedUser(denial) => (
+        LoginRefusal::NamedUser(denial) => (
             format!("the user of {directive}"),
             denial,
             format!("declare that user on every server, with `on` and {rights}"),
@@ -174,70 +180,73 @@ fn describe(refusal: Refusal, role: Role) -> Option<(String, String)> {
     Some((why, fix))
 }
 
-fn check_server(scene: &Scene, server: &Container) -> Option<Fault> {
+fn find_masterauth_problem(scene: &Scene, server: &Container) -> Option<PasswordProblem> {
     let master_password = OnceCell::new();
-    for (variant, host) in StartVariant::all(server).zip(server.config.as_ref()?.master_hosts()) {
-        let auth = scene.auth_of_way(server, variant);
+    for (variant, host) in StartVariant::list_for_container(server).zip(server.config.as_ref()?.master_hosts()) {
+        let auth = scene.read_ports_and_auth_of_variant(server, variant);
         // A server with both `masterauth` and a password usually shares the master's settings, so it is skipped without
         // looking up the master's workload.
-        if auth.master_auth == Answer::Unknown || (auth.master_auth, auth.password) == (Answer::Yes, Answer::Yes) {
+        if auth.master_auth == Tristate::Unknown || (auth.master_auth, auth.password) == (Tristate::Yes, Tristate::Yes)
+        {
             continue;
         }
         let master_requires_password = match host {
-            Some(_) => *master_password.get_or_init(|| password_of_master(scene)),
-            None if auth.password == Answer::Yes && scene.may_be_demoted() => Answer::Yes,
+            Some(_) => *master_password.get_or_init(|| does_master_require_password(scene)),
+            None if auth.password == Tristate::Yes && scene.master_may_become_replica() => Tristate::Yes,
             None => continue,
         };
         let (directive, why, fix) = match (master_requires_password, auth.master_auth, host) {
-            (Answer::Yes, Answer::No, Some(_)) => (
+            (Tristate::Yes, Tristate::No, Some(_)) => (
                 "replicaof",
                 "the master requires a password, but the replica has no masterauth and never syncs",
                 ADD_MASTERAUTH,
             ),
-            (Answer::Yes, Answer::No, None) => (
+            (Tristate::Yes, Tristate::No, None) => (
                 "requirepass",
                 "it requires a password but has no masterauth, so it can't sync once it becomes a replica",
                 ADD_MASTERAUTH,
             ),
             // `masterauth` is valid with a `masteruser`: that ACL user may have a password although the default user
             // has none.
-            (Answer::No, Answer::Yes, _) if variant.value("masteruser") == Written::Unset => (
+            (Tristate::No, Tristate::Yes, _) if variant.directive_value("masteruser") == ConfiguredValue::Unset => (
                 "masterauth",
                 "the replica has masterauth, but the master has no password and refuses the login",
                 "remove masterauth, or give the clients a password and set requirepass on every server",
             ),
             _ => continue,
         };
-        return Some(Fault { at: variant.place_of(directive), why, fix });
+        return Some(PasswordProblem { at: variant.place_of_directive(directive), message: why, fix });
     }
     None
 }
 
-fn check_sentinel(scene: &Scene, sentinel: &Container) -> Option<Fault> {
+fn find_missing_sentinel_auth_pass(scene: &Scene, sentinel: &Container) -> Option<PasswordProblem> {
     let master = scene.workload().sentinels.as_ref()?.masters.first()?;
     if !lacks_auth_pass(scene, sentinel) {
         return None;
     }
     let password = match scene.workload().servers().next() {
-        Some(_) => password_of_master(scene),
-        None => password_of_own_master(&scene.of(&scene.master_at(&master.host)?)),
+        Some(_) => does_master_require_password(scene),
+        None => does_master_in_workload_require_password(
+            &scene.scene_for_peer_workload(&scene.find_master_workload_at_host(&master.host)?),
+        ),
     };
-    (password == Answer::Yes).then(|| Fault {
+    (password == Tristate::Yes).then(|| PasswordProblem {
         at: master.quorum.origin.clone(),
-        why: "the master requires a password, but the Sentinels have no auth-pass and never fail over",
+        message: "the master requires a password, but the Sentinels have no auth-pass and never fail over",
         fix: ADD_AUTH_PASS,
     })
 }
 
 fn lacks_auth_pass(scene: &Scene, sentinel: &Container) -> bool {
-    match scene.auth(sentinel).master_auth {
-        Answer::Unknown => scene.lacks_sentinel_line(sentinel, "auth-pass"),
-        answer => answer == Answer::No,
+    match scene.ports_and_auth(sentinel).master_auth {
+        Tristate::Unknown => scene.lacks_sentinel_line(sentinel, "auth-pass"),
+        answer => answer == Tristate::No,
     }
 }
 
 /// Reports a Sentinel without `auth-pass` if the address of its master is known only at run time.
-fn check_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation> {
+fn check_auth_pass_for_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
     let is_unknown = match sentinels.masters.first() {
@@ -246,22 +255,24 @@ fn check_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation
     };
     if sentinel.role != Role::Sentinel
         || !is_unknown
-        || !(lacks_auth_pass(scene, sentinel) || scene.writes_no_auth_pass())
-        || may_be_set_later(scene, sentinel)
+        || !(lacks_auth_pass(scene, sentinel) || scene.sentinel_sources_lack_auth_pass())
+        || may_script_set_password_at_run_time(scene, sentinel)
     {
         return None;
     }
     let (servers, severity) = match workload.servers().next() {
-        Some(_) if password_of_own_master(scene) == Answer::Yes => {
+        Some(_) if does_master_in_workload_require_password(scene) == Tristate::Yes => {
             ("the servers require a password".to_owned(), Severity::High)
         }
-        Some(server) if reads_secret_of_chart(scene, server) => {
+        Some(server) if may_read_password_from_chart_secret(scene, server) => {
             ("the servers read a Secret that may set a password".to_owned(), Severity::Medium)
         }
         Some(_) => return None,
         None => {
-            let watched = scene.guess_watched_servers();
-            if watched.iter().any(|servers| password_of_own_master(&scene.of(servers)) != Answer::Yes) {
+            let watched = scene.guess_workloads_watched_by_own_sentinels();
+            if watched.iter().any(|servers| {
+                does_master_in_workload_require_password(&scene.scene_for_peer_workload(servers)) != Tristate::Yes
+            }) {
                 return None;
             }
             let object = &watched.first()?.workload.object;
@@ -269,41 +280,47 @@ fn check_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation
         }
     };
     let why = format!("{servers}, but the Sentinels have no auth-pass, so they take such a master for down");
-    let (at, message) = (workload.place(sentinel.at.clone()), Message::in_container(&sentinel.name, why));
+    let (at, message) =
+        (workload.place(sentinel.at.clone()), ViolationMessage::with_container_label(&sentinel.name, why));
     let mut finding = ReplicationCannotAuthenticate::finding(workload, &sentinel.name, at, message);
     finding.is_never_denied = true;
-    Some(finding.severity(severity).fix(Fix::display(ADD_AUTH_PASS)))
+    Some(finding.with_severity(severity).with_fix(Fix::display(ADD_AUTH_PASS)))
 }
 
 /// Returns true if the Helm release's values name a Secret for the servers' password, and the chart needs a separate
 /// Secret for its Sentinels.
-fn reads_secret_of_chart(scene: &Scene, server: &Container) -> bool {
+fn may_read_password_from_chart_secret(scene: &Scene, server: &Container) -> bool {
     let Some(release) = ChartRelease::of(scene.object(), &server.name) else { return false };
-    let Some(rendered) = scene.rendering().and_then(|facts| facts.values.as_ref()) else { return false };
+    let Some(rendered) = scene.rendering_facts().and_then(|facts| facts.values.as_ref()) else { return false };
     let (Some(key), Some(_)) = (release.chart.password_keys.secret, release.chart.sentinel_secret) else {
         return false;
     };
-    scene.auth(server).password == Answer::Unknown && rendered.values[key].as_str().is_some_and(|name| !name.is_empty())
+    scene.ports_and_auth(server).password == Tristate::Unknown
+        && rendered.values[key].as_str().is_some_and(|name| !name.is_empty())
 }
 
 /// Returns whether the master of the workload's servers requires a password. The master may be in another workload.
-fn password_of_master(scene: &Scene) -> Answer {
-    match scene.starts_as() {
-        Some(StartsAs::Replica(host)) => {
-            scene.master_at(host).map_or(Answer::Unknown, |master| password_of_own_master(&scene.of(&master)))
+fn does_master_require_password(scene: &Scene) -> Tristate {
+    match scene.find_startup_role() {
+        Some(StartupRole::Replica(host)) => {
+            scene.find_master_workload_at_host(host).map_or(Tristate::Unknown, |master| {
+                does_master_in_workload_require_password(&scene.scene_for_peer_workload(&master))
+            })
         }
-        Some(StartsAs::Master | StartsAs::Both) => password_of_own_master(scene),
-        None => Answer::Unknown,
+        Some(StartupRole::Master | StartupRole::Both) => does_master_in_workload_require_password(scene),
+        None => Tristate::Unknown,
     }
 }
 
 /// Returns whether the master in this workload requires a password; `Unknown` if the execution paths of its start
 /// script disagree. If no path is known to start a master, all paths count.
-fn password_of_own_master(scene: &Scene) -> Answer {
+fn does_master_in_workload_require_password(scene: &Scene) -> Tristate {
     let mut answers = Vec::new();
     for server in scene.workload().servers() {
-        for (variant, host) in StartVariant::all(server).zip(server.config.iter().flat_map(Config::master_hosts)) {
-            answers.push((host.is_none(), scene.auth_of_way(server, variant).password));
+        for (variant, host) in
+            StartVariant::list_for_container(server).zip(server.config.iter().flat_map(Config::master_hosts))
+        {
+            answers.push((host.is_none(), scene.read_ports_and_auth_of_variant(server, variant).password));
         }
     }
     if answers.iter().any(|(is_master, _)| *is_master) {
@@ -311,16 +328,16 @@ fn password_of_own_master(scene: &Scene) -> Answer {
     }
     match answers.first() {
         Some((_, first)) if answers.iter().all(|(_, answer)| answer == first) => *first,
-        _ => Answer::Unknown,
+        _ => Tristate::Unknown,
     }
 }
 
-fn may_be_set_later(scene: &Scene, redis: &Container) -> bool {
+fn may_script_set_password_at_run_time(scene: &Scene, redis: &Container) -> bool {
     let commands: &[&str] = match redis.role {
         Role::Server => &["set masterauth", "set primaryauth", "set requirepass"],
         _ => &["auth-pass"],
     };
-    !scene.scripts(Commands::All).lack(commands)
+    !scene.script_text(CommandScope::All).certainly_lacks_all(commands)
 }
 
 #[cfg(test)]

@@ -73,7 +73,7 @@ impl Program {
         let (guard, rest) = Guard::read(program.trim())?;
         let rest = rest.trim();
         if rest.is_empty() && !matches!(guard, Guard::All) {
-            return Some(Self { guard, separator, items: Vec::new(), exits: false });
+            return Some(Self { selector: guard, separator, items: Vec::new(), exits: false });
         }
         let action = rest.strip_prefix('{')?.strip_suffix('}')?.trim().trim_end_matches(';').trim();
         let (print, exits) = match action.split_once(';') {

@@ -97,7 +97,15 @@ impl Regex {
         let (is_simple, hangs_on_locale) = (node.is_simple(), node.hangs_on_locale());
         let has_wildcard = node.has_wildcard();
         let by_characters = OnceLock::new();
-        Some(Self { node, groups, is_simple, hangs_on_locale, by_bytes, has_wildcard, by_characters })
+        Some(Self {
+            node,
+            groups,
+            is_simple,
+            depends_on_locale: hangs_on_locale,
+            by_bytes,
+            has_wildcard,
+            by_characters,
+        })
     }
 
     /// Returns `Some(true)` if the expression matches anywhere in `text`; `None` if that depends on unknown text or on

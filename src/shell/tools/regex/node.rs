@@ -133,7 +133,7 @@ impl Node {
     pub(super) fn without_anchors(&self) -> Self {
         match self {
             Self::Group(number, node) => Self::Group(*number, Box::new(node.without_anchors())),
-            Self::Repeat { node, least, most } => {
+            Self::Repeat { node, least, max_count: most } => {
                 Self::Repeat { node: Box::new(node.without_anchors()), least: *least, most: *most }
             }
             Self::Concat(nodes) => Self::Concat(nodes.iter().map(Self::without_anchors).collect()),
@@ -182,7 +182,7 @@ impl Node {
                 }
                 output.push(')');
             }
-            Self::Repeat { node, least, most } => {
+            Self::Repeat { node, least, max_count: most } => {
                 output.push_str("(?:");
                 node.push_pattern(output);
                 let most = most.map(|most| most.to_string()).unwrap_or_default();

@@ -196,7 +196,7 @@ impl Parser<'_> {
             Some((least, "")) => (parse_repeats(least)?, None),
             Some((least, most)) => (parse_repeats(least)?, Some(parse_repeats(most)?)),
         };
-        most.is_none_or(|most| most >= least && most > 0).then_some(Times { least, most })
+        most.is_none_or(|most| most >= least && most > 0).then_some(Times { least, max_count: most })
     }
 
     /// Parses a bracket expression whose opening `[` has already been consumed.

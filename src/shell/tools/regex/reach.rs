@@ -38,7 +38,7 @@ pub(super) struct Reach<'s> {
 
 impl<'s> Reach<'s> {
     pub(super) fn new(symbols: &'s [Symbol], direction: Direction, runs: Runs) -> Self {
-        Self { symbols, direction, runs, budget: (symbols.len() + 16).saturating_mul(MAX_ROUNDS) }
+        Self { symbols, direction, unknown_text_mode: runs, budget: (symbols.len() + 16).saturating_mul(MAX_ROUNDS) }
     }
 
     /// Returns the positions at which a match that begins at `start_position` may end; `None` if the budget runs out.
@@ -66,7 +66,7 @@ impl<'s> Reach<'s> {
                 }
                 ends
             }
-            Node::Repeat { node, least, most } => self.after_repeat(node, *least, *most, starts)?,
+            Node::Repeat { node, least, max_count: most } => self.after_repeat(node, *least, *most, starts)?,
             Node::Start => self.only(starts, 0),
             Node::End => self.only(starts, self.symbols.len()),
         })

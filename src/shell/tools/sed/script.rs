@@ -219,7 +219,7 @@ impl Reader<'_> {
         let is_supported = !lacks_group && is_count_portable;
         let which = which.unwrap_or(1);
         let word = if ignores_case { None } else { PlainWord::of(&expression) };
-        is_supported.then_some(Substitution { regex, replacement, is_global, which, prints, word })
+        is_supported.then_some(Substitution { regex, replacement, is_global, which, prints, literal_word: word })
     }
 
     fn replacement(&mut self, delimiter: char) -> Option<Vec<Part>> {

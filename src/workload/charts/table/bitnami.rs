@@ -5,7 +5,7 @@ use super::{
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, To};
-use crate::workload::charts::keys::{Chart, Mode as ChartMode, Section as ChartSection, SectionSelector};
+use crate::workload::charts::keys::{Chart, ChartMode, ChartSection, SectionSelector};
 use crate::workload::topology::Topology::Cluster;
 
 /// Builds the Helm values keys for one component, such as `master`, of Bitnami's `redis`, `valkey` or `keydb` chart.

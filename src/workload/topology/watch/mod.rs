@@ -18,7 +18,7 @@ const MAX_FELLOWS: usize = 16;
 /// The most Sentinel workloads of a namespace that are compared with a workload that has too few Sentinels.
 const MAX_NEIGHBOURS: usize = 256;
 /// The fewest Sentinels that can still fail over after one of them is lost.
-const ENOUGH: u64 = 3;
+const MIN_SENTINELS: u64 = 3;
 /// The master name that [`Ties::fellows`] uses if the configuration that names the master can't be read.
 const UNSEEN_MASTER: &str = "";
 
@@ -83,7 +83,9 @@ impl Workload {
                 || unknown_containers.any(|container| container.name.contains("sentinel")),
                 |sentinels| sentinels.count != Some(0),
             ),
-            wanted: sentinels.and_then(|sentinels| sentinels.count).map_or(0, |_| quorums.fold(ENOUGH, enough_for)),
+            wanted: sentinels
+                .and_then(|sentinels| sentinels.count)
+                .map_or(0, |_| quorums.fold(MIN_SENTINELS, enough_for)),
             object: self.object.clone(),
             template: self.template.clone(),
             governing: self.governing.as_ref().map(|governing| governing.name.clone()),
