@@ -62,7 +62,8 @@ fn read_declared(manifest: &ManifestWorkload, derivation: Derivation) -> Option<
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, derivation);
     let scene = Scene::new(&context, &manifest.workload, manifest.object(), manifest.inventory());
     let config = manifest.workload.servers().next()?.config.as_ref()?;
-    let workload = scene.find_master_workload_at_host(config.master_hosts().flatten().next()?)?.workload;
+    let workload =
+        scene.find_master_workload_at_host(config.master_host_per_start_command().flatten().next()?)?.workload;
     let server = workload.servers().next()?;
     let limit = server.memory.limit_bytes();
     let name = workload.object.name.clone();

@@ -7,7 +7,7 @@ use super::decide::AdoptionStep;
 use super::eviction::describe_when_full;
 use super::plan::Entry;
 use super::rollout::Outlook;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 
 /// Lists the notes for one workload. `adopt_command` is the command line that produces the same plan again.
 pub(super) fn list_notes(entry: &Entry, adopt_command: &str) -> Vec<String> {
@@ -53,7 +53,7 @@ pub(super) fn note_on_undo(entry: &Entry, adopt_command: &str) -> Option<String>
         "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo` takes it \
          away, with a restart (docs/lifecycle.md). Then undo again with `{adopt_command} --undo`: a rollback restores the adoption \
          of a Deployment.",
-        shell_word(&entry.subject.name().namespace)
+        quote_for_shell(&entry.subject.name().namespace)
     ))
 }
 

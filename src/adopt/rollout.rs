@@ -82,7 +82,7 @@ impl NextRollout {
         let read = |object: &Arc<Value>| Self::compare(policies, manifest, &plan::expand_plan_if_present(object));
         let predicted =
             read(&simulate_admission(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
-        let dry_run = match reader.try_merge(&workload.object, &patch).await {
+        let dry_run = match reader.dry_run_merge_patch(&workload.object, &patch).await {
             Ok(object) => read(&Arc::new(object)),
             Err(error) if error.to_string().contains("cannot patch") => {
                 return Self {

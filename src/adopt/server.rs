@@ -73,7 +73,7 @@ impl Server {
 impl Sample {
     pub(super) fn read(answers: &Answers) -> Option<Self> {
         let info = &answers.info;
-        let data = answers.counted_memory()?;
+        let data = answers.bytes_counted_for_maxmemory()?;
         let is_busy = ["loading", "master_sync_in_progress"].iter().any(|name| info.number(name) == Some(1));
         Some(Self {
             run: to_word(info.text("run_id")?),

@@ -9,7 +9,7 @@ use super::masters::{Masters, evicts_by_itself};
 use super::rollout::NextRollout;
 use super::server::Server;
 use crate::engine::{OPT_OUT, is_opted_out};
-use crate::kubernetes::{ObjectRef, field};
+use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Action, Policies, Target};
 use crate::purpose::KnownPurpose;
@@ -42,7 +42,7 @@ pub(super) struct Subject {
 impl Subject {
     /// Creates a candidate from the stored object alone, without the policy's findings or a rollout prediction.
     pub(super) fn new(workload: Workload, stored: Arc<Value>, derivation: Derivation) -> Self {
-        let adopt = field(&stored, "/metadata/annotations", ADOPT);
+        let adopt = string_in_map(&stored, "/metadata/annotations", ADOPT);
         let exclusion = if is_opted_out(&stored) {
             Some(format!("it is annotated {OPT_OUT}"))
         } else {

@@ -10,7 +10,7 @@ use super::notes::{list_notes, note_on_undo};
 use super::plan::{Entry, Plan};
 use super::rollout::{Change, Outlook};
 use super::server::Server;
-use crate::kubernetes::{Quantity, printable};
+use crate::kubernetes::{Quantity, to_printable_line};
 use crate::report::{Page, ToText, counted};
 use crate::rules::maxmemory::size;
 
@@ -56,8 +56,8 @@ impl ToText for Plan {
 
 impl Plan {
     fn write_entry(&self, page: &mut Page<'_>, entry: &Entry, width: usize) -> io::Result<()> {
-        let name = printable(&entry.subject.name().to_string());
-        let heading = format!("{BOLD}{name}{BOLD:#}: {}", printable(&entry.decision.message));
+        let name = to_printable_line(&entry.subject.name().to_string());
+        let heading = format!("{BOLD}{name}{BOLD:#}: {}", to_printable_line(&entry.decision.message));
         if !self.is_undo && page.fits(&heading) {
             writeln!(page.out, "{heading}")?;
         } else {
@@ -70,8 +70,8 @@ impl Plan {
             writeln!(
                 page.out,
                 "  {:width$}  {}",
-                printable(&server.pod),
-                printable(&self.describe_server(entry, server))
+                to_printable_line(&server.pod),
+                to_printable_line(&self.describe_server(entry, server))
             )?;
         }
         if !self.is_undo && entry.shows_effects() && !entry.subject.rollout.changes.is_empty() {

@@ -10,8 +10,10 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use crate::cluster::{item_of_list, resource_in_table, to_json};
-use crate::kubernetes::{Kind, KindRole, NamedClient, ObjectRef, Snapshot, json, list, referenced_deployment, text};
+use crate::cluster::{api_resource_for_kind, item_of_list, to_json_with_type_meta};
+use crate::kubernetes::{
+    Kind, KindRole, NamedClient, ObjectRef, Snapshot, array_at, find_deployment_of_argo_rollout, json, text_at,
+};
 use crate::workload::Reading;
 
 /// The annotation in which kubectl stores a second copy of the whole manifest.
@@ -65,7 +67,7 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
     if is_workload
         && !kind.is_operator_resource()
         && !has_sign_of_redis(kind, &object)
-        && referenced_deployment(&object).is_none()
+        && find_deployment_of_argo_rollout(&object).is_none()
         && matches!(Reading::of_object(&object, &Snapshot::new()), Reading::NotRedis)
     {
         return summarise_client(&object);
@@ -82,10 +84,10 @@ fn choose_read(kind: &Kind, mut object: Value) -> Option<Value> {
 
 /// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule needs them.
 fn summarise_client(object: &Value) -> Option<Value> {
-    let NamedClient { name, client } = NamedClient::read(object);
+    let NamedClient { name, client } = NamedClient::from_workload_or_summary(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
     (is_job || client.proxy.is_some() || !client.mentions.is_empty() || !client.config_maps.is_empty())
-        .then(|| client.summary(&name))
+        .then(|| client.to_summary_object(&name))
 }
 
 /// Returns true if a label, a container's name or image, or a port suggests Redis, as in the webhook's match
@@ -94,9 +96,9 @@ fn summarise_client(object: &Value) -> Option<Value> {
 fn has_sign_of_redis(kind: &Kind, object: &Value) -> bool {
     let names_redis = |text: &str| ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name));
     let Some(template) = kind.template.and_then(|template| object.pointer(template)) else { return false };
-    for container in list(template, "/spec/containers") {
-        let mut ports = list(container, "/ports").iter().filter_map(|port| port.get("containerPort")?.as_i64());
-        let is_named = names_redis(text(container, "/name")) || names_redis(text(container, "/image"));
+    for container in array_at(template, "/spec/containers") {
+        let mut ports = array_at(container, "/ports").iter().filter_map(|port| port.get("containerPort")?.as_i64());
+        let is_named = names_redis(text_at(container, "/name")) || names_redis(text_at(container, "/image"));
         if is_named || ports.any(|port| matches!(port, 6379 | 26379)) {
             return true;
         }
@@ -115,7 +117,7 @@ pub(super) fn choose_watched(kind: &Kind, object: &DynamicObject) -> Option<Arc<
     if is_workload && owners.any(|owner| is_left_to_controller(&owner.api_version, &owner.kind, is_resized)) {
         return None;
     }
-    let mut object = choose_read(kind, to_json(object, &resource_in_table(kind)))?;
+    let mut object = choose_read(kind, to_json_with_type_meta(object, &api_resource_for_kind(kind)))?;
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.shift_remove("resourceVersion");
     }

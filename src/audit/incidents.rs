@@ -12,7 +12,7 @@ use super::outages::{Evidence, Subject, find_outages};
 use super::pods::{Exit, PodState, Pods, TroubledContainer};
 use super::restarts::{LOOP_RESTARTS, LOOP_SECONDS, Restart, infer_restart};
 use crate::engine::{MissedPlan, OwnerRelation};
-use crate::kubernetes::{ObjectRef, field, referencing_rollout};
+use crate::kubernetes::{ObjectRef, find_argo_rollout_of_deployment, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::report::{Adoption, History, Incident, IncidentKind, Obstacle, counted};
 use crate::rules::{ADOPT, Harm, Measurement, has_no_maxmemory};
@@ -39,7 +39,7 @@ pub(crate) fn read_histories(
     for workload in workloads {
         let name = &workload.workload.object;
         let mut workload_pods = pods.of(name);
-        if let Some(rollout) = referencing_rollout(workload.object(), workload.inventory()) {
+        if let Some(rollout) = find_argo_rollout_of_deployment(workload.object(), workload.inventory()) {
             workload_pods.extend(pods.of(&ObjectRef::of(rollout)));
         }
         // A shrunk Pod is audited as a workload of its own, so its incidents are reported there.
@@ -86,7 +86,7 @@ fn add_outages(incidents: &mut Vec<Incident>, workload: &ManifestWorkload, evide
 }
 
 fn read_adoption(resource: &Value, pods: &[&PodState]) -> Adoption {
-    if field(resource, "/metadata/annotations", ADOPT) != Some("true") {
+    if string_in_map(resource, "/metadata/annotations", ADOPT) != Some("true") {
         return Adoption::None;
     }
     let Some(measurement) = Measurement::read_from_annotation(resource).filter(|_| !pods.is_empty()) else {
@@ -124,8 +124,8 @@ fn find_exits<'a>(
     for pod in pods {
         for state in &pod.troubled {
             let container = workload.workload.containers.iter().find(|container| container.name == state.name);
-            let is_redis =
-                container.is_some_and(|container| container.shown_role().is_redis() || container.role == Role::Unknown);
+            let is_redis = container
+                .is_some_and(|container| container.role_for_display().is_redis() || container.role == Role::Unknown);
             let restart = if state.lacks_last_state() {
                 infer_restart(pod, state, evidence)
             } else {

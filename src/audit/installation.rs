@@ -6,9 +6,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::cluster::{ClusterReader, ListScope};
-use crate::kubernetes::{Inventory as _, Kind, Lookup, parse_object, text};
+use crate::kubernetes::{Inventory as _, Kind, Lookup, parse_object, text_at};
 use crate::manifests::ManifestSet;
-use crate::policy::Installed;
+use crate::policy::InstalledWebhookSettings;
 
 /// The label selector of Plimsoll's webhook configurations and Deployment.
 pub(super) const OWN_WEBHOOKS: &str = "app.kubernetes.io/name=plimsoll";
@@ -29,17 +29,22 @@ pub(crate) async fn read_webhooks(reader: &ClusterReader) -> Vec<Arc<Value>> {
 }
 
 /// Reads the webhook's settings from the Deployment that `configurations` point to.
-pub(crate) async fn read_installed(reader: &ClusterReader, configurations: &[Arc<Value>]) -> Option<Installed> {
-    let name = Installed::find_deployment(configurations.iter().map(Arc::as_ref))?;
+pub(crate) async fn read_installed(
+    reader: &ClusterReader,
+    configurations: &[Arc<Value>],
+) -> Option<InstalledWebhookSettings> {
+    let name = InstalledWebhookSettings::find_webhook_deployment(configurations.iter().map(Arc::as_ref))?;
     // The audit's role may list Deployments, but not get one.
     let scope = ListScope { namespace: name.namespace.clone(), selector: OWN_WEBHOOKS.to_owned() };
     let deployments = reader.list(Kind::of(&name)?, &scope, |item| parse_object(item).ok()).await.ok()?;
-    Installed::read(deployments.iter().find(|deployment| text(deployment, "/metadata/name") == name.name)?)
+    InstalledWebhookSettings::read_from_deployment(
+        deployments.iter().find(|deployment| text_at(deployment, "/metadata/name") == name.name)?,
+    )
 }
 
 /// Reads the webhook's settings from its Deployment in a cluster dump.
-pub(crate) fn find_saved_installed(dump: &ManifestSet) -> Option<Installed> {
-    let name = Installed::find_deployment(dump.of_kind(Kind::MUTATING_WEBHOOKS.name))?;
+pub(crate) fn find_saved_installed(dump: &ManifestSet) -> Option<InstalledWebhookSettings> {
+    let name = InstalledWebhookSettings::find_webhook_deployment(dump.of_kind(Kind::MUTATING_WEBHOOKS.name))?;
     let deployments = dump.answer(&Lookup::Object(name)).found()?;
-    Installed::read(deployments.first()?)
+    InstalledWebhookSettings::read_from_deployment(deployments.first()?)
 }

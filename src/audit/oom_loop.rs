@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::pods::PodState;
 use crate::diagnosis::{Action, Cure, has_data_in_pod};
-use crate::kubernetes::{ObjectRef, json, text};
+use crate::kubernetes::{ObjectRef, json, text_at};
 use crate::manifests::ManifestWorkload;
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size;
@@ -67,7 +67,7 @@ pub(super) fn find_cure(workload: &ManifestWorkload, container_name: &str, pods:
 /// template. Ordinals below the partition get the old template. Without the field `rollingUpdate`, the number of other
 /// old Pods acts as the partition.
 fn lift_partition(object: &ObjectRef, stored: &Value, pods: &[LoopingPod]) -> Option<Action> {
-    if object.kind != "StatefulSet" || text(stored, "/spec/updateStrategy/type") != "RollingUpdate" {
+    if object.kind != "StatefulSet" || text_at(stored, "/spec/updateStrategy/type") != "RollingUpdate" {
         return None;
     }
     let read_ordinal = |looping: &LoopingPod| looping.pod.name.name.rsplit('-').next()?.parse::<u64>().ok();

@@ -11,8 +11,8 @@ use crate::cluster::item_of_list;
 use crate::diagnosis::LastWords;
 use crate::engine::MissedPlan;
 use crate::kubernetes::{
-    Kind, ObjectRef, Quantity, controller, is_being_deleted, json, list, may_concern_server, owning_workloads, plain,
-    text,
+    Kind, ObjectRef, Quantity, array_at, find_controller_owner, has_redis_or_dragonfly_keyword, is_being_deleted, json,
+    list_possible_owning_workloads, scalar_to_string, text_at,
 };
 use crate::manifests::ManifestSet;
 
@@ -92,7 +92,7 @@ impl Pods {
         all.dedup_by(|pod, other| pod.name == other.name);
         let mut by_workload: HashMap<ObjectRef, Vec<usize>> = HashMap::new();
         for (index, pod) in all.iter().enumerate() {
-            let owners = pod.owner.as_ref().map(owning_workloads).unwrap_or_default();
+            let owners = pod.owner.as_ref().map(list_possible_owning_workloads).unwrap_or_default();
             for workload in owners.into_iter().chain([pod.name.clone()]) {
                 by_workload.entry(workload).or_default().push(index);
             }
@@ -139,7 +139,7 @@ impl Pods {
 impl PodState {
     /// Parses one JSON item of a Pod list; `None` if a quick search of the text shows that the Pod can't run Redis.
     pub(super) fn parse(kind: &Kind, item_json: &str) -> Option<Value> {
-        may_concern_server(item_json.as_bytes()).then(|| item_of_list(kind, item_json))?
+        has_redis_or_dragonfly_keyword(item_json.as_bytes()).then(|| item_of_list(kind, item_json))?
     }
 
     /// Reads the state of a Pod, and keeps the whole Pod in the field `object`.
@@ -150,28 +150,28 @@ impl PodState {
 
     /// Reads the state of a Pod; `None` if the Pod is terminating, has succeeded, or was stopped by its node.
     pub(super) fn read(pod: &Value) -> Option<Self> {
-        let phase = text(pod, "/status/phase");
+        let phase = text_at(pod, "/status/phase");
         if is_being_deleted(pod)
             || phase == "Succeeded"
-            || (phase == "Failed" && !text(pod, "/status/reason").is_empty())
+            || (phase == "Failed" && !text_at(pod, "/status/reason").is_empty())
         {
             return None;
         }
-        let statuses = list(pod, "/status/containerStatuses");
+        let statuses = array_at(pod, "/status/containerStatuses");
         let started = statuses.iter().filter_map(|status| read_time(status, "/state/running/startedAt")).max();
         // An unscheduled Pod has no `Ready` condition, so `PodScheduled` is checked too.
-        let unready = list(pod, "/status/conditions").iter().find(|condition| {
-            matches!(text(condition, "/type"), "Ready" | "PodScheduled") && condition["status"] == "False"
+        let unready = array_at(pod, "/status/conditions").iter().find(|condition| {
+            matches!(text_at(condition, "/type"), "Ready" | "PodScheduled") && condition["status"] == "False"
         });
         let pending_since = if phase == "Pending" { read_time(pod, "/metadata/creationTimestamp") } else { None };
-        let mut init_statuses: Vec<&Value> = list(pod, "/status/initContainerStatuses").iter().collect();
+        let mut init_statuses: Vec<&Value> = array_at(pod, "/status/initContainerStatuses").iter().collect();
         init_statuses
             .retain(|status| json::at(status, "/state/terminated/exitCode").and_then(Value::as_i64) != Some(0));
         Some(Self {
             name: ObjectRef::of(pod),
-            uid: text(pod, "/metadata/uid").to_owned(),
-            owner: controller(pod),
-            node: text(pod, "/spec/nodeName").to_owned(),
+            uid: text_at(pod, "/metadata/uid").to_owned(),
+            owner: find_controller_owner(pod),
+            node: text_at(pod, "/spec/nodeName").to_owned(),
             is_active: phase != "Failed",
             created: read_time(pod, "/metadata/creationTimestamp"),
             started,
@@ -179,7 +179,7 @@ impl PodState {
             unready: statuses
                 .iter()
                 .filter(|status| status["ready"] != true)
-                .map(|status| text(status, "/name").to_owned())
+                .map(|status| text_at(status, "/name").to_owned())
                 .collect(),
             troubled: statuses
                 .iter()
@@ -194,7 +194,7 @@ impl PodState {
 
 impl TroubledContainer {
     fn read(pod: &Value, status: &Value) -> Option<Self> {
-        let waiting_reason = text(status, "/state/waiting/reason");
+        let waiting_reason = text_at(status, "/state/waiting/reason");
         let (is_backing_off, stuck) =
             (waiting_reason == "CrashLoopBackOff", STUCK.into_iter().find(|reason| *reason == waiting_reason));
         let last_exit = ["/state/terminated", "/lastState/terminated"]
@@ -203,7 +203,7 @@ impl TroubledContainer {
             .map(Exit::read);
         let restarts = json::at(status, "/restartCount").and_then(Value::as_u64).unwrap_or(0);
         (is_backing_off || stuck.is_some() || last_exit.is_some() || restarts > 0).then(|| Self {
-            name: text(status, "/name").to_owned(),
+            name: text_at(status, "/name").to_owned(),
             restarts,
             is_running: json::at(status, "/state/running").is_some_and(Value::is_object),
             is_backing_off,
@@ -211,7 +211,7 @@ impl TroubledContainer {
             start_error: quote(read_start_error(status)),
             last_exit,
             started: read_time(status, "/state/running/startedAt"),
-            limit: read_limit(pod, text(status, "/name")),
+            limit: read_limit(pod, text_at(status, "/name")),
         })
     }
 
@@ -222,9 +222,9 @@ impl TroubledContainer {
 }
 
 fn read_limit(pod: &Value, container_name: &str) -> Option<u64> {
-    let mut containers = list(pod, "/spec/containers").iter().chain(list(pod, "/spec/initContainers"));
-    let container = containers.find(|container| text(container, "/name") == container_name)?;
-    Quantity::parse(&plain(json::at(container, "/resources/limits/memory")?)).ok()?.bytes()
+    let mut containers = array_at(pod, "/spec/containers").iter().chain(array_at(pod, "/spec/initContainers"));
+    let container = containers.find(|container| text_at(container, "/name") == container_name)?;
+    Quantity::parse(&scalar_to_string(json::at(container, "/resources/limits/memory")?)).ok()?.bytes()
 }
 
 impl Exit {
@@ -232,23 +232,23 @@ impl Exit {
         let (start, time) = (read_time(terminated, "/startedAt"), read_time(terminated, "/finishedAt"));
         Self {
             code: json::at(terminated, "/exitCode").and_then(Value::as_i64).unwrap_or(0),
-            is_oom_kill: text(terminated, "/reason") == "OOMKilled",
+            is_oom_kill: text_at(terminated, "/reason") == "OOMKilled",
             time,
             seconds: start.zip(time).map(|(start, end)| end.as_second() - start.as_second()),
-            last_words: LastWords::find(text(terminated, "/message")),
+            last_words: LastWords::find(text_at(terminated, "/message")),
         }
     }
 }
 
 /// Returns the error message of a container that could not be created or started; empty if its status has none.
 pub(super) fn read_start_error(container_status: &Value) -> &str {
-    let waiting_reason = text(container_status, "/state/waiting/reason");
+    let waiting_reason = text_at(container_status, "/state/waiting/reason");
     if STUCK.contains(&waiting_reason) || NOT_CREATED.contains(&waiting_reason) {
-        return text(container_status, "/state/waiting/message");
+        return text_at(container_status, "/state/waiting/message");
     }
     let exit = if waiting_reason.is_empty() { &container_status["state"] } else { &container_status["lastState"] };
-    match text(exit, "/terminated/reason") {
-        "StartError" | "ContainerCannotRun" => text(exit, "/terminated/message"),
+    match text_at(exit, "/terminated/reason") {
+        "StartError" | "ContainerCannotRun" => text_at(exit, "/terminated/message"),
         _ => "",
     }
 }
@@ -256,5 +256,5 @@ pub(super) fn read_start_error(container_status: &Value) -> &str {
 /// Reads the timestamp at a JSON pointer. The Unix epoch gives `None`: the kubelet writes it for a container that never
 /// started.
 pub(super) fn read_time(value: &Value, pointer: &str) -> Option<Timestamp> {
-    text(value, pointer).parse().ok().filter(|time| *time > Timestamp::UNIX_EPOCH)
+    text_at(value, pointer).parse().ok().filter(|time| *time > Timestamp::UNIX_EPOCH)
 }

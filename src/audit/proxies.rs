@@ -7,7 +7,7 @@ use super::outages::is_recent;
 use super::pods::PodState;
 use crate::cluster::{ClusterReader, ListScope, item_of_list};
 use crate::diagnosis::{Action, Cure, Diagnosis, FrontProxy};
-use crate::kubernetes::{Kind, Quantity, is_being_deleted, list, plain, text};
+use crate::kubernetes::{Kind, Quantity, array_at, is_being_deleted, scalar_to_string, text_at};
 use crate::rules::OutageCause;
 use crate::rules::maxmemory::size;
 
@@ -17,7 +17,7 @@ pub(super) async fn list_proxy_pods(reader: &ClusterReader, proxies: &[FrontProx
     let mut pods = Vec::new();
     for proxy in proxies {
         let labels: Vec<String> =
-            proxy.pod_labels.iter().map(|(key, value)| format!("{key}={}", plain(value))).collect();
+            proxy.pod_labels.iter().map(|(key, value)| format!("{key}={}", scalar_to_string(value))).collect();
         let scope = ListScope { namespace: proxy.object.namespace.clone(), selector: labels.join(",") };
         pods.extend(reader.list(PODS, &scope, |item| item_of_list(PODS, item)).await.unwrap_or_default());
     }
@@ -50,7 +50,7 @@ fn diagnose(proxy: &FrontProxy, pods: &[&Value], now: Timestamp) -> Option<Diagn
 }
 
 fn belongs(pod: &Value, proxy: &FrontProxy) -> bool {
-    text(pod, "/metadata/namespace") == proxy.object.namespace
+    text_at(pod, "/metadata/namespace") == proxy.object.namespace
         && !is_being_deleted(pod)
         && proxy.pod_labels.iter().all(|(key, value)| pod["metadata"]["labels"].get(key) == Some(value))
 }
@@ -59,9 +59,10 @@ fn find_cure(proxy: &FrontProxy, pod: &Value, state: &PodState) -> Cure {
     let Some(crashed) = state.troubled.iter().find(|container| container.last_exit.is_some()) else {
         return Cure::new("read the events of the proxy's Pod", vec![Action::kubectl("describe", &state.name, &[])]);
     };
-    let container = list(pod, "/spec/containers").iter().find(|container| text(container, "/name") == crashed.name);
+    let container =
+        array_at(pod, "/spec/containers").iter().find(|container| text_at(container, "/name") == crashed.name);
     let limit =
-        container.and_then(|container| Quantity::parse(text(container, "/resources/limits/memory")).ok()?.bytes());
+        container.and_then(|container| Quantity::parse(text_at(container, "/resources/limits/memory")).ok()?.bytes());
     let was_oom_killed = crashed.last_exit.is_some_and(|exit| exit.is_oom_kill);
     if was_oom_killed
         && proxy.object.api_version == "apps/v1"

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::pods::read_time;
 use crate::cluster::{ClusterReader, ListScope, item_of_list};
 use crate::diagnosis::Revision;
-use crate::kubernetes::{Kind, ObjectRef, controller, field};
+use crate::kubernetes::{Kind, ObjectRef, find_controller_owner, string_in_map};
 
 /// A failure that begins within this many seconds of a rollout is attributed to the rollout.
 const ROLLOUT_SECONDS: i64 = 10 * 60;
@@ -20,7 +20,9 @@ pub(super) fn name_revision_kind(workload: &ObjectRef) -> &'static str {
 pub(super) async fn list_revisions(reader: &ClusterReader, workload: &ObjectRef) -> Vec<Value> {
     let Some(kind) = Kind::find("apps", name_revision_kind(workload)) else { return Vec::new() };
     let scope = ListScope { namespace: workload.namespace.clone(), selector: String::new() };
-    let keep = |item: &str| item_of_list(kind, item).filter(|revision| controller(revision).as_ref() == Some(workload));
+    let keep = |item: &str| {
+        item_of_list(kind, item).filter(|revision| find_controller_owner(revision).as_ref() == Some(workload))
+    };
     reader.list(kind, &scope, keep).await.unwrap_or_default()
 }
 
@@ -30,7 +32,8 @@ pub(super) fn find_previous<'a>(
     workload: &ObjectRef,
     failing_since: Option<Timestamp>,
 ) -> Option<Revision> {
-    let mut own: Vec<&Value> = revisions.filter(|revision| controller(revision).as_ref() == Some(workload)).collect();
+    let mut own: Vec<&Value> =
+        revisions.filter(|revision| find_controller_owner(revision).as_ref() == Some(workload)).collect();
     own.sort_by_key(|revision| read_number(revision));
     let [.., previous, current] = own.as_slice() else { return None };
     let [earlier, changed] = [previous, current].map(|revision| read_time(revision, "/metadata/creationTimestamp"));
@@ -47,7 +50,7 @@ pub(super) fn find_previous<'a>(
 }
 
 fn read_number(revision: &Value) -> Option<u64> {
-    let annotation = field(revision, "/metadata/annotations", "deployment.kubernetes.io/revision");
+    let annotation = string_in_map(revision, "/metadata/annotations", "deployment.kubernetes.io/revision");
     revision["revision"].as_u64().or_else(|| annotation?.parse().ok())
 }
 

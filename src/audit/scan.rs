@@ -13,10 +13,10 @@ use super::installation::{read_installed, read_webhooks};
 use super::pods::{PodState, Pods};
 use super::rights::kinds_read;
 use crate::cluster::{ClusterReader, ListScope, ReadError};
-use crate::kubernetes::capacity::{Node, NodeMemory, PodRequest};
-use crate::kubernetes::{Client, Kind, KindRole, NamedClient, ObjectRef, json};
+use crate::kubernetes::capacity::{NodeMemory, PodMemoryRequest, SchedulableNode};
+use crate::kubernetes::{ClientFacts, Kind, KindRole, NamedClient, ObjectRef, json};
 use crate::manifests::{Document, ManifestSet, Unseen};
-use crate::policy::Installed;
+use crate::policy::InstalledWebhookSettings;
 
 /// Substrings of a workload's spec which suggest that it uses Sentinel or Redis Cluster.
 const FAILOVER_SIGNS: [&str; 4] = ["sentinel", "cluster-enabled", "_CLUSTER_", "redis-cluster"];
@@ -41,7 +41,7 @@ pub(crate) struct Scan {
     /// The memory of the nodes; `None` unless all Pods of the cluster were listed.
     pub(crate) nodes: Option<NodeMemory>,
     pub(crate) pods: Pods,
-    pub(crate) installed: Option<Installed>,
+    pub(crate) installed: Option<InstalledWebhookSettings>,
 }
 
 /// The result of listing one kind.
@@ -51,7 +51,7 @@ struct Listed {
     objects: usize,
     kept: Result<Vec<Document>, ReadError>,
     /// The resource requests of all listed Pods, including the Pods that were not kept; empty for other kinds.
-    requests: Vec<PodRequest>,
+    requests: Vec<PodMemoryRequest>,
     /// The states of the listed Pods that may run Redis; empty for other kinds.
     states: Vec<PodState>,
 }
@@ -60,7 +60,7 @@ struct Listed {
 /// count items twice.
 struct Item {
     kept: Option<Box<Document>>,
-    request: Option<PodRequest>,
+    request: Option<PodMemoryRequest>,
     state: Option<Box<PodState>>,
 }
 
@@ -80,13 +80,13 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
         requests.extend(kind.requests);
         match kind.kept {
             Ok(documents) => kept.extend(documents),
-            Err(ReadError::NotFound) if kind.kind.is_optional() => {}
-            Err(ReadError::Forbidden) if reader.lacks(kind.kind).await => {}
+            Err(ReadError::NotFound) if kind.kind.is_defined_by_crd() => {}
+            Err(ReadError::Forbidden) if reader.is_optional_kind_not_installed(kind.kind).await => {}
             Err(error) => unread.push((kind.kind, error)),
         }
     }
     if Kind::with_template()
-        .filter(|kind| !kind.is_optional())
+        .filter(|kind| !kind.is_defined_by_crd())
         .all(|kind| unread.iter().any(|(unread, _)| *unread == kind))
     {
         return Err(unread.swap_remove(0).1);
@@ -116,9 +116,10 @@ pub(crate) async fn scan(reader: &ClusterReader, scope: &AuditScope) -> Result<S
 /// their Pods, and a Pod of an older revision is needed as a whole object.
 async fn complete_pods(reader: &ClusterReader, scope: &AuditScope, kept: &[Document], pods: Pods) -> Pods {
     let mut namespaces = BTreeSet::new();
-    for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::is_judged)) {
+    for document in kept.iter().filter(|document| Kind::of(&document.name).is_some_and(Kind::can_have_findings)) {
         let object = document.peek();
-        if !Client::is_summary(&object) && (!scope.selector.is_empty() || pods.count_outdated(&object) > 0) {
+        if !ClientFacts::is_summary_object(&object) && (!scope.selector.is_empty() || pods.count_outdated(&object) > 0)
+        {
             namespaces.insert(document.name.namespace.clone());
         }
     }
@@ -163,13 +164,13 @@ fn read_whole_pod(kind: &Kind, item_json: &str) -> Option<PodState> {
 /// Lists the nodes and measures their memory against the Pods' `requests`; `None` if nodes or Pods can't be read.
 async fn read_nodes(
     reader: &ClusterReader,
-    requests: &[PodRequest],
+    requests: &[PodMemoryRequest],
     unread: &mut Vec<(&'static Kind, ReadError)>,
 ) -> Option<NodeMemory> {
     const NODE: &Kind = &Kind::NODE;
-    match reader.list(NODE, &ListScope::default(), Node::read).await {
+    match reader.list(NODE, &ListScope::default(), SchedulableNode::parse_json).await {
         Ok(_) if unread.iter().any(|(kind, _)| kind.name == "Pod") => None,
-        Ok(nodes) => NodeMemory::measure(&nodes, requests),
+        Ok(nodes) => NodeMemory::sum_over_cluster(&nodes, requests),
         Err(error) => {
             unread.push((NODE, error));
             None
@@ -179,15 +180,15 @@ async fn read_nodes(
 
 /// Measures the memory of the nodes in a cluster dump; `None` if the dump has no nodes or no Pods.
 pub(crate) fn measure_saved_nodes(dump: &ManifestSet) -> Option<NodeMemory> {
-    let nodes: Vec<Node> = dump.of_kind("Node").filter_map(Node::of).collect();
+    let nodes: Vec<SchedulableNode> = dump.of_kind("Node").filter_map(SchedulableNode::from_node_object).collect();
     if nodes.is_empty() {
         return None;
     }
-    let requests: Vec<PodRequest> = dump.of_kind("Pod").filter_map(PodRequest::of).collect();
+    let requests: Vec<PodMemoryRequest> = dump.of_kind("Pod").filter_map(PodMemoryRequest::from_pod).collect();
     if requests.is_empty() {
         return None;
     }
-    NodeMemory::measure(&nodes, &requests)
+    NodeMemory::sum_over_cluster(&nodes, &requests)
 }
 
 async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -> Listed {
@@ -211,7 +212,7 @@ async fn list(reader: &ClusterReader, kind: &'static Kind, scope: &AuditScope) -
 }
 
 fn read_item(kind: &Kind, item_json: &str, reads_pod_requests: bool) -> Item {
-    let request = if reads_pod_requests { PodRequest::read(item_json) } else { None };
+    let request = if reads_pod_requests { PodMemoryRequest::parse_json(item_json) } else { None };
     let pod = if kind.name == "Pod" { PodState::parse(kind, item_json) } else { None };
     let kept = choose(kind, item_json).map(|object| Box::new(Document::packed(Arc::new(object))));
     Item { kept, request, state: pod.as_ref().and_then(PodState::read).map(Box::new) }
@@ -227,12 +228,12 @@ pub(super) fn named_config_maps(
     let mut with_server = BTreeSet::new();
     let mut with_failover = BTreeSet::new();
     for object in objects {
-        if Client::is_summary(&object) {
-            clients.push(NamedClient::read(&object));
+        if ClientFacts::is_summary_object(&object) {
+            clients.push(NamedClient::from_workload_or_summary(&object));
             continue;
         }
         let workload = ObjectRef::of(&object);
-        if Kind::of(&workload).is_some_and(Kind::is_judged) {
+        if Kind::of(&workload).is_some_and(Kind::can_have_findings) {
             let named = config_maps_of(&object).into_iter();
             names.extend(named.map(|name| {
                 ObjectRef::new(config_map_kind.api_version, config_map_kind.name, &workload.namespace, name)
@@ -241,7 +242,7 @@ pub(super) fn named_config_maps(
         if Kind::of(&workload).is_some_and(|kind| kind.role == KindRole::Workload) {
             with_server.insert(workload.namespace.clone());
         }
-        if json::mentions_any(&object["spec"], &FAILOVER_SIGNS) {
+        if json::contains_any_substring(&object["spec"], &FAILOVER_SIGNS) {
             with_failover.insert(workload.namespace);
         }
     }

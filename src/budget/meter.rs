@@ -232,7 +232,11 @@ impl Meter {
 
     /// Runs a sidecar's script on a separate budget; `None` if that runs out. The review's budget is still charged.
     /// Afterwards only `result_bytes` of the script's memory stays charged.
-    pub(crate) fn run_apart<T>(&self, run: impl FnOnce() -> T, result_bytes: impl FnOnce(&T) -> usize) -> Option<T> {
+    pub(crate) fn run_on_sidecar_budget<T>(
+        &self,
+        run: impl FnOnce() -> T,
+        result_bytes: impl FnOnce(&T) -> usize,
+    ) -> Option<T> {
         if self.is_spent() {
             return None;
         }
@@ -306,10 +310,10 @@ mod tests {
     fn sidecar_scripts_have_a_separate_budget() {
         let budget = Budget::default();
         let meter = Meter::new(Some(&budget));
-        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK + 1), |_| 0), None);
-        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK), |_| 0), Some(true));
-        assert_eq!(meter.run_apart(|| meter.work(MAX_WORK), |_| 0), Some(true));
-        assert_eq!(meter.run_apart(|| meter.work(1), |_| 0), None);
+        assert_eq!(meter.run_on_sidecar_budget(|| meter.work(MAX_WORK + 1), |_| 0), None);
+        assert_eq!(meter.run_on_sidecar_budget(|| meter.work(MAX_WORK), |_| 0), Some(true));
+        assert_eq!(meter.run_on_sidecar_budget(|| meter.work(MAX_WORK), |_| 0), Some(true));
+        assert_eq!(meter.run_on_sidecar_budget(|| meter.work(1), |_| 0), None);
         assert!(meter.work(MAX_WORK), "the server has all of its part");
         let others = (0..100).take_while(|_| Meter::new(Some(&budget)).work(MAX_WORK)).count();
         assert_eq!(others, 59, "the review has paid for all");

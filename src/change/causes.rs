@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::differences::ChangedObject;
-use crate::kubernetes::{Pointer, plain, text};
+use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 
 /// Describes one changed field of a workload or an operator's resource. `template` is the JSON pointer to its Pod
 /// template.
@@ -27,7 +27,7 @@ pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: 
     match keys.get(template.segments().count()..).unwrap_or_default() {
         ["spec", list @ ("containers" | "initContainers"), index, field, ..] => {
             let container = template.key("spec").key(list).key(index).find(&object.new).unwrap_or(&Value::Null);
-            format!("{field} of container {}", text(container, "/name"))
+            format!("{field} of container {}", text_at(container, "/name"))
         }
         ["metadata", map, key] => format!("Pod {} {key}", map.trim_end_matches('s')),
         [_, field, ..] => format!("{field} of the Pod"),
@@ -37,7 +37,7 @@ pub(super) fn describe_place(object: &ChangedObject, place: &Pointer, template: 
 
 fn quote(object: &ChangedObject, place: &Pointer, label: &str, if_unset: &str) -> String {
     let show = |side: &Value| match place.find(side) {
-        Some(value @ (Value::String(_) | Value::Number(_))) => shorten_digest(plain(value)),
+        Some(value @ (Value::String(_) | Value::Number(_))) => shorten_digest(scalar_to_string(value)),
         _ => if_unset.to_owned(),
     };
     format!("{label} {} to {}", show(&object.old), show(&object.new))

@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::side::Side;
-use crate::kubernetes::{is_same_namespace, list, text};
+use crate::kubernetes::{array_at, may_be_same_namespace, text_at};
 use crate::manifests::{InstalledRelease, ManifestSet, Owner};
 use crate::rules::{ApplyMode, DeployOptions, DeployTool, RefusedUpdateAction, Teardown, TeardownCause};
 
@@ -53,9 +53,9 @@ impl<'a> Deployers<'a> {
     /// Finds the ApplicationSet that no longer generates the workload's Application.
     pub(super) fn find_former_generator(&self, new: &Side) -> Option<Owner<'a>> {
         let owner = *self.chain.first().filter(|owner| owner.document.name.kind == "ApplicationSet")?;
-        let name = text(self.release.as_ref()?.application.as_deref()?, "/metadata/name");
+        let name = text_at(self.release.as_ref()?.application.as_deref()?, "/metadata/name");
         let mut applications = new.owners.list_releases().into_iter().filter_map(|release| release.application);
-        applications.all(|application| text(&application, "/metadata/name") != name).then_some(owner)
+        applications.all(|application| text_at(&application, "/metadata/name") != name).then_some(owner)
     }
 }
 
@@ -102,7 +102,7 @@ fn find_own_teardown(old_chain: &Deployers, new_chain: &Deployers, old: &Side, n
 pub(super) fn find_lost_application(old_chain: &Deployers, new: &Side) -> Option<Teardown> {
     let owner = old_chain.find_former_generator(new)?;
     let set = new.owners.list_namesakes(owner).first()?.object();
-    if matches!(text(set, "/spec/syncPolicy/applicationsSync"), "create-only" | "create-update")
+    if matches!(text_at(set, "/spec/syncPolicy/applicationsSync"), "create-only" | "create-update")
         || !cascades(owner.object())
     {
         return None;
@@ -115,11 +115,11 @@ pub(super) fn find_lost_application(old_chain: &Deployers, new: &Side) -> Option
 fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'static str> {
     let objects = [old.installer.as_deref()?, new.installer.as_deref()?];
     let moves = |field: &str| {
-        let [from, to] = objects.map(|object| match text(object, field) {
-            "" => text(object, "/metadata/namespace"),
+        let [from, to] = objects.map(|object| match text_at(object, field) {
+            "" => text_at(object, "/metadata/namespace"),
             written => written,
         });
-        !is_same_namespace(from, to)
+        !may_be_same_namespace(from, to)
     };
     if moves("/spec/storageNamespace") {
         Some("storage namespace")
@@ -127,7 +127,8 @@ fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'s
         Some("target namespace")
     } else if old.name != new.name {
         Some("name")
-    } else if old.chart != new.chart && text(objects[1], "/spec/upgrade/chartNameChangeStrategy") != "InPlaceUpdate" {
+    } else if old.chart != new.chart && text_at(objects[1], "/spec/upgrade/chartNameChangeStrategy") != "InPlaceUpdate"
+    {
         Some("chart's name")
     } else {
         None
@@ -138,10 +139,10 @@ fn find_new_target(old: &InstalledRelease, new: &InstalledRelease) -> Option<&'s
 /// deployed.
 pub(super) fn cascades(deployer: &Value) -> bool {
     let spec = &deployer["spec"];
-    match text(deployer, "/kind") {
+    match text_at(deployer, "/kind") {
         "Application" | "ApplicationSet" => asks_argo_to_cascade(deployer) && !has_delete_option(deployer),
         _ if spec["suspend"] == true => false,
-        "Kustomization" => match text(spec, "/deletionPolicy") {
+        "Kustomization" => match text_at(spec, "/deletionPolicy") {
             "" | "MirrorPrune" => spec["prune"] == true,
             policy => policy != "Orphan",
         },
@@ -168,17 +169,17 @@ fn has_delete_option(deployer: &Value) -> bool {
 }
 
 fn has_finalizer(application: &Value) -> bool {
-    let mut finalizers = list(application, "/metadata/finalizers").iter().filter_map(Value::as_str);
+    let mut finalizers = array_at(application, "/metadata/finalizers").iter().filter_map(Value::as_str);
     finalizers.any(|finalizer| finalizer.starts_with("resources-finalizer.argocd.argoproj.io"))
 }
 
 fn has_sync_option(sync_policy: &Value, option: &str) -> bool {
-    list(sync_policy, "/syncOptions").iter().any(|written| written == option)
+    array_at(sync_policy, "/syncOptions").iter().any(|written| written == option)
 }
 
 pub(super) fn read_applier(deployer: &Value) -> DeployOptions {
     let spec = &deployer["spec"];
-    match text(deployer, "/kind") {
+    match text_at(deployer, "/kind") {
         "Kustomization" => DeployOptions {
             tool: DeployTool::Flux,
             mode: ApplyMode::ServerSide,
@@ -210,7 +211,7 @@ fn read_sync_policy(sync_policy: &Value) -> DeployOptions {
 }
 
 fn read_helm_release(upgrade_spec: &Value) -> DeployOptions {
-    let mode = match text(upgrade_spec, "/serverSideApply") {
+    let mode = match text_at(upgrade_spec, "/serverSideApply") {
         "enabled" => ApplyMode::ServerSide,
         "disabled" => ApplyMode::ClientSide,
         _ => ApplyMode::Unknown,

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::deployed::Deployed;
 use super::deployers::Deployers;
-use crate::kubernetes::{is_same_namespace, text};
+use crate::kubernetes::{may_be_same_namespace, text_at};
 use crate::rules::Relocation;
 
 /// The name and the address of the cluster in which Argo CD runs.
@@ -19,8 +19,8 @@ pub(super) fn find_relocation(old: &Deployed, new: &Deployed) -> Option<Relocati
     let (old_namespace, new_namespace) =
         (old.workload.name().namespace.as_str(), new.workload.name().namespace.as_str());
     let [from, to] = [(old_namespace, from), (new_namespace, to)]
-        .map(|(written, destination)| if written.is_empty() { text(destination, "/namespace") } else { written });
-    (is_same_namespace(old_namespace, new_namespace) && differ(from, to)).then_some(Relocation::Namespace)
+        .map(|(written, destination)| if written.is_empty() { text_at(destination, "/namespace") } else { written });
+    (may_be_same_namespace(old_namespace, new_namespace) && differ(from, to)).then_some(Relocation::Namespace)
 }
 
 fn find_destination<'a>(deployers: &'a Deployers) -> Option<&'a Value> {
@@ -33,8 +33,10 @@ fn find_destination<'a>(deployers: &'a Deployers) -> Option<&'a Value> {
 /// only Argo CD can map one to the other.
 fn is_other_cluster(old_destination: &Value, new_destination: &Value) -> bool {
     let [old_destination, new_destination] = [old_destination, new_destination].map(|destination| {
-        let written =
-            [text(destination, "/name"), text(destination, "/server").trim_end_matches('/').trim_end_matches(":443")];
+        let written = [
+            text_at(destination, "/name"),
+            text_at(destination, "/server").trim_end_matches('/').trim_end_matches(":443"),
+        ];
         if written[0] == OWN_CLUSTER[0] || written[1].starts_with(OWN_CLUSTER[1]) { OWN_CLUSTER } else { written }
     });
     differ(old_destination[0], new_destination[0]) || differ(old_destination[1], new_destination[1])

@@ -6,7 +6,9 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, ObjectRef, Pointer, list_differences, list_refused_changes, without_defaults};
+use crate::kubernetes::{
+    Inventory, ObjectRef, Pointer, list_differing_fields, list_refused_changes, strip_api_server_defaults,
+};
 use crate::manifests::{ManifestSet, ManifestWorkload, Project};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene, WorkloadBeforeChange};
 
@@ -39,7 +41,8 @@ impl<'a> RandomPlaces<'a> {
     pub(crate) fn between(first: &ManifestSet, second: &ManifestSet) -> Self {
         let mut known = BTreeSet::new();
         for (name, object) in first.list_objects() {
-            let places = second.object(name).found().map(|again| list_differences(object, again)).unwrap_or_default();
+            let places =
+                second.object(name).found().map(|again| list_differing_fields(object, again)).unwrap_or_default();
             known.extend(places.into_iter().map(|place| (name.clone(), place)));
         }
         Self { known, ..Self::default() }
@@ -99,7 +102,8 @@ pub(super) fn list_changed_objects(
         if old_object == new_object {
             return;
         }
-        let mut places = list_differences(&without_defaults(old_object), &without_defaults(new_object));
+        let mut places =
+            list_differing_fields(&strip_api_server_defaults(old_object), &strip_api_server_defaults(new_object));
         if places.is_empty() {
             // The API server treats some empty fields as different from missing fields, and rejects such an update.
             places.extend(list_refused_changes(old_object, new_object).into_iter().map(|refused| refused.at));

@@ -8,7 +8,7 @@ use super::effect::Update;
 use super::new_findings::drop_old;
 use super::secrets::list_changed_secrets;
 use crate::engine::{DetailedFinding, judge_manifest_change};
-use crate::kubernetes::{ObjectRef, list_differences, strip_hash};
+use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
 use crate::report::Change;
@@ -73,13 +73,13 @@ pub(crate) fn list_new_findings(
 
 /// Returns true if this change of one of a workload's objects would by itself replace its Pods.
 pub(crate) fn restarts(workload: &ManifestWorkload, object_name: &ObjectRef, old: &Value, new: &Value) -> bool {
-    let places = list_differences(old, new);
+    let places = list_differing_fields(old, new);
     let object = ChangedObject { name: object_name.clone(), old: old.clone(), new: new.clone(), places };
     update_of(workload, workload, vec![object]).rolls_out()
 }
 
 fn update_of<'a>(old: &'a ManifestWorkload, new: &'a ManifestWorkload, objects: Vec<ChangedObject>) -> Update<'a> {
-    let is_generated = |name: &ObjectRef| name.kind == "ConfigMap" && strip_hash(&name.name).is_some();
+    let is_generated = |name: &ObjectRef| name.kind == "ConfigMap" && strip_kustomize_hash_suffix(&name.name).is_some();
     let renames_input = new.is_rendered() && objects.iter().any(|object| is_generated(&object.name));
     Update { old, new, relocation: None, objects, secrets: Vec::new(), renames_input }
 }

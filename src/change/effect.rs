@@ -8,7 +8,7 @@ use super::differences::{ChangedObject, reading_context, scene_of};
 use super::pairing::is_replaced;
 use super::secrets::{ChangedSecret, SecretEffect};
 use crate::engine::{DetailedFinding, restarts_component};
-use crate::kubernetes::{ObjectRef, Pointer, field, json, text};
+use crate::kubernetes::{ObjectRef, Pointer, json, string_in_map, text_at};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{Change, ChangeKind, DataOutcome};
 use crate::rules::{Context, Relocation, Scene, WorkloadBeforeChange};
@@ -175,8 +175,8 @@ fn changes_template(workload: &ManifestWorkload, workload_object: &ChangedObject
 /// Returns true if a new Pod template makes the controller replace the Pods, and false if a user must delete them.
 fn replaces_pods(workload: &Value) -> bool {
     let count = |pointer: &str| json::at(workload, pointer).and_then(Value::as_u64);
-    text(workload, "/spec/updateStrategy/type") != "OnDelete"
-        && !matches!(text(workload, "/kind"), "ReplicaSet" | "ReplicationController")
+    text_at(workload, "/spec/updateStrategy/type") != "OnDelete"
+        && !matches!(text_at(workload, "/kind"), "ReplicaSet" | "ReplicationController")
         && workload["spec"]["paused"] != true
         && count("/spec/updateStrategy/rollingUpdate/partition").unwrap_or(0) < count("/spec/replicas").unwrap_or(1)
 }
@@ -202,7 +202,7 @@ fn is_read_at_start(object: &ChangedObject, workload: &ManifestWorkload) -> bool
 fn is_reloaded(workload: &Value, config_map_or_secret: &ObjectRef) -> bool {
     let kind = config_map_or_secret.kind.to_ascii_lowercase();
     ["/metadata/annotations", "/spec/template/metadata/annotations"].into_iter().any(|annotations| {
-        let read = |key: &str| field(workload, annotations, key).unwrap_or_default();
+        let read = |key: &str| string_in_map(workload, annotations, key).unwrap_or_default();
         read("reloader.stakater.com/auto") == "true"
             || read(&format!("{kind}.reloader.stakater.com/auto")) == "true"
             || read(&format!("{kind}.reloader.stakater.com/reload"))

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::side::Side;
 use crate::engine::list_client_service_names;
-use crate::kubernetes::{Inventory, ObjectRef, service_key};
+use crate::kubernetes::{Inventory, ObjectRef, format_service_key};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::rules::ServicesInOtherReleases;
 
@@ -44,6 +44,6 @@ fn count_definitions(side: &Side, service: &ObjectRef) -> usize {
 }
 
 fn list_clients(side: &Side, service: &ObjectRef) -> Vec<Arc<Value>> {
-    let key = service_key(&service.namespace, &service.name);
+    let key = format_service_key(&service.namespace, &service.name);
     side.project.sets().filter_map(|set| set.clients().get(&key)).flatten().cloned().collect()
 }

@@ -61,7 +61,7 @@ pub(crate) fn compare<'a>(old_name: &str, mut old: Side<'a>, new: Side<'a>) -> C
         .chunk_by(|first, second| first.old_index() == second.old_index() && first.new_index() == second.new_index())
         .collect();
     let outcomes = map_in_parallel(&pair_groups, |pairs| judge_worst(pairs, &old, &new, &random_places));
-    let mut old_decisions = judge_workloads(&old.policies.showing(ShownAdvice::None), &old.workloads);
+    let mut old_decisions = judge_workloads(&old.policies.with_shown_advice(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
     let mut comparison = Comparison::new(old_name, &old.unjudged, &new.unjudged);
     let mut harms_of_removed: Vec<Vec<DetailedFinding>> = vec![Vec::new(); old.workloads.len()];

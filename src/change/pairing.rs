@@ -9,7 +9,7 @@ use super::deployed::{Deployed, list_deployed};
 use super::destination::find_relocation;
 use super::side::Side;
 use crate::engine::list_client_service_names;
-use crate::kubernetes::is_same_namespace;
+use crate::kubernetes::may_be_same_namespace;
 use crate::manifests::ManifestWorkload;
 
 pub(super) enum Pair<'a> {
@@ -74,7 +74,7 @@ pub(super) fn pair_workloads<'a>(old: &'a Side<'a>, new: &'a Side<'a>) -> Vec<Pa
 pub(super) fn is_replaced(old: &ManifestWorkload, new: &ManifestWorkload) -> bool {
     old.name().kind != new.name().kind
         || old.workload.object.name != new.workload.object.name
-        || !is_same_namespace(&old.name().namespace, &new.name().namespace)
+        || !may_be_same_namespace(&old.name().namespace, &new.name().namespace)
 }
 
 /// Returns true if both workloads have the same deployers, or have no deployers and are in the same file.
@@ -217,7 +217,7 @@ fn rank_replacement(old: &Deployed, new: &Deployed) -> Option<SamePlace> {
     };
     // A file that is dropped from its kustomization is read as a plain manifest.
     let is_no_longer_rendered = old.workload.is_rendered() && !new.workload.is_rendered();
-    let is_near = is_same_namespace(&old_name.namespace, &new_name.namespace)
+    let is_near = may_be_same_namespace(&old_name.namespace, &new_name.namespace)
         || Path::new(&old.file).parent() == Path::new(&new.file).parent()
         || (rank.name_or_service && !is_no_longer_rendered);
     if is_near && find_duty(old.workload) == find_duty(new.workload) { Some(rank) } else { None }
@@ -233,7 +233,7 @@ enum Duty {
 fn find_duty(ManifestWorkload { workload, .. }: &ManifestWorkload) -> Duty {
     match workload.servers().next() {
         None if workload.sentinels.is_some() => Duty::Sentinels,
-        Some(server) if workload.is_plain_replica(server) => Duty::Replicas,
+        Some(server) if workload.is_permanent_replica_of_other_workload(server) => Duty::Replicas,
         _ => Duty::Master,
     }
 }

@@ -3,7 +3,7 @@
 
 use super::side::Side;
 use crate::manifests::ManifestWorkload;
-use crate::policy::{Declaration, Policies};
+use crate::policy::{Policies, PurposeDeclaration};
 
 pub(super) struct LostPurpose {
     /// The note about the changed purpose, for the server's line in the report.
@@ -32,7 +32,7 @@ pub(super) fn find_lost_purpose(
     if !purpose.keeps_keys() {
         return Some(LostPurpose { note, policies: None });
     }
-    let declaration = Declaration { purpose, paths: Vec::new(), workloads: Vec::new() };
+    let declaration = PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() };
     let note = format!("{note}, which counts only after this change");
-    Some(LostPurpose { note, policies: Some(new.policies.with_declarations(vec![declaration])) })
+    Some(LostPurpose { note, policies: Some(new.policies.with_purpose_declarations(vec![declaration])) })
 }

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::differences::RandomPlaces;
-use crate::kubernetes::{ChangedKey, ObjectRef, command_line, list, list_changed_keys, list_refused_changes, text};
+use crate::kubernetes::{
+    ChangedKey, ObjectRef, array_at, list_changed_secret_keys, list_refused_changes, lowercase_command_line, text_at,
+};
 use crate::manifests::ManifestWorkload;
 use crate::workload::Role;
 
@@ -46,7 +48,7 @@ pub(super) fn list_changed_secrets(
             continue;
         };
         let is_secret = old_source["kind"] == "Secret" && new_source["kind"] == "Secret";
-        let mut keys = list_changed_keys(&as_secret(old_source), &as_secret(new_source));
+        let mut keys = list_changed_secret_keys(&as_secret(old_source), &as_secret(new_source));
         let count = keys.len();
         keys.retain(|key| !random_places.is_random(new.set(), old_source, new_source, &key.at));
         let is_only_random = keys.is_empty() && count > 0;
@@ -66,13 +68,13 @@ pub(super) fn list_changed_secrets(
 
 /// Converts a SealedSecret or an ExternalSecret to a Secret whose `data` changes whenever the source's values do.
 fn as_secret(source: &Value) -> Value {
-    match text(source, "/kind") {
+    match text_at(source, "/kind") {
         "SealedSecret" => json!({"data": source["spec"]["encryptedData"]}),
         "ExternalSecret" => {
             let mut data = BTreeMap::new();
-            for entry in list(source, "/spec/data") {
-                let reference = ["/key", "/property", "/version"].map(|field| text(&entry["remoteRef"], field));
-                data.insert(text(entry, "/secretKey"), reference.join("#"));
+            for entry in array_at(source, "/spec/data") {
+                let reference = ["/key", "/property", "/version"].map(|field| text_at(&entry["remoteRef"], field));
+                data.insert(text_at(entry, "/secretKey"), reference.join("#"));
             }
             json!({"data": data})
         }
@@ -90,9 +92,9 @@ fn find_effect(references: &[Reader], key: &ChangedKey) -> Option<SecretEffect> 
 fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Reader<'a>>> {
     let object: &Value = workload.object();
     let pod = workload.workload.template.key("spec").find(object).unwrap_or(&Value::Null);
-    let mut containers: Vec<&Value> = list(pod, "/initContainers").iter().collect();
+    let mut containers: Vec<&Value> = array_at(pod, "/initContainers").iter().collect();
     for container in &workload.workload.containers {
-        if matches!(container.shown_role(), Role::Server | Role::Sentinel | Role::Unknown) {
+        if matches!(container.role_for_display(), Role::Server | Role::Sentinel | Role::Unknown) {
             containers.extend(container.at.find(object));
         }
     }
@@ -101,28 +103,28 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
         references.entry(secret).or_default().push(Reader { key, is_password });
     };
     for container in containers {
-        for variable in list(container, "/env") {
+        for variable in array_at(container, "/env") {
             let reference = &variable["valueFrom"]["secretKeyRef"];
             add(
-                text(reference, "/name"),
-                text(reference, "/key"),
-                is_password_variable(container, text(variable, "/name")),
+                text_at(reference, "/name"),
+                text_at(reference, "/key"),
+                is_password_variable(container, text_at(variable, "/name")),
             );
         }
-        for source in list(container, "/envFrom") {
-            add(text(source, "/secretRef/name"), "", false);
+        for source in array_at(container, "/envFrom") {
+            add(text_at(source, "/secretRef/name"), "", false);
         }
         let is_mounted =
-            |volume: &&Value| list(container, "/volumeMounts").iter().any(|mount| mount["name"] == volume["name"]);
-        for volume in list(pod, "/volumes").iter().filter(is_mounted) {
-            for source in list(volume, "/projected/sources").iter().chain([volume]) {
-                let name = source["secret"]["secretName"].as_str().unwrap_or(text(source, "/secret/name"));
-                let items = list(source, "/secret/items");
+            |volume: &&Value| array_at(container, "/volumeMounts").iter().any(|mount| mount["name"] == volume["name"]);
+        for volume in array_at(pod, "/volumes").iter().filter(is_mounted) {
+            for source in array_at(volume, "/projected/sources").iter().chain([volume]) {
+                let name = source["secret"]["secretName"].as_str().unwrap_or(text_at(source, "/secret/name"));
+                let items = array_at(source, "/secret/items");
                 if items.is_empty() {
                     add(name, "", false);
                 }
                 for item in items {
-                    add(name, text(item, "/key"), names_password(text(item, "/path")));
+                    add(name, text_at(item, "/key"), names_password(text_at(item, "/path")));
                 }
             }
         }
@@ -132,7 +134,7 @@ fn list_readers<'a>(workload: &'a ManifestWorkload) -> BTreeMap<&'a str, Vec<Rea
 }
 
 fn is_password_variable(container: &Value, variable_name: &str) -> bool {
-    let line = command_line(container);
+    let line = lowercase_command_line(container);
     let mut values = line.split("requirepass").skip(1).filter_map(|rest| rest.split_whitespace().next());
     names_password(variable_name) || values.any(|value| value.contains(&variable_name.to_ascii_lowercase()))
 }

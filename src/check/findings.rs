@@ -82,7 +82,7 @@ pub(crate) fn add_workloads(
             findings: located,
             workload: model_among_others(workload),
         };
-        checked.workload.shrink_for_report();
+        checked.workload.drop_probes_and_config_files();
         report.workloads.push(checked);
     }
 }

@@ -3,14 +3,14 @@
 use std::fs;
 
 use crate::engine::ignore_item_matches_rule;
-use crate::policy::Ignored;
+use crate::policy::IgnoredRule;
 use crate::report::RunReport;
 use crate::rules::ruleset::{Ruleset, should_match_ignore_paths_against_finding_file};
 use crate::yaml::Diagnostic;
 
 /// Returns a note for each finding that an `[[ignore]]` entry fails to suppress under an older ruleset, although the
 /// entry lists the finding's file.
-pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[Ignored]) -> Vec<Diagnostic> {
+pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[IgnoredRule]) -> Vec<Diagnostic> {
     let ruleset = Ruleset::oldest_that_enables(should_match_ignore_paths_against_finding_file);
     let mut notes = Vec::new();
     for workload in &report.workloads {
@@ -18,7 +18,7 @@ pub(crate) fn find_missed_ignores(report: &RunReport, entries: &[Ignored]) -> Ve
             let (Some(workload_spot), Some(spot)) = (&workload.spot, &finding.spot) else { continue };
             let rule = &finding.finding().rule;
             let mut of_rule = entries.iter().filter(|entry| ignore_item_matches_rule(&entry.rule, rule));
-            if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.lists(&file))) {
+            if !of_rule.any(|entry| fs::canonicalize(&*spot.file).is_ok_and(|file| entry.has_path_containing(&file))) {
                 continue;
             }
             let message = format!(

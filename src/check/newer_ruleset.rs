@@ -22,7 +22,7 @@ pub(super) fn add_newer_actions(
         if concerned.is_empty() {
             continue;
         }
-        let raised = policies.with_ruleset(ruleset).showing(ShownAdvice::None);
+        let raised = policies.with_ruleset_raised_to(ruleset).with_shown_advice(ShownAdvice::None);
         let stronger: Vec<Vec<Option<Action>>> = map_in_parallel(&concerned, |(workload, findings)| {
             let judged = workload.judge(&raised);
             findings.iter().map(|finding| find_stronger(finding, &judged)).collect()

@@ -9,7 +9,7 @@ use crate::engine::DetailedFinding;
 use crate::manifests::{
     ManifestWorkload, Manifests, MessageLevel, Project, ReachedWorkloads, judge_workloads, locate_places,
 };
-use crate::policy::{Policies, Reach};
+use crate::policy::{Policies, WebhookNamespaceSelectors};
 use crate::report::{CheckedFinding, RunReport};
 
 /// A project with the policies that judge it.
@@ -61,7 +61,7 @@ impl<'a> ProjectCheck<'a> {
         let Self { project, policies, detail } = *self;
         let mut report = RunReport { objects: project.objects(), ..RunReport::default() };
         add_workloads(&mut report, workloads, findings, policies, detail);
-        report.find_excluded(policies, &Reach::default());
+        report.find_excluded(policies, &WebhookNamespaceSelectors::default());
         let errors = project.unjudged.list_messages(&[MessageLevel::Error]);
         report.add_unread(&errors, errors.len());
         report.add_unjudged(project.unjudged.list_passed_over());

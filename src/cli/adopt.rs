@@ -16,7 +16,7 @@ use super::output::{print, print_report};
 use super::progress::{self, Progress};
 use crate::adopt::{Plan, PlanOptions, Timing};
 use crate::cluster::{ClusterReader, ReadError};
-use crate::kubernetes::{printable, shell_word};
+use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::live::{Access, Asker, Credentials, Survey};
 use crate::report::{Format, Page, ToText as _};
 
@@ -148,10 +148,10 @@ impl Adopt {
     /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.
     fn repeat(&self, namespace: Option<&str>) -> String {
         let mut words = vec!["plimsoll adopt".to_owned()];
-        words.extend(self.target.as_deref().map(shell_word));
-        words.push(namespace.map_or("-A".to_owned(), |namespace| format!("-n {}", shell_word(namespace))));
+        words.extend(self.target.as_deref().map(quote_for_shell));
+        words.push(namespace.map_or("-A".to_owned(), |namespace| format!("-n {}", quote_for_shell(namespace))));
         if !self.selector.is_empty() {
-            words.push(format!("-l {}", shell_word(&self.selector)));
+            words.push(format!("-l {}", quote_for_shell(&self.selector)));
         }
         if self.live_secrets {
             words.push("--live-secrets".to_owned());
@@ -179,7 +179,7 @@ fn confirm(plan: &Plan, question: &str) -> io::Result<bool> {
 }
 
 fn print_progress(line: &str) {
-    let _ = writeln!(io::stderr(), "{}", printable(line));
+    let _ = writeln!(io::stderr(), "{}", to_printable_line(line));
 }
 
 fn pods_unlisted(error: &ReadError) -> Failure {

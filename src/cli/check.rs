@@ -22,7 +22,7 @@ use super::progress::{self, Progress};
 use super::purposes::{note_older_ruleset, note_unmatched};
 use crate::check::{ProjectCheck, find_missed_ignores, locate_exceptions};
 use crate::check::{can_rehearse, rehearse_fix};
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::manifests::{ManifestWorkload, find_labels_to_give, find_misplaced, find_wrong_types};
 use crate::policy::{Policies, ShownAdvice};
 use crate::report::{Baseline, RunReport};
@@ -64,7 +64,7 @@ impl Check {
         let _progress = Progress::start();
         let mut settings = if self.changed { self.input.load_settings_here()? } else { self.input.load_settings()? };
         let policy_args = self.policies.with_settings(&settings)?;
-        let mut policies = policy_args.load()?.with_ignore_entries(&settings.file.ignored);
+        let mut policies = policy_args.load()?.with_ignored_rules_from_config(&settings.file.ignored);
         policies.shown_advice = if outputs.shows_advice() { ShownAdvice::All } else { ShownAdvice::None };
         let baseline_file = self.baseline.as_ref().or(settings.file.baseline.as_ref());
         let baseline = self.read_baseline(baseline_file, &settings)?;
@@ -178,8 +178,8 @@ fn write_download_command() -> String {
         }
         let is_assignment = words.last().is_some_and(|last| last == "--set");
         words.push(match word.split_once('=') {
-            Some((key, _)) if is_assignment => format!("{}=VALUE", shell_word(key)),
-            _ => shell_word(word),
+            Some((key, _)) if is_assignment => format!("{}=VALUE", quote_for_shell(key)),
+            _ => quote_for_shell(word),
         });
     }
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());

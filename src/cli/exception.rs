@@ -84,7 +84,7 @@ impl Create {
     /// Builds the `RedisPolicyException`. Fails if the webhook would reject that object.
     fn object(&self, now: Timestamp) -> Result<Value, Failure> {
         let (api_version, kind, workload) = self.workload()?;
-        let expires = self.lifetime.format_end(now).map_err(|error| Failure::Usage(error.to_string()))?;
+        let expires = self.lifetime.format_expiry(now).map_err(|error| Failure::Usage(error.to_string()))?;
         let until = expires.replace(':', "").to_lowercase();
         let name = self.name.clone().unwrap_or_else(|| format!("{}-{workload}-until-{until}", self.namespace));
         let mut metadata = json!({"name": name});
@@ -124,7 +124,7 @@ impl Create {
             let message = format!("`{}` does not name a workload; write it as sts/NAME", self.workload);
             return Err(Failure::Usage(message));
         };
-        let known_kind = Kind::named_in(kind, self.api_version.as_deref().unwrap_or_default());
+        let known_kind = Kind::find_by_name_preferring_group(kind, self.api_version.as_deref().unwrap_or_default());
         match (&self.api_version, known_kind) {
             (Some(api_version), Some(known_kind)) if known_kind.is_of(api_version) => {
                 Ok((api_version, known_kind.name, name))
@@ -149,7 +149,7 @@ impl Lifetime {
 
     /// Returns the value of `expires`: the exact end for a lifetime in hours, or the date after the last day for a
     /// lifetime in days.
-    fn format_end(self, now: Timestamp) -> Result<String, jiff::Error> {
+    fn format_expiry(self, now: Timestamp) -> Result<String, jiff::Error> {
         let end = now.checked_add(self.duration())?;
         match self {
             Self::Hours(_) => Ok(format!("{end:.0}")),

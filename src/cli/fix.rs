@@ -102,9 +102,10 @@ impl Fix {
             return Err(Failure::Usage(advice.to_owned()));
         }
         settings.excludes.skips_test_data = true;
-        let mut policies = self.policies.with_settings(&settings)?.load()?.with_ignore_entries(&settings.file.ignored);
+        let mut policies =
+            self.policies.with_settings(&settings)?.load()?.with_ignored_rules_from_config(&settings.file.ignored);
         if let Some(size) = self.memory {
-            policies = policies.with_first_limit(size.bytes());
+            policies = policies.with_fix_for_missing_memory_limit(size.bytes());
         }
         let mut input = self.input.resolve(&settings)?;
         let ruleset = policies.newest_ruleset();

@@ -34,8 +34,8 @@ impl Inspect {
         let settings = self.input.load_settings()?;
         let input = self.input.resolve(&settings)?;
         let ruleset = Ruleset::oldest_that_enables(ruleset::should_infer_and_respect_server_purpose);
-        let policies =
-            Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
+        let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
+            .map_err(|error| Failure::Run(error.to_string()))?;
         let LoadedProject { project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
         let models = read_models(project.sets().flat_map(ManifestSet::workloads).collect(), &policies);
         print_report(self.output, &models)?;

@@ -1,20 +1,23 @@
 //! Notices on standard error about the webhook that is installed in the cluster. They never change the exit code.
 
 use super::args::diagnostics::print_diagnostics;
-use crate::policy::{Installed, Labels, MODE_LABEL, Mode, Policies, Reach, Target, explain_idle_label};
+use crate::policy::{
+    InstalledWebhookSettings, Labels, MODE_LABEL, Mode, Policies, Target, WebhookNamespaceSelectors,
+    explain_ineffective_mode_label,
+};
 use crate::yaml::Diagnostic;
 
 /// Prints a notice if this run's settings differ from the installed webhook's, with the options that would match.
-pub(super) fn note_other_settings(policies: &Policies, installed: Option<&Installed>) {
-    let Some(Installed { defaults, .. }) = installed else { return };
-    let own = policies.defaults();
+pub(super) fn note_other_settings(policies: &Policies, installed: Option<&InstalledWebhookSettings>) {
+    let Some(InstalledWebhookSettings { defaults, .. }) = installed else { return };
+    let own = policies.installation_defaults();
     if own == *defaults {
         return;
     }
     let message = format!(
         "the cluster's webhook has other settings; to agree with it, use `{}` instead of `{}`",
-        defaults.to_options(),
-        own.to_options()
+        defaults.format_as_cli_flags(),
+        own.format_as_cli_flags()
     );
     print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
 }
@@ -22,8 +25,8 @@ pub(super) fn note_other_settings(policies: &Policies, installed: Option<&Instal
 /// Prints a notice for each namespace whose mode label has no effect. `includes_namespace` selects the namespaces.
 pub(super) fn note_idle_labels(
     policies: &Policies,
-    reach: &Reach,
-    installed: Option<&Installed>,
+    reach: &WebhookNamespaceSelectors,
+    installed: Option<&InstalledWebhookSettings>,
     includes_namespace: impl Fn(&str) -> bool,
 ) {
     let mut notes = Vec::new();
@@ -37,8 +40,8 @@ pub(super) fn note_idle_labels(
 
 fn explain_namespace_mode_label(
     policies: &Policies,
-    reach: &Reach,
-    installed: Option<&Installed>,
+    reach: &WebhookNamespaceSelectors,
+    installed: Option<&InstalledWebhookSettings>,
     namespace: &str,
     labels: &Labels,
 ) -> Option<String> {
@@ -46,8 +49,8 @@ fn explain_namespace_mode_label(
         return None; // The installation could not be read, and may enforce by this label.
     }
     let enforcing = installed.and_then(|installed| installed.enforce_label.as_ref());
-    if let Some(label) = enforcing.filter(|label| label.is_among(labels)) {
-        if let Some(reason) = reach.why_excluded(policies, namespace) {
+    if let Some(label) = enforcing.filter(|label| label.is_set_in(labels)) {
+        if let Some(reason) = reach.explain_namespace_exclusion(policies, namespace) {
             return Some(format!("the label {label} has no effect: {reason}"));
         }
         let policy = policies.of(&Target::namespace(namespace));
@@ -59,5 +62,5 @@ fn explain_namespace_mode_label(
             ));
         }
     }
-    explain_idle_label(labels, enforcing)
+    explain_ineffective_mode_label(labels, enforcing)
 }

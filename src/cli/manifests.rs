@@ -13,7 +13,7 @@ use super::args::policies::Mode;
 use super::args::ruleset_notes::warn_of_unknown;
 use super::args::text_file;
 use super::failure::Failure;
-use crate::kubernetes::{is_label, text};
+use crate::kubernetes::{is_dns_label, text_at};
 use crate::policy::{ALL_PROFILE_NAMES, EnforceLabel, ImageAlias, MemorySize, Policies};
 use crate::rules::Ruleset;
 
@@ -188,7 +188,7 @@ impl Installation {
     fn objects(&self, manifests: &[&str]) -> Result<Vec<Value>, Failure> {
         warn_of_unknown(self.ruleset);
         // An invalid profile fails here, rather than later when the Pods start.
-        Policies::pinned_profile(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
+        Policies::load_profile_with_ruleset(self.profile.as_deref().unwrap_or("baseline"), self.ruleset)
             .map_err(|error| Failure::Usage(error.to_string()))?;
         let mut objects = self.namespace_objects()?;
         for manifest in manifests {
@@ -250,7 +250,7 @@ impl Installation {
 pub(super) struct NamespaceError;
 
 pub(super) fn parse_namespace(text: &str) -> Result<String, NamespaceError> {
-    if is_label(text) { Ok(text.to_owned()) } else { Err(NamespaceError) }
+    if is_dns_label(text) { Ok(text.to_owned()) } else { Err(NamespaceError) }
 }
 
 fn parse(yaml: &str) -> Result<Vec<Value>, Failure> {
@@ -278,7 +278,7 @@ fn fail_closed_by_label(webhooks: Vec<Value>, label: &EnforceLabel) -> Vec<Value
         }
         scoped.push(select_namespaces(webhook.clone(), "In", label));
         if webhook["name"] != RETRY {
-            webhook["name"] = json!(text(&webhook, "/name").replace(".plimsoll.dev", "-unenforced.plimsoll.dev"));
+            webhook["name"] = json!(text_at(&webhook, "/name").replace(".plimsoll.dev", "-unenforced.plimsoll.dev"));
             fail_open(&mut webhook);
             scoped.push(select_namespaces(webhook, "NotIn", label));
         }

@@ -40,7 +40,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, Parser, Subcommand};
 
 use self::args::file_names::mark_files;
-use crate::kubernetes::{Quantity, printable_lines};
+use crate::kubernetes::{Quantity, to_printable_lines};
 use crate::manifests::{answer_as_helm, set_max_file_size};
 
 pub(crate) use self::failure::Failure;
@@ -157,7 +157,7 @@ pub(crate) fn run_with(arguments: Vec<OsString>) -> ExitCode {
     match run_command(arguments) {
         Ok(code) => code,
         Err(failure) => {
-            let _ = writeln!(std::io::stderr(), "plimsoll: {}", printable_lines(&failure.to_string()));
+            let _ = writeln!(std::io::stderr(), "plimsoll: {}", to_printable_lines(&failure.to_string()));
             ExitCode::from(failure.code())
         }
     }

@@ -2,14 +2,14 @@
 
 use super::args::diagnostics::print_note;
 use crate::manifests::{ManifestSet, Project, is_declared_in};
-use crate::policy::{Declaration, Policies, Target};
+use crate::policy::{Policies, PurposeDeclaration, Target};
 use crate::rules::ruleset::{self, Ruleset};
 
 /// Prints a note for each workload that a `[[purpose]]` entry of plimsoll.toml names but the manifests lack.
-pub(super) fn note_unmatched(project: &Project, declarations: &[Declaration]) {
+pub(super) fn note_unmatched(project: &Project, declarations: &[PurposeDeclaration]) {
     for declaration in declarations {
         for name in &declaration.workloads {
-            let single = Declaration { workloads: vec![name.clone()], ..declaration.clone() };
+            let single = PurposeDeclaration { workloads: vec![name.clone()], ..declaration.clone() };
             if !project.sets().any(|set| is_declared_in(&single, set)) {
                 print_note(format!("plimsoll.toml: [[purpose]] names `{name}`, and no Redis of that name was read"));
             }
@@ -19,7 +19,7 @@ pub(super) fn note_unmatched(project: &Project, declarations: &[Declaration]) {
 
 /// Prints a note if a workload has a purpose, but the ruleset of its policy is too old to use purposes.
 pub(super) fn note_ignored_purposes<'a>(sets: impl IntoIterator<Item = &'a ManifestSet>, policies: &Policies) {
-    if !policies.any(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)) {
+    if !policies.any_policy(|policy| !ruleset::should_infer_and_respect_server_purpose(policy.ruleset)) {
         return;
     }
     for workload in sets.into_iter().flat_map(|set| set.workloads_under(Some(policies))) {

@@ -49,5 +49,5 @@ pub(crate) fn load_profiles() -> Result<Vec<(&'static str, Policies)>, Failure> 
 }
 
 pub(super) fn load_profile(name: &str) -> Result<Policies, Failure> {
-    Policies::pinned_profile(name, Some(Ruleset::CURRENT)).map_err(|error| Failure::Run(error.to_string()))
+    Policies::load_profile_with_ruleset(name, Some(Ruleset::CURRENT)).map_err(|error| Failure::Run(error.to_string()))
 }

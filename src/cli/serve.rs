@@ -116,11 +116,11 @@ impl Serve {
         let managed = names.map(|names| CertificateWatch::start(client.clone(), names));
         let mut leader = managed.clone().map(CertificateLeader::new);
         let quotas = Arc::new(QuotaWatch::start(client.clone()));
-        let nodes = NodeWatch::start(client.clone());
+        let nodes = NodeWatch::start_watching(client.clone());
         let watch = self.watch_policies(&client, &policies).await;
         let mut watch = watch.map(|watch| watch.beside(Arc::clone(&quotas)));
         let policies = watch.as_mut().map_or(policies, PolicyWatch::policies);
-        let lookups = ClusterLookups::new(client.clone()).with_quotas(quotas).with_nodes(nodes);
+        let lookups = ClusterLookups::new(client.clone()).with_quotas(quotas).with_node_watch(nodes);
         let missing_kinds = Arc::clone(&lookups.missing_kinds);
         let config = Config {
             listen: self.listen,
@@ -144,7 +144,7 @@ impl Serve {
         if let Some(watch) = watch {
             server.follow(watch);
         }
-        server.set_workload_index(WorkloadIndex::start(&client, missing_kinds));
+        server.set_workload_index(WorkloadIndex::start_watches(&client, missing_kinds));
         tokio::select! {
             () = lead(leader.as_mut()) => {}
             _ = terminate.recv() => {}

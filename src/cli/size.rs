@@ -11,7 +11,7 @@ use super::args::settings::FILE;
 use super::args::text_file;
 use super::failure::Failure;
 use super::output::{print_bytes, print_document};
-use crate::kubernetes::is_label;
+use crate::kubernetes::is_dns_label;
 use crate::policy::ALL_PROFILE_NAMES;
 use crate::purpose::Purpose;
 use crate::sizing::{self, Document, Given, Load, PersistenceKind, Profile, Sizes, TopologyKind};
@@ -106,7 +106,7 @@ impl Size {
         if self.chart.is_some() && self.output.is_some_and(|output| output != Output::Values) {
             return Err(Failure::Usage("--chart prints values; leave out --output".to_owned()));
         }
-        if !is_label(&self.name) {
+        if !is_dns_label(&self.name) {
             return Err(Failure::Usage("--name: write lower-case letters, digits and dashes".to_owned()));
         }
         let given = self.given(self.choose_profile()?);

@@ -15,7 +15,7 @@ use crate::patch::resource_lines::{
     OmittedValue, extract_owned_resource_fields, find_last_option_offset, list_values_omitted_for_passwords,
 };
 use crate::patch::{MARK_ANNOTATION, Mark};
-use crate::redis::holds_no_secret;
+use crate::redis::contains_no_password;
 use crate::report::MarkedWorkload;
 
 /// The exit code if no workload has a value that Plimsoll wrote.
@@ -100,7 +100,7 @@ fn print_patch(given: &GivenWorkload, mut patch: Value) -> Result<Vec<String>, F
     let mut by_hand = take_out_secrets(&mut patch, &still_owned(&given.object));
     by_hand.extend(list_values_omitted_for_passwords(&given.object));
     // Kustomize replaces a custom resource's lists instead of merging them, so the output is not offered as a patch.
-    if Kind::of(name).is_some_and(Kind::is_optional) {
+    if Kind::of(name).is_some_and(Kind::is_defined_by_crd) {
         print_comment(&format!("{name}: lines for its manifest"))?;
     } else {
         let target = format!("{{kind: {}, name: {}}}", name.kind, name.name);
@@ -136,7 +136,7 @@ fn take_out_secrets(patch: &mut Value, owned: &Mark) -> Vec<OmittedValue> {
         for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
             for (field, deliveries) in [("command", &["script"][..]), ("args", &["args", "script"]), ("env", &["env:"])]
             {
-                if !container.get(field).is_none_or(holds_no_secret) {
+                if !container.get(field).is_none_or(contains_no_password) {
                     let removed_field = container.shift_remove(field).unwrap_or_default();
                     by_hand.extend(describe_words(container, deliveries, owned, &removed_field));
                 }

@@ -100,12 +100,12 @@ impl Health for AuditStatus {
 
 /// Runs the audit whenever this replica holds the Lease. Never returns.
 async fn lead(audit: &ContinuousAudit, lease: &mut Lease) {
-    lease.set_own_account_as_owner().await;
+    lease.set_own_service_account_as_owner().await;
     loop {
         lease.acquire().await;
         tokio::select! {
             () = audit.run() => {}
-            () = lease.hold() => {}
+            () = lease.renew_until_lost() => {}
         }
     }
 }

@@ -7,23 +7,23 @@ use arc_swap::ArcSwap;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::conditions::{PolicyState, generation};
+use super::conditions::{PolicyState, read_generation};
 use crate::kubernetes::ObjectRef;
-use crate::policy::{Labels, Policies, Refused, explain_idle_label};
+use crate::policy::{Labels, Policies, Refused, explain_ineffective_mode_label};
 
 /// A snapshot of the watched policies, exceptions and namespace labels.
-pub(crate) struct ClusterState {
+pub(crate) struct PolicyWatchSnapshot {
     /// The policies and the exceptions, in that order; `None` if they are not watched.
-    pub(crate) own: Option<[Vec<Arc<Value>>; 2]>,
+    pub(crate) policies_and_exceptions: Option<[Vec<Arc<Value>>; 2]>,
     pub(crate) namespaces: BTreeMap<String, Labels>,
     /// The watch errors because of which this snapshot may be stale.
-    pub(crate) troubles: Vec<String>,
+    pub(crate) watch_errors: Vec<String>,
 }
 
-impl ClusterState {
+impl PolicyWatchSnapshot {
     /// Builds a policy set from `base`, the watched namespace labels, and these policies and exceptions. Also returns
     /// the invalid objects.
-    pub(crate) fn build(
+    pub(crate) fn build_policy_set(
         &self,
         base: &Policies,
         policies: &[Arc<Value>],
@@ -62,9 +62,9 @@ pub(crate) struct ActivePolicies {
 struct LoggedState {
     names: Vec<String>,
     refused: Vec<String>,
-    troubles: Vec<String>,
+    watch_errors: Vec<String>,
     /// For each namespace whose mode label has no effect, the reason.
-    idle_labels: BTreeMap<String, String>,
+    ineffective_mode_labels: BTreeMap<String, String>,
 }
 
 impl ActivePolicies {
@@ -80,18 +80,18 @@ impl ActivePolicies {
     }
 
     /// Puts the watched policies into force. Returns the input for their statuses; `None` if policies are not watched.
-    pub(crate) fn update(&mut self, state: ClusterState) -> Option<PolicyState> {
-        let Some([policies, exceptions]) = &state.own else {
+    pub(crate) fn update_from_snapshot(&mut self, state: PolicyWatchSnapshot) -> Option<PolicyState> {
+        let Some([policies, exceptions]) = &state.policies_and_exceptions else {
             let set = self.base.clone().with_namespaces(state.namespaces);
-            self.put_into_force(set, &[], state.troubles);
+            self.publish_policy_set(set, &[], state.watch_errors);
             return None;
         };
-        let (built, refused) = state.build(&self.base, policies, exceptions);
+        let (built, refused) = state.build_policy_set(&self.base, policies, exceptions);
         let is_refused = |object: &Arc<Value>| refused.iter().any(|refused| refused.object == ObjectRef::of(object));
         let is_good = !policies.iter().any(is_refused);
         // Until a fully valid set has been seen, the valid policies of this set apply.
         let (set, used) = match &self.last_good {
-            Some(good) if !is_good => (state.build(&self.base, good, exceptions).0, good.clone()),
+            Some(good) if !is_good => (state.build_policy_set(&self.base, good, exceptions).0, good.clone()),
             _ => (built, policies.iter().filter(|object| !is_refused(object)).map(Arc::clone).collect()),
         };
         if is_good {
@@ -100,20 +100,20 @@ impl ActivePolicies {
         let policy_state = PolicyState {
             policies: policies.clone(),
             exceptions: exceptions.clone(),
-            in_force: used.iter().map(|object| (ObjectRef::of(object).name, generation(object))).collect(),
+            in_force: used.iter().map(|object| (ObjectRef::of(object).name, read_generation(object))).collect(),
             refused,
             set: set.clone().at(Timestamp::now()),
         };
-        self.put_into_force(set, &policy_state.refused, state.troubles);
+        self.publish_policy_set(set, &policy_state.refused, state.watch_errors);
         Some(policy_state)
     }
 
-    fn put_into_force(&mut self, set: Policies, refused: &[Refused], watch_errors: Vec<String>) {
+    fn publish_policy_set(&mut self, set: Policies, refused: &[Refused], watch_errors: Vec<String>) {
         let names: Vec<String> = set.names().map(str::to_owned).collect();
         let mut idle_labels = BTreeMap::new();
         for (namespace, labels) in set.namespaces() {
             if self.checks_labels
-                && let Some(reason) = explain_idle_label(labels, set.enforce_label.as_deref())
+                && let Some(reason) = explain_ineffective_mode_label(labels, set.enforce_label.as_deref())
             {
                 idle_labels.insert(namespace.clone(), reason);
             }
@@ -121,7 +121,7 @@ impl ActivePolicies {
         self.in_force.store(Arc::new(set));
         self.counts = PolicyCounts { active: names.len(), refused: refused.len(), failing_watches: watch_errors.len() };
         let refused = refused.iter().map(describe_refusal).collect();
-        self.log_changes(LoggedState { names, refused, troubles, ineffective_mode_labels: idle_labels });
+        self.log_changes(LoggedState { names, refused, watch_errors, ineffective_mode_labels: idle_labels });
     }
 
     fn log_changes(&mut self, state: LoggedState) {
@@ -131,11 +131,11 @@ impl ActivePolicies {
         for line in state.refused.iter().filter(|line| !self.logged.refused.contains(line)) {
             tracing::warn!(diagnostics = line, "this can't be used; the last good policies stay in force");
         }
-        for line in state.troubles.iter().filter(|line| !self.logged.troubles.contains(line)) {
+        for line in state.watch_errors.iter().filter(|line| !self.logged.watch_errors.contains(line)) {
             tracing::warn!(trouble = line, "what is watched may be stale");
         }
-        for (namespace, reason) in &state.idle_labels {
-            if self.logged.idle_labels.get(namespace) != Some(reason) {
+        for (namespace, reason) in &state.ineffective_mode_labels {
+            if self.logged.ineffective_mode_labels.get(namespace) != Some(reason) {
                 tracing::warn!(namespace, reason, "a mode label has no effect");
             }
         }
@@ -171,10 +171,10 @@ mod tests {
         /// Updates the set with these policies, and returns the names of the policies in force.
         fn update_with(&mut self, policies: &[Arc<Value>]) -> Vec<String> {
             let own = Some([policies.to_vec(), Vec::new()]);
-            self.update(ClusterState {
+            self.update_from_snapshot(PolicyWatchSnapshot {
                 policies_and_exceptions: own,
                 namespaces: BTreeMap::new(),
-                troubles: Vec::new(),
+                watch_errors: Vec::new(),
             });
             self.in_force.load().names().map(str::to_owned).collect()
         }

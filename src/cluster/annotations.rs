@@ -8,9 +8,9 @@ use super::lists::{ClusterReader, ReadError};
 use crate::kubernetes::{Kind, ObjectRef};
 
 /// The field manager of annotation patches. A separate manager makes the annotations survive a server-side apply.
-const MANAGER: &str = "plimsoll-adopt";
+const FIELD_MANAGER: &str = "plimsoll-adopt";
 /// The maximum number of attempts to patch an object whose status keeps changing.
-const ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// Writes annotations through the client of a `ClusterReader`.
 pub(crate) struct Annotator(pub(crate) ClusterReader);
@@ -31,14 +31,14 @@ impl Annotator {
     ///
     /// # Errors
     /// Fails if the patch is refused, or if the object's spec or these annotations differ from `previously_read`.
-    pub(crate) async fn annotate(
+    pub(crate) async fn patch_annotations_if_unchanged(
         &self,
         previously_read: &Value,
         annotations: &Map<String, Value>,
     ) -> Result<Value, AnnotateError> {
         let object = ObjectRef::of(previously_read);
         let kind = Kind::of(&object).ok_or(ReadError::NotFound)?;
-        let params = PatchParams { field_manager: Some(MANAGER.to_owned()), ..PatchParams::default() };
+        let params = PatchParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PatchParams::default() };
         let mut attempt = 1;
         loop {
             let stored = self.0.get(kind, &object.namespace, &object.name).await?;
@@ -49,8 +49,10 @@ impl Annotator {
                 return Err(AnnotateError::Changed);
             }
             let patch = json!({"metadata": {"resourceVersion": now["resourceVersion"], "annotations": annotations}});
-            match self.0.merge(&object, &params, &patch).await {
-                Err(DryRunError::Refused(message)) if message.contains("has been modified") && attempt < ATTEMPTS => {
+            match self.0.send_merge_patch(&object, &params, &patch).await {
+                Err(DryRunError::Refused(message))
+                    if message.contains("has been modified") && attempt < MAX_ATTEMPTS =>
+                {
                     attempt += 1;
                 }
                 answer => return Ok(answer?),

@@ -15,36 +15,36 @@ use super::fair_semaphore::{FairPermit, FairSemaphore};
 use super::paths::BuiltRequest;
 
 /// The maximum number of concurrent look-ups in all namespaces together.
-const AT_ONCE: usize = 12;
+const MAX_CONCURRENT_LOOKUPS: usize = 12;
 /// The maximum number of concurrent look-ups in one namespace.
-const OF_NAMESPACE: usize = 8;
+const MAX_LOOKUPS_PER_NAMESPACE: usize = 8;
 /// The number of bytes that a look-up may read before it needs the single permit for large responses.
-const SMALL: usize = 256 << 10;
+const SMALL_LOOKUP_BYTES: usize = 256 << 10;
 /// The maximum size of one response, in bytes. Large responses are read one at a time, because each takes three times
 /// its size until it is parsed.
-const MAX_ANSWER: usize = 4 << 20;
+const MAX_RESPONSE_BYTES: usize = 4 << 20;
 
 /// A Kubernetes client that limits the size and the concurrency of look-ups.
 #[derive(Clone)]
-pub(super) struct Answers {
+pub(super) struct BoundedLookupClient {
     client: Client,
-    turns: Arc<FairSemaphore>,
-    large: Arc<Semaphore>,
+    lookup_permits: Arc<FairSemaphore>,
+    large_response_permits: Arc<Semaphore>,
 }
 
 /// Reads all pages of one look-up. The reader keeps its permit until it is dropped, because acquiring a permit for each
 /// page could deadlock with other readers.
-pub(super) struct AnswerReader<'a> {
+pub(super) struct LookupResponseReader<'a> {
     client: &'a Client,
-    bytes: usize,
-    large: &'a Arc<Semaphore>,
-    is_large: Option<OwnedSemaphorePermit>,
-    _turn: Option<FairPermit>,
+    bytes_read: usize,
+    large_response_permits: &'a Arc<Semaphore>,
+    large_response_permit: Option<OwnedSemaphorePermit>,
+    _lookup_permit: Option<FairPermit>,
 }
 
 /// The reason why a look-up got no usable response.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum AnswerError {
+pub(super) enum LookupResponseError {
     NotFound,
     Forbidden,
     /// The response exceeds the size limit.
@@ -53,44 +53,57 @@ pub(super) enum AnswerError {
     Other(String),
 }
 
-impl Answers {
+impl BoundedLookupClient {
     pub(super) fn new(client: Client) -> Self {
-        Self { client, turns: Arc::new(FairSemaphore::new(AT_ONCE, OF_NAMESPACE)), large: Arc::new(Semaphore::new(1)) }
+        Self {
+            client,
+            lookup_permits: Arc::new(FairSemaphore::new(MAX_CONCURRENT_LOOKUPS, MAX_LOOKUPS_PER_NAMESPACE)),
+            large_response_permits: Arc::new(Semaphore::new(1)),
+        }
     }
 
     /// Waits for a concurrency permit of `namespace`, and returns the reader for one look-up.
-    pub(super) async fn begin(&self, namespace: &str) -> AnswerReader<'_> {
-        let permit = self.turns.acquire(namespace, 1).await;
-        AnswerReader { client: &self.client, bytes: 0, large: &self.large, is_large: None, _turn: permit }
+    pub(super) async fn acquire_reader(&self, namespace: &str) -> LookupResponseReader<'_> {
+        let permit = self.lookup_permits.acquire(namespace, 1).await;
+        LookupResponseReader {
+            client: &self.client,
+            bytes_read: 0,
+            large_response_permits: &self.large_response_permits,
+            large_response_permit: None,
+            _lookup_permit: permit,
+        }
     }
 }
 
-impl AnswerReader<'_> {
+impl LookupResponseReader<'_> {
     /// Sends `request` with this `Accept` header, and returns the response body.
-    pub(super) async fn read(
+    pub(super) async fn send_and_read_body(
         &mut self,
         request: BuiltRequest,
         accept_header: &'static str,
-    ) -> Result<Vec<u8>, AnswerError> {
+    ) -> Result<Vec<u8>, LookupResponseError> {
         let mut request =
-            request.map_err(|_| AnswerError::Other("a path that the API server would accept".to_owned()))?;
+            request.map_err(|_| LookupResponseError::Other("a path that the API server would accept".to_owned()))?;
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static(accept_header));
-        let response = self.client.send(request.map(Body::from)).await.map_err(|error| unreachable(&error))?;
+        let response =
+            self.client.send(request.map(Body::from)).await.map_err(|error| log_and_convert_transport_error(&error))?;
         match response.status() {
             status if status.is_success() => {}
-            StatusCode::NOT_FOUND => return Err(AnswerError::NotFound),
-            StatusCode::FORBIDDEN => return Err(AnswerError::Forbidden),
-            status => return Err(AnswerError::Other(ApiError::Answered(status.as_u16()).to_string())),
+            StatusCode::NOT_FOUND => return Err(LookupResponseError::NotFound),
+            StatusCode::FORBIDDEN => return Err(LookupResponseError::Forbidden),
+            status => return Err(LookupResponseError::Other(ApiError::Answered(status.as_u16()).to_string())),
         }
         let (mut body, mut text) = (response.into_body(), Vec::new());
         while let Some(frame) = body.frame().await {
-            let Ok(data) = frame.map_err(|error| unreachable(&error))?.into_data() else { continue };
-            if text.len() + data.len() > MAX_ANSWER {
-                return Err(AnswerError::TooLarge);
+            let Ok(data) = frame.map_err(|error| log_and_convert_transport_error(&error))?.into_data() else {
+                continue;
+            };
+            if text.len() + data.len() > MAX_RESPONSE_BYTES {
+                return Err(LookupResponseError::TooLarge);
             }
-            self.bytes += data.len();
-            if self.bytes > SMALL && self.is_large.is_none() {
-                self.is_large = Arc::clone(self.large).acquire_owned().await.ok();
+            self.bytes_read += data.len();
+            if self.bytes_read > SMALL_LOOKUP_BYTES && self.large_response_permit.is_none() {
+                self.large_response_permit = Arc::clone(self.large_response_permits).acquire_owned().await.ok();
             }
             text.extend_from_slice(&data);
         }
@@ -98,7 +111,7 @@ impl AnswerReader<'_> {
     }
 }
 
-fn unreachable(error: &dyn std::error::Error) -> AnswerError {
+fn log_and_convert_transport_error(error: &dyn std::error::Error) -> LookupResponseError {
     tracing::debug!(%error, "look-up failed");
-    AnswerError::Other(ApiError::Unreachable.to_string())
+    LookupResponseError::Other(ApiError::Unreachable.to_string())
 }

@@ -28,7 +28,7 @@ impl From<&kube::Error> for ApiError {
 }
 
 /// Awaits an API request; fails with `ApiError::Late` after `time_limit`.
-pub(crate) async fn answer_within<T>(
+pub(crate) async fn await_request_with_timeout<T>(
     time_limit: Duration,
     request: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, ApiError> {

@@ -23,103 +23,106 @@ pub(crate) struct PolicyState {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StatusCondition {
     name: &'static str,
-    holds: bool,
+    is_true: bool,
     reason: &'static str,
     message: String,
 }
 
 /// The desired `status` of a policy or an exception.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Status {
+pub(crate) struct PolicyObjectStatus {
     conditions: [StatusCondition; 2],
     /// The policy's effective mode, capped by `--mode`; `None` unless the object is a policy in force.
     mode: Option<Mode>,
 }
 
 /// Returns an object's `metadata.generation`; 0 if it is unset.
-pub(crate) fn generation(object: &Value) -> i64 {
+pub(crate) fn read_generation(object: &Value) -> i64 {
     object.pointer("/metadata/generation").and_then(Value::as_i64).unwrap_or_default()
 }
 
-fn accepted_condition(object: &Value, refused: &[Refused]) -> StatusCondition {
+fn build_accepted_condition(object: &Value, refused: &[Refused]) -> StatusCondition {
     let name = ObjectRef::of(object);
     match refused.iter().find(|refused| refused.object == name) {
-        None => StatusCondition { name: "Accepted", holds: true, reason: "Valid", message: "it is valid".to_owned() },
+        None => StatusCondition { name: "Accepted", is_true: true, reason: "Valid", message: "it is valid".to_owned() },
         Some(refused) => {
             let lines: Vec<String> = refused.diagnostics.iter().map(ToString::to_string).collect();
-            StatusCondition { name: "Accepted", holds: false, reason: "Invalid", message: lines.join("\n") }
+            StatusCondition { name: "Accepted", is_true: false, reason: "Invalid", message: lines.join("\n") }
         }
     }
 }
 
 /// Computes the desired `status` of a `RedisPolicy`.
-pub(crate) fn policy_status(object: &Value, state: &PolicyState) -> Status {
-    let accepted = accepted_condition(object, &state.refused);
+pub(crate) fn compute_policy_status(object: &Value, state: &PolicyState) -> PolicyObjectStatus {
+    let accepted = build_accepted_condition(object, &state.refused);
     let name = ObjectRef::of(object).name;
     let (holds, reason, message) = match state.in_force.get(&name) {
-        Some(generation) if *generation == self::generation(object) => (true, "InForce", "it is in force".to_owned()),
+        Some(generation) if *generation == self::read_generation(object) => {
+            (true, "InForce", "it is in force".to_owned())
+        }
         Some(generation) => (true, "OlderInForce", format!("generation {generation} of it stays in force")),
-        None if !accepted.holds => (false, "Invalid", "it has errors".to_owned()),
+        None if !accepted.is_true => (false, "Invalid", "it has errors".to_owned()),
         None => (false, "OthersInvalid", "another policy has errors: the last good policies stay in force".to_owned()),
     };
-    let active = StatusCondition { name: "Active", holds, reason, message };
-    Status { conditions: [accepted, active], mode: state.set.mode_of(&name) }
+    let active = StatusCondition { name: "Active", is_true: holds, reason, message };
+    PolicyObjectStatus { conditions: [accepted, active], mode: state.set.mode_of(&name) }
 }
 
 /// Computes the desired `status` of a `RedisPolicyException`.
-pub(crate) fn exception_status(object: &Value, state: &PolicyState) -> Status {
+pub(crate) fn compute_exception_status(object: &Value, state: &PolicyState) -> PolicyObjectStatus {
     let active = match state.set.is_active(object) {
         Ok(()) => {
-            StatusCondition { name: "Active", holds: true, reason: "Honoured", message: "it is honoured".to_owned() }
+            StatusCondition { name: "Active", is_true: true, reason: "Honoured", message: "it is honoured".to_owned() }
         }
         Err(error) => {
-            StatusCondition { name: "Active", holds: false, reason: "NotHonoured", message: error.to_string() }
+            StatusCondition { name: "Active", is_true: false, reason: "NotHonoured", message: error.to_string() }
         }
     };
-    Status { conditions: [accepted_condition(object, &state.refused), active], mode: None }
+    PolicyObjectStatus { conditions: [build_accepted_condition(object, &state.refused), active], mode: None }
 }
 
-fn find_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
+fn find_stored_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
     let conditions = object.pointer("/status/conditions").and_then(Value::as_array)?;
     conditions.iter().find(|condition| condition.get("type").and_then(Value::as_str) == Some(condition_type))
 }
 
-fn status_word(condition: &StatusCondition) -> &'static str {
-    if condition.holds { "True" } else { "False" }
+fn format_true_or_false(condition: &StatusCondition) -> &'static str {
+    if condition.is_true { "True" } else { "False" }
 }
 
 /// Returns true if the object's stored `status` already equals `status`, for the current generation.
-pub(crate) fn is_shown(object: &Value, status: &Status) -> bool {
+pub(crate) fn is_status_up_to_date(object: &Value, status: &PolicyObjectStatus) -> bool {
     let stored_mode = object.pointer("/status/mode").and_then(Value::as_str);
     if stored_mode != status.mode.map(Mode::name) {
         return false;
     }
     status.conditions.iter().all(|condition| {
-        find_condition(object, condition.name).is_some_and(|stored| {
-            stored["status"] == status_word(condition)
+        find_stored_condition(object, condition.name).is_some_and(|stored| {
+            stored["status"] == format_true_or_false(condition)
                 && stored["reason"] == condition.reason
                 && stored["message"] == condition.message
-                && stored["observedGeneration"] == generation(object)
+                && stored["observedGeneration"] == read_generation(object)
         })
     })
 }
 
 /// Builds the JSON of a `status` patch. A missing mode becomes null, which removes the stored mode.
-pub(crate) fn as_written(object: &Value, status: &Status) -> Value {
-    let conditions = status.conditions.each_ref().map(|condition| as_condition(object, condition));
+pub(crate) fn build_status_json(object: &Value, status: &PolicyObjectStatus) -> Value {
+    let conditions = status.conditions.each_ref().map(|condition| build_condition_json(object, condition));
     json!({"mode": status.mode.map(Mode::name), "conditions": conditions})
 }
 
 /// Builds the JSON of a condition. `lastTransitionTime` is kept if the condition's status is unchanged.
-fn as_condition(object: &Value, condition: &StatusCondition) -> Value {
-    let since = find_condition(object, condition.name).filter(|stored| stored["status"] == status_word(condition));
+fn build_condition_json(object: &Value, condition: &StatusCondition) -> Value {
+    let since = find_stored_condition(object, condition.name)
+        .filter(|stored| stored["status"] == format_true_or_false(condition));
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or(Timestamp::UNIX_EPOCH).to_string();
     json!({
         "type": condition.name,
-        "status": status_word(condition),
+        "status": format_true_or_false(condition),
         "reason": condition.reason,
         "message": condition.message,
-        "observedGeneration": generation(object),
+        "observedGeneration": read_generation(object),
         "lastTransitionTime": since.map_or_else(|| now.into(), |stored| stored["lastTransitionTime"].clone()),
     })
 }

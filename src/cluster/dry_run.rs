@@ -5,15 +5,15 @@ use kube::api::{Patch, PatchParams};
 use kube::core::response::{Status, StatusCause};
 use serde_json::Value;
 
-use super::lists::{ClusterReader, innermost};
-use super::paths::{collection, is_name};
+use super::lists::{ClusterReader, format_root_cause};
+use super::paths::{build_collection_request, is_object_name};
 use crate::kubernetes::{Kind, ObjectRef, parse_object};
 
 /// The field manager of the audit's dry runs. The webhook uses it to distinguish them from a user's dry runs.
 pub(crate) const AUDIT_MANAGER: &str = "plimsoll-audit-dry-run";
 
 /// The suffix of the API server's message for an immutable field. It follows the quoted value.
-const IMMUTABLE: &str = "field is immutable";
+const IMMUTABLE_SUFFIX: &str = "field is immutable";
 
 /// The reason why a patch did not pass its dry run.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,15 +41,15 @@ impl ClusterReader {
         // kube depends on another version of the json-patch crate, so the operations are converted through JSON.
         let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
         let patch = Patch::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
-        self.send_patch(object, &dry_run(), &patch).await.map(drop)
+        self.send_patch(object, &build_dry_run_params(), &patch).await.map(drop)
     }
 
     /// Tries a merge patch in a dry run, and returns the object as it would be stored.
-    pub(crate) async fn try_merge(&self, object: &ObjectRef, patch: &Value) -> Result<Value, DryRunError> {
-        self.merge(object, &dry_run(), patch).await
+    pub(crate) async fn dry_run_merge_patch(&self, object: &ObjectRef, patch: &Value) -> Result<Value, DryRunError> {
+        self.send_merge_patch(object, &build_dry_run_params(), patch).await
     }
 
-    pub(super) async fn merge(
+    pub(super) async fn send_merge_patch(
         &self,
         object: &ObjectRef,
         params: &PatchParams,
@@ -65,8 +65,8 @@ impl ClusterReader {
         params: &PatchParams,
         patch: &Patch<&Value>,
     ) -> Result<String, DryRunError> {
-        let kind = Kind::of(object).filter(|_| is_name(&object.name));
-        let requests = kind.and_then(|kind| collection(kind, &object.api_version, &object.namespace));
+        let kind = Kind::of(object).filter(|_| is_object_name(&object.name));
+        let requests = kind.and_then(|kind| build_collection_request(kind, &object.api_version, &object.namespace));
         let requests = requests.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
         let request = requests.patch(&object.name, params, patch);
         let response = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
@@ -75,34 +75,34 @@ impl ClusterReader {
             None => response.await,
         };
         response.map_err(|error| match error {
-            kube::Error::Api(status) => DryRunError::Refused(words_of(&status)),
-            error => DryRunError::Failed(innermost(&error)),
+            kube::Error::Api(status) => DryRunError::Refused(format_refusal_without_values(&status)),
+            error => DryRunError::Failed(format_root_cause(&error)),
         })
     }
 }
 
-fn dry_run() -> PatchParams {
+fn build_dry_run_params() -> PatchParams {
     PatchParams { field_manager: Some(AUDIT_MANAGER.to_owned()), ..PatchParams::default() }.dry_run()
 }
 
 /// Formats the API server's refusal. The message for an invalid object (422) may quote passwords, so only the invalid
 /// fields and the kinds of error are kept.
-fn words_of(status: &Status) -> String {
+fn format_refusal_without_values(status: &Status) -> String {
     let causes = status.details.as_ref().map(|details| details.causes.as_slice()).unwrap_or_default();
     if status.code != 422 || causes.is_empty() {
         return status.message.lines().next().unwrap_or_default().to_owned();
     }
-    causes.iter().map(words_of_cause).collect::<Vec<_>>().join("; ")
+    causes.iter().map(format_cause_without_value).collect::<Vec<_>>().join("; ")
 }
 
-fn words_of_cause(StatusCause { field, message, .. }: &StatusCause) -> String {
+fn format_cause_without_value(StatusCause { field, message, .. }: &StatusCause) -> String {
     let line = message.lines().next().unwrap_or_default();
     if field.is_empty() {
         return line.to_owned(); // A cause without a field is the message of an admission policy.
     }
     let quotes_nothing = ["Forbidden:", "Required value"].iter().any(|start| line.starts_with(start));
     let reason = match line.split_once(':') {
-        _ if line.ends_with(IMMUTABLE) => IMMUTABLE,
+        _ if line.ends_with(IMMUTABLE_SUFFIX) => IMMUTABLE_SUFFIX,
         Some((kind, _)) if !quotes_nothing => kind,
         _ => line,
     };
@@ -123,7 +123,7 @@ mod tests {
             let status = json!({
                 "status": "Failure", "code": code, "message": message, "reason": "Invalid", "details": {"causes": causes},
             });
-            words_of(&serde_json::from_value(status).unwrap())
+            format_refusal_without_values(&serde_json::from_value(status).unwrap())
         };
         let cause = |message: &str| json!([{"reason": "FieldValueInvalid", "field": "spec", "message": message}]);
         let diff =

@@ -12,9 +12,9 @@ use sha2::{Digest as _, Sha256};
 use crate::kubernetes::ObjectRef;
 
 /// The maximum number of bytes of an object's name that go into the name of its Event.
-const MAX_NAME: usize = 200;
+const MAX_NAME_BYTES: usize = 200;
 /// The maximum length of an Event's `note` that the API server accepts, in bytes.
-const MAX_NOTE: usize = 1024;
+const MAX_NOTE_BYTES: usize = 1024;
 
 /// The fields that all Events of one reason share.
 #[derive(Debug)]
@@ -39,17 +39,30 @@ pub(crate) struct NewEvent {
 
 impl EventKind {
     /// Builds an Event on the object with this `uid`. Events with the same `uid` and `fingerprint` get the same name.
-    pub(crate) fn on(&'static self, regarding: ObjectRef, uid: &str, fingerprint: &str, note: &str) -> NewEvent {
+    pub(crate) fn build_event(
+        &'static self,
+        regarding: ObjectRef,
+        uid: &str,
+        fingerprint: &str,
+        note: &str,
+    ) -> NewEvent {
         let digest = Sha256::digest(format!("{uid} {fingerprint}"));
         let digest: String = digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect();
-        let name = format!("{}.{digest}", start_of(&regarding.name, MAX_NAME).trim_end_matches(['-', '.']));
-        NewEvent { kind: self, name, regarding, uid: uid.to_owned(), note: start_of(note, MAX_NOTE).to_owned() }
+        let name =
+            format!("{}.{digest}", truncate_to_bytes(&regarding.name, MAX_NAME_BYTES).trim_end_matches(['-', '.']));
+        NewEvent {
+            kind: self,
+            name,
+            regarding,
+            uid: uid.to_owned(),
+            note: truncate_to_bytes(note, MAX_NOTE_BYTES).to_owned(),
+        }
     }
 }
 
 impl NewEvent {
     /// Creates the Event, unless it already exists. The API server keeps Events for an hour by default.
-    pub(crate) async fn write(self, client: &Client) -> Result<(), kube::Error> {
+    pub(crate) async fn create_unless_exists(self, client: &Client) -> Result<(), kube::Error> {
         let Self { kind, name, regarding, uid, note } = self;
         let api: Api<Event> = Api::namespaced(client.clone(), &regarding.namespace);
         let namespace = Some(regarding.namespace);
@@ -79,6 +92,6 @@ impl NewEvent {
     }
 }
 
-fn start_of(text: &str, max_bytes: usize) -> &str {
+fn truncate_to_bytes(text: &str, max_bytes: usize) -> &str {
     text.get(..text.floor_char_boundary(max_bytes)).unwrap_or_default()
 }

@@ -20,8 +20,8 @@ pub(crate) struct FairSemaphore {
 /// Permits of a `FairSemaphore`, which are released on drop.
 #[derive(Debug)]
 pub(crate) struct FairPermit {
-    _of_all: OwnedSemaphorePermit,
-    _of_share: OwnedSemaphorePermit,
+    _global: OwnedSemaphorePermit,
+    _namespace: OwnedSemaphorePermit,
 }
 
 impl FairSemaphore {
@@ -33,7 +33,7 @@ impl FairSemaphore {
     }
 
     /// Returns the maximum number of permits that one namespace may take.
-    pub(crate) fn share(&self) -> usize {
+    pub(crate) fn max_permits_per_namespace(&self) -> usize {
         self.permits_per_namespace
     }
 
@@ -43,25 +43,28 @@ impl FairSemaphore {
             return None;
         }
         let permits = u32::try_from(permits).ok()?;
-        let namespace_permit = self.find_share(namespace).acquire_many_owned(permits).await.ok()?;
+        let namespace_permit =
+            self.get_or_create_namespace_semaphore(namespace).acquire_many_owned(permits).await.ok()?;
         let global_permit = Arc::clone(&self.all).acquire_many_owned(permits).await.ok()?;
-        Some(FairPermit { _of_all: global_permit, _of_share: namespace_permit })
+        Some(FairPermit { _global: global_permit, _namespace: namespace_permit })
     }
 
     /// Takes permits without waiting; `None` if too few are free.
     pub(crate) fn try_acquire(&self, namespace: &str, permits: usize) -> Option<FairPermit> {
         let permits = u32::try_from(permits).ok()?;
-        let namespace_permit = self.find_share(namespace).try_acquire_many_owned(permits).ok()?;
+        let namespace_permit =
+            self.get_or_create_namespace_semaphore(namespace).try_acquire_many_owned(permits).ok()?;
         let global_permit = Arc::clone(&self.all).try_acquire_many_owned(permits).ok()?;
-        Some(FairPermit { _of_all: global_permit, _of_share: namespace_permit })
+        Some(FairPermit { _global: global_permit, _namespace: namespace_permit })
     }
 
     /// Returns true if `namespace` has taken at least as many permits as remain free in the whole semaphore.
-    pub(crate) fn is_crowded_by(&self, namespace: &str) -> bool {
-        self.permits_per_namespace - self.find_share(namespace).available_permits() >= self.all.available_permits()
+    pub(crate) fn namespace_has_as_many_permits_as_are_free(&self, namespace: &str) -> bool {
+        self.permits_per_namespace - self.get_or_create_namespace_semaphore(namespace).available_permits()
+            >= self.all.available_permits()
     }
 
-    fn find_share(&self, namespace: &str) -> Arc<Semaphore> {
+    fn get_or_create_namespace_semaphore(&self, namespace: &str) -> Arc<Semaphore> {
         let mut shares = self.shares.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(share) = shares.get(namespace).and_then(Weak::upgrade) {
             return share;

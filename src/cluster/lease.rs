@@ -16,11 +16,11 @@ use tokio::time::{Instant, sleep, timeout};
 use super::api_error::ApiError;
 
 /// Another replica takes over a Lease that was not renewed for this long.
-const DURATION: Duration = Duration::from_secs(15);
+const LEASE_DURATION: Duration = Duration::from_secs(15);
 /// The leader steps down if it can't renew the Lease for this long, which is before another replica takes over.
-const DEADLINE: Duration = Duration::from_secs(10);
+const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 /// The interval between attempts to renew or acquire the Lease.
-const INTERVAL: Duration = Duration::from_secs(2);
+const RETRY_PERIOD: Duration = Duration::from_secs(2);
 
 /// A Lease that one replica holds at a time.
 pub(crate) struct Lease {
@@ -47,9 +47,10 @@ impl Lease {
 
     /// Makes this process's service account the Lease's owner, if both are in the same namespace. The
     /// `SelfSubjectReview` that finds the account needs no RBAC rule.
-    pub(crate) async fn set_own_account_as_owner(&mut self) {
+    pub(crate) async fn set_own_service_account_as_owner(&mut self) {
         let reviews = Api::<SelfSubjectReview>::all(self.api.clone().into_client());
-        let review = timeout(DEADLINE, reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await;
+        let review =
+            timeout(RENEW_DEADLINE, reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await;
         let Ok(Ok(review)) = review else { return };
         let user = review.status.and_then(|status| status.user_info).unwrap_or_default();
         let prefix = format!("system:serviceaccount:{}:", self.api.namespace().unwrap_or_default());
@@ -69,7 +70,7 @@ impl Lease {
     pub(crate) async fn acquire(&mut self) {
         let mut is_logged = false;
         loop {
-            match timeout(DEADLINE, self.take()).await {
+            match timeout(RENEW_DEADLINE, self.try_acquire_or_renew()).await {
                 Ok(Ok(true)) => return tracing::info!(lease = self.name, "this replica leads"),
                 Ok(Ok(false)) if !is_logged => tracing::info!(lease = self.name, "another replica leads"),
                 Ok(Err(error)) if !is_logged => {
@@ -78,20 +79,20 @@ impl Lease {
                 _ => {}
             }
             is_logged = true;
-            sleep(INTERVAL).await;
+            sleep(RETRY_PERIOD).await;
         }
     }
 
     /// Renews the Lease periodically, and returns when this replica has lost it.
-    pub(crate) async fn hold(&mut self) {
+    pub(crate) async fn renew_until_lost(&mut self) {
         let mut renewed = Instant::now();
         loop {
-            sleep(INTERVAL).await;
+            sleep(RETRY_PERIOD).await;
             let began = Instant::now();
-            match timeout(DEADLINE.saturating_sub(renewed.elapsed()), self.take()).await {
+            match timeout(RENEW_DEADLINE.saturating_sub(renewed.elapsed()), self.try_acquire_or_renew()).await {
                 Ok(Ok(true)) => renewed = began,
                 Ok(Ok(false)) => break,
-                _ if renewed.elapsed() >= DEADLINE => break,
+                _ if renewed.elapsed() >= RENEW_DEADLINE => break,
                 _ => {}
             }
         }
@@ -102,26 +103,29 @@ impl Lease {
     pub(crate) async fn release(&mut self) {
         let released = async {
             let lease = self.api.get_opt(&self.name).await.ok().flatten()?;
-            if read_holder(&lease) == self.identity {
-                self.api.replace(&self.name, &PostParams::default(), &self.held_by(lease, "")).await.ok()?;
+            if read_holder_identity(&lease) == self.identity {
+                self.api
+                    .replace(&self.name, &PostParams::default(), &self.renew_object_with_holder(lease, ""))
+                    .await
+                    .ok()?;
             }
             Some(())
         };
-        let _ = timeout(INTERVAL, released).await;
+        let _ = timeout(RETRY_PERIOD, released).await;
     }
 
     /// Acquires or renews the Lease; returns false if another replica has it. If two replicas race, the API server
     /// rejects one with a conflict.
-    async fn take(&mut self) -> Result<bool, LeaseError> {
+    async fn try_acquire_or_renew(&mut self) -> Result<bool, LeaseError> {
         let params = PostParams::default();
         let written = match self.api.get_opt(&self.name).await? {
             None => {
                 let mut lease = LeaseObject::default();
                 lease.metadata.owner_references = self.owner.clone().map(|owner| vec![owner]);
-                self.api.create(&params, &self.held_by(lease, &self.identity)).await
+                self.api.create(&params, &self.renew_object_with_holder(lease, &self.identity)).await
             }
-            Some(lease) if self.is_free(&lease) => {
-                self.api.replace(&self.name, &params, &self.held_by(lease, &self.identity)).await
+            Some(lease) if self.is_available_to_this_replica(&lease) => {
+                self.api.replace(&self.name, &params, &self.renew_object_with_holder(lease, &self.identity)).await
             }
             Some(_) => return Ok(false),
         };
@@ -132,14 +136,14 @@ impl Lease {
         }
     }
 
-    fn is_free(&mut self, lease: &LeaseObject) -> bool {
-        let holder = read_holder(lease);
+    fn is_available_to_this_replica(&mut self, lease: &LeaseObject) -> bool {
+        let holder = read_holder_identity(lease);
         if holder.is_empty() || holder == self.identity {
             return true;
         }
         let version = lease.resource_version().unwrap_or_default();
         match &self.seen {
-            Some((seen, since)) if *seen == version => since.elapsed() >= DURATION,
+            Some((seen, since)) if *seen == version => since.elapsed() >= LEASE_DURATION,
             _ => {
                 self.seen = Some((version, Instant::now()));
                 false
@@ -147,14 +151,14 @@ impl Lease {
         }
     }
 
-    fn held_by(&self, mut lease: LeaseObject, holder: &str) -> LeaseObject {
+    fn renew_object_with_holder(&self, mut lease: LeaseObject, holder: &str) -> LeaseObject {
         let before = lease.spec.take().unwrap_or_default();
         let is_new = before.holder_identity.as_deref() != Some(holder);
         let now = Some(MicroTime(Timestamp::now()));
         lease.metadata = ObjectMeta { name: Some(self.name.clone()), ..lease.metadata };
         lease.spec = Some(LeaseSpec {
             holder_identity: Some(holder.to_owned()),
-            lease_duration_seconds: i32::try_from(DURATION.as_secs()).ok(),
+            lease_duration_seconds: i32::try_from(LEASE_DURATION.as_secs()).ok(),
             lease_transitions: Some(before.lease_transitions.unwrap_or_default() + i32::from(is_new)),
             acquire_time: if is_new { now.clone() } else { before.acquire_time },
             renew_time: now,
@@ -170,7 +174,7 @@ pub(crate) fn replica_identity() -> String {
     format!("{}_{}", host.trim(), process::id())
 }
 
-fn read_holder(lease: &LeaseObject) -> &str {
+fn read_holder_identity(lease: &LeaseObject) -> &str {
     lease.spec.as_ref().and_then(|spec| spec.holder_identity.as_deref()).unwrap_or_default()
 }
 
@@ -214,12 +218,12 @@ mod tests {
             .unwrap()
         };
         for version in 1..10 {
-            assert!(!candidate.is_free(&build_lease(version, "2001-01-01T00:00:00.000000Z")));
-            tokio::time::advance(DEADLINE).await;
+            assert!(!candidate.is_available_to_this_replica(&build_lease(version, "2001-01-01T00:00:00.000000Z")));
+            tokio::time::advance(RENEW_DEADLINE).await;
         }
         let dead = build_lease(10, "2099-01-01T00:00:00.000000Z");
-        assert!(!candidate.is_free(&dead));
-        tokio::time::advance(DURATION).await;
-        assert!(candidate.is_free(&dead));
+        assert!(!candidate.is_available_to_this_replica(&dead));
+        tokio::time::advance(LEASE_DURATION).await;
+        assert!(candidate.is_available_to_this_replica(&dead));
     }
 }

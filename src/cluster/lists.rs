@@ -11,15 +11,15 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::paths::{BuiltRequest, collection, is_name, page_params};
-use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, list, may_concern_redis, parse_object};
+use super::paths::{BuiltRequest, build_collection_request, build_page_params, is_object_name};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, Seen, array_at, has_redis_keyword, parse_object};
 
 /// The target size of a list page in bytes. The number of items per page is adapted to it.
 const PAGE_BYTES: usize = 1 << 20;
 /// The number of items in the first page of a list, when the size of the objects is still unknown.
-const FIRST_PAGE: usize = 100;
+const FIRST_PAGE_ITEMS: usize = 100;
 /// The minimum and maximum number of items in each later page of a list.
-const PAGES: (usize, usize) = (20, 1000);
+const PAGE_ITEM_BOUNDS: (usize, usize) = (20, 1000);
 /// The maximum number of times that a list restarts after its `continue` token has expired (410 Gone).
 const MAX_RESTARTS: usize = 3;
 
@@ -70,7 +70,7 @@ pub enum ReadError {
 
 /// One page of a list response. The items stay unparsed JSON, so that only the wanted ones are parsed.
 #[derive(Deserialize)]
-pub(super) struct Page<'a> {
+pub(super) struct ListResponsePage<'a> {
     #[serde(default)]
     pub(super) metadata: PageMetadata,
     #[serde(borrow)]
@@ -95,11 +95,11 @@ impl ClusterReader {
     /// # Errors
     /// Fails if the object does not exist, or can't be read.
     pub async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
-        if !is_name(name) {
+        if !is_object_name(name) {
             return Err(ReadError::NotFound);
         }
-        let requests = collection(kind, kind.api_version, namespace).ok_or(ReadError::NotFound)?;
-        let text = self.read(requests.get(name, &GetParams::default())).await?;
+        let requests = build_collection_request(kind, kind.api_version, namespace).ok_or(ReadError::NotFound)?;
+        let text = self.send_and_read_text(requests.get(name, &GetParams::default())).await?;
         parse_object(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
     }
 
@@ -114,24 +114,24 @@ impl ClusterReader {
         scope: &ListScope,
         keep: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
-        self.list_by_fields(kind, scope, None, keep).await
+        self.list_with_field_selector(kind, scope, None, keep).await
     }
 
     /// Lists objects like [`Self::list`], with an optional field selector.
-    pub(crate) async fn list_by_fields<T>(
+    pub(crate) async fn list_with_field_selector<T>(
         &self,
         kind: &Kind,
         scope: &ListScope,
         field_selector: Option<&str>,
         mut keep: impl FnMut(&str) -> Option<T>,
     ) -> Result<Vec<T>, ReadError> {
-        let requests = collection(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
+        let requests = build_collection_request(kind, kind.api_version, &scope.namespace).ok_or(ReadError::NotFound)?;
         let mut restarts = 0;
-        let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE);
+        let (mut kept, mut token, mut limit) = (Vec::new(), String::new(), FIRST_PAGE_ITEMS);
         loop {
-            let mut params = page_params(&scope.selector, limit, &token);
+            let mut params = build_page_params(&scope.selector, limit, &token);
             params.field_selector = field_selector.map(str::to_owned);
-            let text = match self.read(requests.list(&params)).await {
+            let text = match self.send_and_read_text(requests.list(&params)).await {
                 Ok(text) => text,
                 Err(ReadError::Refused { code: 410, .. }) if restarts < MAX_RESTARTS => {
                     restarts += 1;
@@ -141,14 +141,15 @@ impl ClusterReader {
                 }
                 Err(error) => return Err(error),
             };
-            let page: Page = serde_json::from_str(&text).map_err(|error| ReadError::Unreachable(error.to_string()))?;
+            let page: ListResponsePage =
+                serde_json::from_str(&text).map_err(|error| ReadError::Unreachable(error.to_string()))?;
             let items = page.items.unwrap_or_default();
             kept.extend(items.iter().filter_map(|item| keep(item.get())));
             if page.metadata.token.is_empty() {
                 return Ok(kept);
             }
             token = page.metadata.token;
-            limit = (PAGE_BYTES * items.len().max(1) / text.len().max(1)).clamp(PAGES.0, PAGES.1);
+            limit = (PAGE_BYTES * items.len().max(1) / text.len().max(1)).clamp(PAGE_ITEM_BOUNDS.0, PAGE_ITEM_BOUNDS.1);
         }
     }
 
@@ -174,19 +175,20 @@ impl ClusterReader {
 
     /// Returns true if API discovery shows that the cluster does not serve this optional kind. Discovery needs no RBAC
     /// rule, whereas a list without one is forbidden whether or not the kind exists.
-    pub(crate) async fn lacks(&self, kind: &Kind) -> bool {
-        if !kind.is_optional() {
+    pub(crate) async fn is_optional_kind_not_installed(&self, kind: &Kind) -> bool {
+        if !kind.is_defined_by_crd() {
             return false;
         }
         let request = hyper::Request::get(format!("/apis/{}", kind.api_version)).body(Vec::new());
-        match self.read(request.map_err(kube::core::request::Error::BuildRequest)).await {
-            Ok(text) => parse_object(&text)
-                .is_ok_and(|served| list(&served, "/resources").iter().all(|resource| resource["name"] != kind.plural)),
+        match self.send_and_read_text(request.map_err(kube::core::request::Error::BuildRequest)).await {
+            Ok(text) => parse_object(&text).is_ok_and(|served| {
+                array_at(&served, "/resources").iter().all(|resource| resource["name"] != kind.plural)
+            }),
             Err(error) => error == ReadError::NotFound,
         }
     }
 
-    pub(super) async fn read(&self, request: BuiltRequest) -> Result<String, ReadError> {
+    pub(super) async fn send_and_read_text(&self, request: BuiltRequest) -> Result<String, ReadError> {
         let mut request = request.map_err(|error| ReadError::Unreachable(error.to_string()))?;
         request.headers_mut().insert(ACCEPT, HeaderValue::from_static("application/json"));
         let response = self.client.request_text(request);
@@ -201,13 +203,13 @@ impl ClusterReader {
                 401 => ReadError::Unauthorized,
                 code => ReadError::Refused { code, message: status.message.clone() },
             },
-            error => ReadError::Unreachable(innermost(&error)),
+            error => ReadError::Unreachable(format_root_cause(&error)),
         })
     }
 }
 
 /// Returns the message of the innermost source of `error`. The outer errors only name their layer.
-pub(super) fn innermost(error: &dyn std::error::Error) -> String {
+pub(super) fn format_root_cause(error: &dyn std::error::Error) -> String {
     let mut root = error;
     while let Some(source) = root.source() {
         root = source;
@@ -218,7 +220,7 @@ pub(super) fn innermost(error: &dyn std::error::Error) -> String {
 /// Returns true if a workload's JSON text may concern Redis. An Argo Rollout with a `workloadRef` always counts,
 /// because its Pod template is in a Deployment.
 pub(super) fn may_run_redis(item_json: &str) -> bool {
-    may_concern_redis(item_json.as_bytes()) || item_json.contains(r#""workloadRef""#)
+    has_redis_keyword(item_json.as_bytes()) || item_json.contains(r#""workloadRef""#)
 }
 
 /// Parses a list item and adds the `apiVersion` and `kind` that list items omit; `None` if the text is no JSON object.

@@ -5,8 +5,8 @@ use kube::api::LogParams;
 use kube::client::Body;
 use kube::core::Request;
 
-use super::lists::{ClusterReader, ReadError, innermost};
-use super::paths::is_name;
+use super::lists::{ClusterReader, ReadError, format_root_cause};
+use super::paths::is_object_name;
 use crate::kubernetes::ObjectRef;
 
 /// The number of log lines to read. A Redis crash report has about 400 lines, and the cause is logged before it.
@@ -25,13 +25,13 @@ impl ClusterReader {
     ///
     /// # Errors
     /// Fails if the log can't be read. The error is `NotFound` if the node has no log of that run.
-    pub(crate) async fn log_tail(
+    pub(crate) async fn read_log_tail(
         &self,
         pod: &ObjectRef,
         container: &str,
         run: ContainerRun,
     ) -> Result<String, ReadError> {
-        if !is_name(&pod.namespace) || !is_name(&pod.name) {
+        if !is_object_name(&pod.namespace) || !is_object_name(&pod.name) {
             return Err(ReadError::NotFound);
         }
         let params = LogParams {
@@ -42,7 +42,7 @@ impl ClusterReader {
             ..LogParams::default()
         };
         let request = Request::new(format!("/api/v1/namespaces/{}/pods", pod.namespace)).logs(&pod.name, &params);
-        let response = self.read_log(request.map_err(|error| ReadError::Unreachable(error.to_string()))?);
+        let response = self.send_log_request(request.map_err(|error| ReadError::Unreachable(error.to_string()))?);
         match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, response).await.map_err(|_| ReadError::Late(timeout))?,
             None => response.await,
@@ -51,9 +51,9 @@ impl ClusterReader {
 
     /// Sends a log request. Decoding is lossy and the body is capped, because a log need not be UTF-8 and a node may
     /// exceed `limitBytes`.
-    async fn read_log(&self, request: hyper::Request<Vec<u8>>) -> Result<String, ReadError> {
+    async fn send_log_request(&self, request: hyper::Request<Vec<u8>>) -> Result<String, ReadError> {
         let response = self.client.send(request.map(Body::from)).await;
-        let response = response.map_err(|error| ReadError::Unreachable(innermost(&error)))?;
+        let response = response.map_err(|error| ReadError::Unreachable(format_root_cause(&error)))?;
         match response.status().as_u16() {
             200 => {}
             204 | 400 | 404 => return Err(ReadError::NotFound),

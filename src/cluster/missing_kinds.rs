@@ -16,13 +16,13 @@ const MAX_AGE: Duration = Duration::from_secs(10);
 pub(crate) struct MissingKinds(Mutex<HashMap<&'static Kind, Instant>>);
 
 impl MissingKinds {
-    pub(super) fn add(&self, kind: &'static Kind) {
-        if kind.is_optional() {
+    pub(super) fn record_not_found(&self, kind: &'static Kind) {
+        if kind.is_defined_by_crd() {
             self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(kind, Instant::now());
         }
     }
 
-    pub(super) fn has(&self, kind: &Kind) -> bool {
+    pub(super) fn was_recently_not_found(&self, kind: &Kind) -> bool {
         let kinds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         kinds.get(kind).is_some_and(|since| since.elapsed() < MAX_AGE)
     }
@@ -35,10 +35,13 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn remembers_only_optional_kinds_and_forgets_them_later() {
         let missing = MissingKinds::default();
-        missing.add(&Kind::VERTICAL_POD_AUTOSCALER);
-        missing.add(&Kind::SERVICE);
-        assert!(missing.has(&Kind::VERTICAL_POD_AUTOSCALER) && !missing.has(&Kind::SERVICE));
+        missing.record_not_found(&Kind::VERTICAL_POD_AUTOSCALER);
+        missing.record_not_found(&Kind::SERVICE);
+        assert!(
+            missing.was_recently_not_found(&Kind::VERTICAL_POD_AUTOSCALER)
+                && !missing.was_recently_not_found(&Kind::SERVICE)
+        );
         tokio::time::advance(MAX_AGE).await;
-        assert!(!missing.has(&Kind::VERTICAL_POD_AUTOSCALER));
+        assert!(!missing.was_recently_not_found(&Kind::VERTICAL_POD_AUTOSCALER));
     }
 }

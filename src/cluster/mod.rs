@@ -28,9 +28,9 @@ mod status_writer;
 mod watched_object;
 
 pub use self::active_policies::PolicyCounts;
-pub(crate) use self::active_policies::{ActivePolicies, ClusterState};
+pub(crate) use self::active_policies::{ActivePolicies, PolicyWatchSnapshot};
 pub(crate) use self::annotations::Annotator;
-pub(crate) use self::api_error::{ApiError, answer_within};
+pub(crate) use self::api_error::{ApiError, await_request_with_timeout};
 pub use self::connection::{Connection, ConnectionError};
 pub(crate) use self::dry_run::AUDIT_MANAGER;
 pub use self::dry_run::DryRunError;
@@ -42,9 +42,9 @@ pub use self::lists::{ClusterReader, ListScope, ReadError, item_of_list, name_of
 pub(crate) use self::logs::ContainerRun;
 pub use self::lookups::ClusterLookups;
 pub(crate) use self::node_watch::NodeWatch;
-pub(crate) use self::observed::{Observed, observed_channel, watch_kind};
+pub(crate) use self::observed::{KindWatchState, create_watch_state_channel, watch_kind};
 pub use self::policy_watch::PolicyWatch;
 pub use self::quota_watch::QuotaWatch;
-pub(crate) use self::resources::{resource_in_table, to_json};
-pub(crate) use self::series::{MAX_SERIES, others_of};
+pub(crate) use self::resources::{api_resource_for_kind, to_json_with_type_meta};
+pub(crate) use self::series::{MAX_SERIES, overflow_metric_labels};
 pub(crate) use self::watched_object::WatchedObject;

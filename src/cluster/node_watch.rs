@@ -8,38 +8,38 @@ use serde_json::Value;
 use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
-use super::observed::{Observed, observed_channel, watch_kind};
-use super::resources::{resource_in_table, to_json};
+use super::observed::{KindWatchState, create_watch_state_channel, watch_kind};
+use super::resources::{api_resource_for_kind, to_json_with_type_meta};
 use super::watched_object::WatchedObject;
-use crate::kubernetes::capacity::reduce_node;
+use crate::kubernetes::capacity::reduce_node_to_scheduling_fields;
 use crate::kubernetes::{Kind, Seen};
 
 /// The number of nodes per page of the initial list. It is small, because each node lists up to fifty images.
-const PAGE: u32 = 50;
+const PAGE_ITEMS: u32 = 50;
 
 /// A watch of the size, labels and taints of all nodes.
 pub(crate) struct NodeWatch {
-    nodes: Receiver<Observed<Arc<Value>>>,
+    nodes: Receiver<KindWatchState<Arc<Value>>>,
     /// The watch task, which is aborted on drop.
     _tasks: JoinSet<()>,
 }
 
 impl NodeWatch {
     /// Starts to watch the nodes, and returns at once. Must be called within a tokio runtime.
-    pub(crate) fn start(client: Client) -> Self {
-        let resource = resource_in_table(&Kind::NODE);
+    pub(crate) fn start_watching(client: Client) -> Self {
+        let resource = api_resource_for_kind(&Kind::NODE);
         let api: Api<WatchedObject> = Api::all_with(client, &resource);
-        let (sender, nodes) = observed_channel();
+        let (sender, nodes) = create_watch_state_channel();
         let mut tasks = JoinSet::new();
-        let config = watcher::Config::default().page_size(PAGE);
+        let config = watcher::Config::default().page_size(PAGE_ITEMS);
         tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(node, ())| {
-            Some(Arc::new(reduce_node(&to_json(node, &resource))))
+            Some(Arc::new(reduce_node_to_scheduling_fields(&to_json_with_type_meta(node, &resource))))
         }));
         Self { nodes, _tasks: tasks }
     }
 
     /// Returns the nodes as they were last seen; `Seen::Absent` without the optional permission to read nodes.
-    pub(crate) fn look(&self) -> Seen<Vec<Arc<Value>>> {
+    pub(crate) fn list_watched_nodes(&self) -> Seen<Vec<Arc<Value>>> {
         let observed = self.nodes.borrow();
         match &observed.objects {
             Some(nodes) if !nodes.is_empty() && !observed.is_forbidden() => {

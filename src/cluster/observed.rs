@@ -16,50 +16,54 @@ use tokio::time::sleep;
 use super::api_error::ApiError;
 
 /// The initial and the maximum delay before a failed watch is retried.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
+const RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
 
 /// The latest state of the watch of one kind.
 #[derive(Debug)]
-pub(crate) struct Observed<T> {
+pub(crate) struct KindWatchState<T> {
     /// The objects by namespace and name; `None` until the first list has completed.
     pub(crate) objects: Option<Arc<BTreeMap<(String, String), T>>>,
     /// The error of the watch, because of which `objects` may be stale.
-    pub(crate) trouble: Option<String>,
+    pub(crate) watch_error: Option<String>,
     /// The HTTP status with which the API server refused the list or watch; 404 for a kind that is not installed.
-    pub(crate) refusal: Option<u16>,
+    pub(crate) refusal_status: Option<u16>,
 }
 
-impl<T> Observed<T> {
+impl<T> KindWatchState<T> {
     /// Returns the watch's error, or a message that the first list is still pending; `None` if the objects are current.
-    pub(crate) fn why_stale(&self, plural_name: &str) -> Option<String> {
-        if self.is_decided() { self.trouble.clone() } else { Some(format!("{plural_name} were not listed yet")) }
+    pub(crate) fn explain_staleness(&self, plural_name: &str) -> Option<String> {
+        if self.has_listed_or_failed() {
+            self.watch_error.clone()
+        } else {
+            Some(format!("{plural_name} were not listed yet"))
+        }
     }
 
     /// Returns true if the first list has completed or failed.
-    pub(crate) fn is_decided(&self) -> bool {
-        self.objects.is_some() || self.trouble.is_some()
+    pub(crate) fn has_listed_or_failed(&self) -> bool {
+        self.objects.is_some() || self.watch_error.is_some()
     }
 
     /// Returns true if the objects are listed and current, or if RBAC forbids the watch, so that waiting won't help.
-    pub(crate) fn is_settled(&self) -> bool {
-        self.is_decided() && (self.trouble.is_none() || self.is_forbidden())
+    pub(crate) fn is_current_or_forbidden(&self) -> bool {
+        self.has_listed_or_failed() && (self.watch_error.is_none() || self.is_forbidden())
     }
 
     /// Returns true if RBAC forbids listing or watching the kind.
     pub(crate) fn is_forbidden(&self) -> bool {
-        self.refusal == Some(403)
+        self.refusal_status == Some(403)
     }
 
     /// Returns true unless the API server responded with 404 for the kind.
-    pub(crate) fn is_installed(&self) -> bool {
-        self.refusal != Some(404)
+    pub(crate) fn is_kind_installed(&self) -> bool {
+        self.refusal_status != Some(404)
     }
 }
 
-impl<T: Clone + PartialEq> Observed<T> {
+impl<T: Clone + PartialEq> KindWatchState<T> {
     /// Stores an object's kept value, or removes the entry for `None`. Returns false if that changes nothing. The map
     /// is edited in place, because there may be thousands of objects and many events a second.
-    fn set(&mut self, namespace_and_name: (String, String), kept: Option<T>) -> bool {
+    fn upsert_or_remove_object(&mut self, namespace_and_name: (String, String), kept: Option<T>) -> bool {
         if self.objects.as_ref().and_then(|objects| objects.get(&namespace_and_name)) == kept.as_ref() {
             return false;
         }
@@ -73,28 +77,28 @@ impl<T: Clone + PartialEq> Observed<T> {
 }
 
 /// Creates a channel for the latest state of a watch, which starts as not yet listed.
-pub(crate) fn observed_channel<T>() -> (Sender<Observed<T>>, Receiver<Observed<T>>) {
-    watch::channel(Observed { objects: None, trouble: None, refusal: None })
+pub(crate) fn create_watch_state_channel<T>() -> (Sender<KindWatchState<T>>, Receiver<KindWatchState<T>>) {
+    watch::channel(KindWatchState { objects: None, watch_error: None, refusal_status: None })
 }
 
 /// Watches a kind forever, and publishes in `observed` the value that `keep` returns for each object.
 pub(crate) async fn watch_kind<K, T>(
     api: Api<K>,
     config: watcher::Config,
-    observed: Sender<Observed<T>>,
+    observed: Sender<KindWatchState<T>>,
     keep: impl Fn(&K) -> Option<T> + Send + Sync,
 ) where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
     T: Clone + PartialEq + Send + Sync,
 {
-    let mut pause = PAUSES.0;
+    let mut pause = RETRY_DELAYS.0;
     loop {
         // List again after each failure, because only a completed list shows that the watch has recovered.
         if watch_until_failure(&api, &config, &observed, &keep).await {
-            pause = PAUSES.0;
+            pause = RETRY_DELAYS.0;
         }
         sleep(pause).await;
-        pause = (pause * 2).min(PAUSES.1);
+        pause = (pause * 2).min(RETRY_DELAYS.1);
     }
 }
 
@@ -102,7 +106,7 @@ pub(crate) async fn watch_kind<K, T>(
 pub(super) async fn watch_until_failure<K, T>(
     api: &Api<K>,
     config: &watcher::Config,
-    observed: &Sender<Observed<T>>,
+    observed: &Sender<KindWatchState<T>>,
     keep: &(impl Fn(&K) -> Option<T> + Sync),
 ) -> bool
 where
@@ -114,34 +118,38 @@ where
     while let Some(event) = events.next().await {
         match event {
             Err(error) => {
-                record_failure(observed, api.resource_url(), &error);
+                record_watch_failure(observed, api.resource_url(), &error);
                 break;
             }
             Ok(Event::Init) => listing.clear(),
-            Ok(Event::InitApply(object)) => listing.extend(keep(&object).map(|kept| (name_of(&object), kept))),
+            Ok(Event::InitApply(object)) => {
+                listing.extend(keep(&object).map(|kept| (read_namespace_and_name(&object), kept)))
+            }
             Ok(Event::InitDone) => {
                 let objects = Some(Arc::new(std::mem::take(&mut listing)));
-                observed.send_replace(Observed { objects, trouble: None, refusal: None });
+                observed.send_replace(KindWatchState { objects, watch_error: None, refusal_status: None });
                 was_listed = true;
             }
             Ok(Event::Apply(object)) => {
                 let kept = keep(&object);
-                observed.send_if_modified(|state| state.set(name_of(&object), kept));
+                observed
+                    .send_if_modified(|state| state.upsert_or_remove_object(read_namespace_and_name(&object), kept));
             }
             Ok(Event::Delete(object)) => {
-                observed.send_if_modified(|state| state.set(name_of(&object), None));
+                observed
+                    .send_if_modified(|state| state.upsert_or_remove_object(read_namespace_and_name(&object), None));
             }
         }
     }
     was_listed
 }
 
-fn name_of(object: &impl Resource) -> (String, String) {
+fn read_namespace_and_name(object: &impl Resource) -> (String, String) {
     (object.namespace().unwrap_or_default(), object.name_any())
 }
 
 /// Records a watch error and keeps the known objects. A 404 clears them instead, because the kind is not installed.
-fn record_failure<T>(observed: &Sender<Observed<T>>, resource_url: &str, error: &watcher::Error) {
+fn record_watch_failure<T>(observed: &Sender<KindWatchState<T>>, resource_url: &str, error: &watcher::Error) {
     let code = match error {
         watcher::Error::InitialListFailed(kube::Error::Api(status))
         | watcher::Error::WatchStartFailed(kube::Error::Api(status))
@@ -159,9 +167,9 @@ fn record_failure<T>(observed: &Sender<Observed<T>>, resource_url: &str, error: 
         let is_absent = code == 404;
         let had_objects = state.objects.as_ref().is_none_or(|objects| !objects.is_empty());
         let refusal = Some(code).filter(|code| *code > 0);
-        let changed = state.trouble != trouble || state.refusal != refusal || (is_absent && had_objects);
-        state.trouble = trouble;
-        state.refusal = refusal;
+        let changed = state.watch_error != trouble || state.refusal_status != refusal || (is_absent && had_objects);
+        state.watch_error = trouble;
+        state.refusal_status = refusal;
         if is_absent {
             state.objects = Some(Arc::default());
         }
@@ -182,17 +190,21 @@ mod tests {
 
     #[test]
     fn only_a_404_clears_the_objects() {
-        let (sender, receiver) = observed_channel();
+        let (sender, receiver) = create_watch_state_channel();
         let objects = BTreeMap::from([((String::new(), "one".to_owned()), 1)]);
-        sender.send_replace(Observed { objects: Some(Arc::new(objects)), trouble: None, refusal: None });
+        sender.send_replace(KindWatchState {
+            objects: Some(Arc::new(objects)),
+            watch_error: None,
+            refusal_status: None,
+        });
         for error in [watcher::Error::NoResourceVersion, build_watch_error(500), build_watch_error(403)] {
-            record_failure(&sender, "policies", &error);
+            record_watch_failure(&sender, "policies", &error);
             let state = receiver.borrow();
             assert_eq!(state.objects.as_ref().map(|objects| objects.len()), Some(1), "{error}");
-            assert!(state.trouble.is_some(), "{error}");
+            assert!(state.watch_error.is_some(), "{error}");
         }
-        record_failure(&sender, "policies", &build_watch_error(404));
+        record_watch_failure(&sender, "policies", &build_watch_error(404));
         let state = receiver.borrow();
-        assert_eq!((state.objects.as_ref().map(|objects| objects.len()), state.trouble.is_none()), (Some(0), true));
+        assert_eq!((state.objects.as_ref().map(|objects| objects.len()), state.watch_error.is_none()), (Some(0), true));
     }
 }

@@ -12,10 +12,10 @@ pub(super) type BuiltRequest = Result<hyper::Request<Vec<u8>>, kube::core::reque
 /// Returns kube's request builder for the objects of `kind` in `namespace`, or in all namespaces if it is empty.
 /// Returns `None` if `version` or `namespace` is not a valid name. Secrets have no [`Kind`], so the path never leads to
 /// a Secret.
-pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<Request> {
-    let is_version = version.split('/').count() <= 2 && version.split('/').all(is_name);
+pub(crate) fn build_collection_request(kind: &Kind, version: &str, namespace: &str) -> Option<Request> {
+    let is_version = version.split('/').count() <= 2 && version.split('/').all(is_object_name);
     let namespace = (!namespace.is_empty()).then_some(namespace);
-    if !is_version || !namespace.is_none_or(is_name) {
+    if !is_version || !namespace.is_none_or(is_object_name) {
         return None;
     }
     let version: GroupVersion = version.parse().ok()?;
@@ -24,7 +24,7 @@ pub(crate) fn collection(kind: &Kind, version: &str, namespace: &str) -> Option<
 }
 
 /// Returns true if `name` is a DNS subdomain (RFC 1123), as the name of an object must be.
-pub(crate) fn is_name(name: &str) -> bool {
+pub(crate) fn is_object_name(name: &str) -> bool {
     let is_alphanumeric =
         |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     let bytes = name.as_bytes();
@@ -33,7 +33,7 @@ pub(crate) fn is_name(name: &str) -> bool {
 }
 
 /// Formats `labels` as the selector `key=value,…`; `None` if a key or value is not valid in a label.
-pub(crate) fn selector(labels: &[(String, String)]) -> Option<String> {
+pub(crate) fn format_label_selector(labels: &[(String, String)]) -> Option<String> {
     let is_label = |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte));
     let mut pairs = Vec::new();
     for (key, value) in labels {
@@ -47,7 +47,7 @@ pub(crate) fn selector(labels: &[(String, String)]) -> Option<String> {
 
 /// Returns the parameters for one page of a list, and omits `selector` and `continue_token` if they are empty. The
 /// request has no `resourceVersion`, so it is a quorum read.
-pub(crate) fn page_params(selector: &str, limit: usize, continue_token: &str) -> ListParams {
+pub(crate) fn build_page_params(selector: &str, limit: usize, continue_token: &str) -> ListParams {
     ListParams {
         label_selector: (!selector.is_empty()).then(|| selector.to_owned()),
         limit: u32::try_from(limit).ok(),

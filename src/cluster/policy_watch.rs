@@ -17,10 +17,10 @@ use tokio::sync::watch::{self, Receiver};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::active_policies::{ActivePolicies, ClusterState, PolicyCounts};
-use super::observed::{Observed, observed_channel, watch_kind};
+use super::active_policies::{ActivePolicies, PolicyCounts, PolicyWatchSnapshot};
+use super::observed::{KindWatchState, create_watch_state_channel, watch_kind};
 use super::quota_watch::QuotaWatch;
-use super::resources::{SMALL_PAGE, resource_of, to_lean_json};
+use super::resources::{SMALL_PAGE_SIZE, api_resource_for_plimsoll_kind, to_json_without_bulky_metadata};
 use super::status_writer::StatusWriter;
 use super::watched_object::WatchedObject;
 use crate::policy::{Labels, Policies};
@@ -30,15 +30,15 @@ const START_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval between checks for expired exceptions, whose status must be updated.
 const EXPIRY_INTERVAL: Duration = Duration::from_mins(1);
 
-type Objects = Receiver<Observed<Arc<Value>>>;
+type ObjectsReceiver = Receiver<KindWatchState<Arc<Value>>>;
 
 /// A watch of the policies, exceptions and namespace labels of a cluster.
 pub struct PolicyWatch {
     client: Client,
-    base: Policies,
+    base_policies: Policies,
     /// The watches of the policies and of the exceptions; `None` if the policies come from files.
-    own: Option<(Objects, Objects)>,
-    namespaces: Receiver<Observed<Labels>>,
+    policies_and_exceptions: Option<(ObjectsReceiver, ObjectsReceiver)>,
+    namespaces: Receiver<KindWatchState<Labels>>,
     /// The watch of resource quotas. It is kept here only to report its errors, because a quota is not a policy.
     quotas: Option<Arc<QuotaWatch>>,
     /// The background tasks, which are aborted when this struct is dropped.
@@ -49,24 +49,24 @@ impl PolicyWatch {
     /// Starts to watch all policies and exceptions of the cluster, which apply on top of `profile`.
     pub async fn start_for_cluster(client: Client, profile: Policies) -> Self {
         let mut tasks = JoinSet::new();
-        let policies = watch_own_kind(&mut tasks, &client, "RedisPolicy");
-        let exceptions = watch_own_kind(&mut tasks, &client, "RedisPolicyException");
-        Self::start(client, profile, Some((policies, exceptions)), tasks).await
+        let policies = spawn_plimsoll_kind_watch(&mut tasks, &client, "RedisPolicy");
+        let exceptions = spawn_plimsoll_kind_watch(&mut tasks, &client, "RedisPolicyException");
+        Self::start_watches(client, profile, Some((policies, exceptions)), tasks).await
     }
 
     /// Watches only the labels of namespaces, for policies that come from files.
     pub async fn start_for_namespaces(client: Client, policies: Policies) -> Self {
-        Self::start(client, policies, None, JoinSet::new()).await
+        Self::start_watches(client, policies, None, JoinSet::new()).await
     }
 
-    async fn start(
+    async fn start_watches(
         client: Client,
         base_policies: Policies,
-        policies_and_exceptions: Option<(Objects, Objects)>,
+        policies_and_exceptions: Option<(ObjectsReceiver, ObjectsReceiver)>,
         mut tasks: JoinSet<()>,
     ) -> Self {
         let api: Api<PartialObjectMeta<Namespace>> = Api::all(client.clone());
-        let (sender, namespaces) = observed_channel();
+        let (sender, namespaces) = create_watch_state_channel();
         tasks.spawn(watch_kind(api, watcher::Config::default(), sender, |namespace| Some(namespace.labels().clone())));
         let mut watch = Self { client, base_policies, policies_and_exceptions, namespaces, quotas: None, tasks };
         // After the timeout, the kinds that are not listed yet are still watched in the background.
@@ -83,47 +83,47 @@ impl PolicyWatch {
 
     /// Waits until the first list of each watched kind has succeeded or failed.
     async fn wait_until_listed(&mut self) {
-        if let Some((policies, exceptions)) = &mut self.own {
-            let _ = policies.wait_for(Observed::is_decided).await;
-            let _ = exceptions.wait_for(Observed::is_decided).await;
+        if let Some((policies, exceptions)) = &mut self.policies_and_exceptions {
+            let _ = policies.wait_for(KindWatchState::has_listed_or_failed).await;
+            let _ = exceptions.wait_for(KindWatchState::has_listed_or_failed).await;
         }
-        let _ = self.namespaces.wait_for(Observed::is_decided).await;
+        let _ = self.namespaces.wait_for(KindWatchState::has_listed_or_failed).await;
     }
 
     /// Returns the policies that result from the current state of the cluster.
     #[must_use]
     pub fn policies(&mut self) -> Policies {
-        let state = self.current_state();
-        match &state.own {
-            Some([policies, exceptions]) => state.build(&self.base, policies, exceptions).0,
-            None => self.base.clone().with_namespaces(state.namespaces),
+        let state = self.read_cluster_state();
+        match &state.policies_and_exceptions {
+            Some([policies, exceptions]) => state.build_policy_set(&self.base_policies, policies, exceptions).0,
+            None => self.base_policies.clone().with_namespaces(state.namespaces),
         }
     }
 
-    fn current_state(&mut self) -> ClusterState {
+    fn read_cluster_state(&mut self) -> PolicyWatchSnapshot {
         let mut troubles = Vec::new();
-        let own = self.own.as_mut().map(|(policies, exceptions)| {
+        let own = self.policies_and_exceptions.as_mut().map(|(policies, exceptions)| {
             [policies, exceptions].map(|kind| {
                 let observed = kind.borrow_and_update();
-                troubles.extend(observed.why_stale("policies and exceptions"));
+                troubles.extend(observed.explain_staleness("policies and exceptions"));
                 observed.objects.iter().flat_map(|objects| objects.values()).map(Arc::clone).collect()
             })
         });
-        troubles.extend(self.quotas.as_ref().and_then(|quotas| quotas.trouble()));
+        troubles.extend(self.quotas.as_ref().and_then(|quotas| quotas.watch_error()));
         let observed = self.namespaces.borrow_and_update();
-        troubles.extend(observed.why_stale("namespaces"));
+        troubles.extend(observed.explain_staleness("namespaces"));
         let labels = observed.objects.iter().flat_map(|objects| objects.iter());
         let namespaces = labels.map(|((_, name), labels)| (name.clone(), labels.clone())).collect();
-        ClusterState { policies_and_exceptions: own, namespaces, troubles }
+        PolicyWatchSnapshot { policies_and_exceptions: own, namespaces, watch_errors: troubles }
     }
 
     /// Stores each new set of policies in `in_force`, and passes the policy counts to `report`. Never returns.
     pub async fn run(mut self, in_force: Arc<ArcSwap<Policies>>, report: impl Fn(PolicyCounts)) {
-        let mut active = ActivePolicies::new(self.base.clone(), in_force);
+        let mut active = ActivePolicies::new(self.base_policies.clone(), in_force);
         let (statuses, states) = watch::channel(None);
-        self.tasks.spawn(StatusWriter::new(self.client.clone()).run(states));
+        self.tasks.spawn(StatusWriter::new(self.client.clone()).write_statuses_until_closed(states));
         loop {
-            if let Some(state) = active.update(self.current_state()) {
+            if let Some(state) = active.update_from_snapshot(self.read_cluster_state()) {
                 statuses.send_replace(Some(Arc::new(state)));
             }
             report(active.counts);
@@ -133,7 +133,7 @@ impl PolicyWatch {
 
     async fn wait_for_change(&mut self) {
         let own_changed = async {
-            match &mut self.own {
+            match &mut self.policies_and_exceptions {
                 None => std::future::pending().await,
                 Some((policies, exceptions)) => tokio::select! {
                     changed = policies.changed() => changed,
@@ -149,13 +149,13 @@ impl PolicyWatch {
     }
 }
 
-fn watch_own_kind(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> Objects {
-    let resource = resource_of(kind);
+fn spawn_plimsoll_kind_watch(tasks: &mut JoinSet<()>, client: &Client, kind: &str) -> ObjectsReceiver {
+    let resource = api_resource_for_plimsoll_kind(kind);
     let api: Api<WatchedObject> = Api::all_with(client.clone(), &resource);
-    let (sender, receiver) = observed_channel();
-    let config = watcher::Config::default().page_size(SMALL_PAGE);
+    let (sender, receiver) = create_watch_state_channel();
+    let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
     tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(object, ())| {
-        Some(Arc::new(to_lean_json(object, &resource)))
+        Some(Arc::new(to_json_without_bulky_metadata(object, &resource)))
     }));
     receiver
 }

@@ -11,12 +11,12 @@ use kube::api::Portforwarder;
 use kube::client::UpgradeConnectionError;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
-use super::lists::{ClusterReader, ReadError, innermost};
+use super::lists::{ClusterReader, ReadError, format_root_cause};
 
 /// The time that a node gets to close a finished port-forward.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of characters that are shown of the node's error message.
-const MAX_SHOWN: usize = 300;
+const MAX_ERROR_CHARS: usize = 300;
 
 /// A port-forward to a Pod. The node connects to the port only after the API server has accepted the request, and
 /// reports a failure on a separate channel. A read from this stream returns that failure.
@@ -48,7 +48,7 @@ impl ClusterReader {
                 404 => ReadError::NotFound,
                 code => ReadError::Refused { code, message: "no port-forward".to_owned() },
             },
-            _ => ReadError::Unreachable(innermost(&error)),
+            _ => ReadError::Unreachable(format_root_cause(&error)),
         })?;
         let (Some(stream), Some(error)) = (forwarder.take_stream(port), forwarder.take_error(port)) else {
             return Err(ReadError::Unreachable("no stream for the port".to_owned()));
@@ -58,15 +58,15 @@ impl ClusterReader {
 }
 
 impl ForwardedPort {
-    fn poll_error(&mut self, context: &mut Context<'_>) -> Option<io::Error> {
+    fn poll_node_error(&mut self, context: &mut Context<'_>) -> Option<io::Error> {
         let Poll::Ready(message) = self.error.as_mut()?.as_mut().poll(context) else { return None };
         self.error = None;
-        Some(read_node_error(&message?, self.port))
+        Some(shorten_node_error(&message?, self.port))
     }
 }
 
 /// Converts the node's error message to a short `io::Error`. Container runtimes put long sandbox IDs before the cause.
-fn read_node_error(message: &str, port: u16) -> io::Error {
+fn shorten_node_error(message: &str, port: u16) -> io::Error {
     let lower = message.to_ascii_lowercase();
     if lower.contains("connection refused") {
         return io::Error::new(
@@ -77,7 +77,7 @@ fn read_node_error(message: &str, port: u16) -> io::Error {
     if lower.contains("connection reset") || lower.contains("broken pipe") {
         return io::ErrorKind::ConnectionReset.into();
     }
-    let shown: String = message.chars().filter(|letter| !letter.is_control()).take(MAX_SHOWN).collect();
+    let shown: String = message.chars().filter(|letter| !letter.is_control()).take(MAX_ERROR_CHARS).collect();
     io::Error::other(format!("the port-forward failed: {shown}"))
 }
 
@@ -92,7 +92,7 @@ impl AsyncRead for ForwardedPort {
         if buffer.filled().len() > before {
             return read;
         }
-        self.poll_error(context).map_or(read, |error| Poll::Ready(Err(error)))
+        self.poll_node_error(context).map_or(read, |error| Poll::Ready(Err(error)))
     }
 }
 

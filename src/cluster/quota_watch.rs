@@ -11,14 +11,14 @@ use serde_json::Value;
 use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
-use super::observed::{Observed, observed_channel, watch_kind};
-use super::resources::{SMALL_PAGE, resource_in_table, to_lean_json};
+use super::observed::{KindWatchState, create_watch_state_channel, watch_kind};
+use super::resources::{SMALL_PAGE_SIZE, api_resource_for_kind, to_json_without_bulky_metadata};
 use super::watched_object::WatchedObject;
 use crate::kubernetes::{Kind, Seen};
 
 /// A cache of the resource quotas of all namespaces, kept current by a watch.
 pub struct QuotaWatch {
-    quotas: Receiver<Observed<Arc<Value>>>,
+    quotas: Receiver<KindWatchState<Arc<Value>>>,
     /// The watch task, which is aborted when this struct is dropped.
     _tasks: JoinSet<()>,
 }
@@ -27,21 +27,21 @@ impl QuotaWatch {
     /// Starts the watch and returns without waiting for the first list. Must be called on a tokio runtime.
     #[must_use]
     pub fn start(client: Client) -> Self {
-        let resource = resource_in_table(&Kind::RESOURCE_QUOTA);
+        let resource = api_resource_for_kind(&Kind::RESOURCE_QUOTA);
         let api: Api<WatchedObject> = Api::all_with(client, &resource);
-        let (sender, quotas) = observed_channel();
+        let (sender, quotas) = create_watch_state_channel();
         let mut tasks = JoinSet::new();
-        let config = watcher::Config::default().page_size(SMALL_PAGE);
+        let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
         tasks.spawn(watch_kind(api, config, sender, move |WatchedObject(quota, ())| {
-            Some(Arc::new(to_lean_json(quota, &resource)))
+            Some(Arc::new(to_json_without_bulky_metadata(quota, &resource)))
         }));
         Self { quotas, _tasks: tasks }
     }
 
     /// Returns the cached resource quotas of `namespace`; `None` if the cache may be stale.
-    pub(crate) fn look(&self, namespace: &str) -> Option<Seen<Vec<Arc<Value>>>> {
+    pub(crate) fn look_up_quotas(&self, namespace: &str) -> Option<Seen<Vec<Arc<Value>>>> {
         let observed = self.quotas.borrow();
-        if observed.trouble.is_some() {
+        if observed.watch_error.is_some() {
             return None;
         }
         let quotas = observed.objects.as_ref()?;
@@ -53,8 +53,8 @@ impl QuotaWatch {
     }
 
     /// Returns the error with which the watch currently fails; `None` if it has no error.
-    pub(crate) fn trouble(&self) -> Option<String> {
-        self.quotas.borrow().trouble.clone()
+    pub(crate) fn watch_error(&self) -> Option<String> {
+        self.quotas.borrow().watch_error.clone()
     }
 }
 
@@ -66,9 +66,9 @@ mod tests {
 
     #[tokio::test]
     async fn does_not_serve_quotas_that_may_be_stale() {
-        let (sender, quotas) = observed_channel();
+        let (sender, quotas) = create_watch_state_channel();
         let watch = QuotaWatch { quotas, _tasks: JoinSet::new() };
-        assert_eq!(watch.look("shop"), None, "nothing was listed yet");
+        assert_eq!(watch.look_up_quotas("shop"), None, "nothing was listed yet");
         let quota = |name: &str| Arc::new(Value::from(name));
         let named = [("shop", "a"), ("shop", "b"), ("shop-2", "c"), ("a", "d")];
         let objects: BTreeMap<_, _> = named
@@ -76,10 +76,14 @@ mod tests {
             .map(|(namespace, name)| (((*namespace).to_owned(), (*name).to_owned()), quota(name)))
             .collect();
         let objects = Some(Arc::new(objects));
-        sender.send_replace(Observed { objects: objects.clone(), trouble: None, refusal: None });
-        assert_eq!(watch.look("shop"), Some(Seen::Found(vec![quota("a"), quota("b")])));
-        assert_eq!(watch.look("sho"), Some(Seen::Absent));
-        sender.send_replace(Observed { objects, trouble: Some("the API server is away".to_owned()), refusal: None });
-        assert_eq!(watch.look("shop"), None);
+        sender.send_replace(KindWatchState { objects: objects.clone(), watch_error: None, refusal_status: None });
+        assert_eq!(watch.look_up_quotas("shop"), Some(Seen::Found(vec![quota("a"), quota("b")])));
+        assert_eq!(watch.look_up_quotas("sho"), Some(Seen::Absent));
+        sender.send_replace(KindWatchState {
+            objects,
+            watch_error: Some("the API server is away".to_owned()),
+            refusal_status: None,
+        });
+        assert_eq!(watch.look_up_quotas("shop"), None);
     }
 }

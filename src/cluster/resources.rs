@@ -10,10 +10,10 @@ const VERSION: &str = "v1alpha1";
 
 /// The page size of the lists that the webhook watches. It is small because a tenant can put a megabyte of metadata
 /// into each object.
-pub(super) const SMALL_PAGE: u32 = 10;
+pub(super) const SMALL_PAGE_SIZE: u32 = 10;
 
 /// Returns the `ApiResource` for `kind`, which is `RedisPolicy` or `RedisPolicyException`.
-pub(crate) fn resource_of(kind: &str) -> ApiResource {
+pub(crate) fn api_resource_for_plimsoll_kind(kind: &str) -> ApiResource {
     let plural = if kind == "RedisPolicy" { "redispolicies" } else { "redispolicyexceptions" };
     ApiResource {
         group: GROUP.to_owned(),
@@ -24,7 +24,7 @@ pub(crate) fn resource_of(kind: &str) -> ApiResource {
     }
 }
 
-pub(crate) fn resource_in_table(kind: &Kind) -> ApiResource {
+pub(crate) fn api_resource_for_kind(kind: &Kind) -> ApiResource {
     let version = kind.api_version.rsplit('/').next().unwrap_or_default();
     ApiResource {
         group: kind.group().to_owned(),
@@ -36,7 +36,7 @@ pub(crate) fn resource_in_table(kind: &Kind) -> ApiResource {
 }
 
 /// Converts `object` to JSON and adds `apiVersion` and `kind`, which the items of a list lack.
-pub(crate) fn to_json(object: &DynamicObject, resource: &ApiResource) -> Value {
+pub(crate) fn to_json_with_type_meta(object: &DynamicObject, resource: &ApiResource) -> Value {
     let mut tree = serde_json::to_value(object).unwrap_or_default();
     if let Some(fields) = tree.as_object_mut() {
         fields.insert("apiVersion".to_owned(), resource.api_version.clone().into());
@@ -47,7 +47,7 @@ pub(crate) fn to_json(object: &DynamicObject, resource: &ApiResource) -> Value {
 
 /// Converts `object` to JSON without the metadata of unbounded size, for objects that stay cached as long as they
 /// exist.
-pub(super) fn to_lean_json(object: &DynamicObject, resource: &ApiResource) -> Value {
+pub(super) fn to_json_without_bulky_metadata(object: &DynamicObject, resource: &ApiResource) -> Value {
     let metadata = ObjectMeta {
         annotations: None,
         labels: None,
@@ -56,7 +56,7 @@ pub(super) fn to_lean_json(object: &DynamicObject, resource: &ApiResource) -> Va
         owner_references: None,
         ..object.metadata.clone()
     };
-    to_json(&DynamicObject { types: None, metadata, data: object.data.clone() }, resource)
+    to_json_with_type_meta(&DynamicObject { types: None, metadata, data: object.data.clone() }, resource)
 }
 
 #[cfg(test)]
@@ -69,7 +69,7 @@ mod tests {
     fn drops_annotations_and_labels_of_a_watched_object() {
         let metadata = json!({"name": "a", "generation": 2, "annotations": {"a": "b"}, "labels": {"a": "b"}});
         let object = serde_json::from_value(json!({"metadata": metadata, "spec": {}})).unwrap();
-        let kept = to_lean_json(&object, &resource_of("RedisPolicyException"));
+        let kept = to_json_without_bulky_metadata(&object, &api_resource_for_plimsoll_kind("RedisPolicyException"));
         assert_eq!(kept["metadata"], json!({"name": "a", "generation": 2}));
     }
 }

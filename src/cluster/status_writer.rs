@@ -11,29 +11,32 @@ use serde_json::{Value, json};
 use tokio::sync::watch::Receiver;
 use tokio::time::{sleep, timeout};
 
-use super::conditions::{PolicyState, Status, as_written, exception_status, generation, is_shown, policy_status};
-use super::resources::resource_of;
+use super::conditions::{
+    PolicyObjectStatus, PolicyState, build_status_json, compute_exception_status, compute_policy_status,
+    is_status_up_to_date, read_generation,
+};
+use super::resources::api_resource_for_plimsoll_kind;
 use crate::kubernetes::ObjectRef;
 
 /// The timeout of one status patch.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The first and the longest pause before a failed write is retried.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_mins(1));
+const RETRY_PAUSES: (Duration, Duration) = (Duration::from_millis(500), Duration::from_mins(1));
 
 /// The UID and the generation of an object, which identify it in the cache of written statuses.
-type Key = (String, i64);
+type UidAndGeneration = (String, i64);
 
 /// A task that patches the status of a policy or exception whenever that status changes.
 pub(crate) struct StatusWriter {
     client: Client,
     /// The status last written to each object. Without it, replicas that disagree would overwrite each other forever.
-    written: BTreeMap<Key, Status>,
+    written: BTreeMap<UidAndGeneration, PolicyObjectStatus>,
     is_forbidden_logged: bool,
 }
 
 /// The error of a status patch that failed and should be retried.
 #[derive(Debug)]
-struct WriteError;
+struct StatusWriteError;
 
 impl StatusWriter {
     pub(crate) fn new(client: Client) -> Self {
@@ -42,34 +45,34 @@ impl StatusWriter {
 
     /// Writes the statuses for each new state until the channel closes. A failed write is retried with exponential
     /// backoff, until a newer state replaces it.
-    pub(crate) async fn run(mut self, mut states: Receiver<Option<Arc<PolicyState>>>) {
+    pub(crate) async fn write_statuses_until_closed(mut self, mut states: Receiver<Option<Arc<PolicyState>>>) {
         while states.changed().await.is_ok() {
-            let mut pause = PAUSES.0;
+            let mut pause = RETRY_PAUSES.0;
             loop {
                 let latest = states.borrow_and_update().clone();
                 let Some(state) = latest else { break };
-                if self.write_all(&state).await {
+                if self.try_write_changed_statuses(&state).await {
                     break;
                 }
                 tokio::select! {
                     changed = states.changed() => if changed.is_err() { return },
                     () = sleep(pause) => {}
                 }
-                pause = (pause * 2).min(PAUSES.1);
+                pause = (pause * 2).min(RETRY_PAUSES.1);
             }
         }
     }
 
     /// Writes each status that is out of date. Returns false if a write failed.
-    async fn write_all(&mut self, state: &PolicyState) -> bool {
+    async fn try_write_changed_statuses(&mut self, state: &PolicyState) -> bool {
         let mut written = BTreeMap::new();
         let mut is_complete = true;
-        let policies = state.policies.iter().map(|object| (object, policy_status(object, state)));
-        let exceptions = state.exceptions.iter().map(|object| (object, exception_status(object, state)));
+        let policies = state.policies.iter().map(|object| (object, compute_policy_status(object, state)));
+        let exceptions = state.exceptions.iter().map(|object| (object, compute_exception_status(object, state)));
         for (object, status) in policies.chain(exceptions) {
-            let key = key_of(object);
+            let key = read_uid_and_generation(object);
             let is_written = self.written.get(&key) == Some(&status);
-            if is_shown(object, &status) || is_written || self.write_status(object, &status).await.is_ok() {
+            if is_status_up_to_date(object, &status) || is_written || self.write_status(object, &status).await.is_ok() {
                 written.insert(key, status);
             } else {
                 is_complete = false;
@@ -79,14 +82,14 @@ impl StatusWriter {
         is_complete
     }
 
-    async fn write_status(&mut self, object: &Value, status: &Status) -> Result<(), WriteError> {
+    async fn write_status(&mut self, object: &Value, status: &PolicyObjectStatus) -> Result<(), StatusWriteError> {
         let name = ObjectRef::of(object);
-        let resource = resource_of(&name.kind);
+        let resource = api_resource_for_plimsoll_kind(&name.kind);
         let api: Api<DynamicObject> = match name.namespace.as_str() {
             "" => Api::all_with(self.client.clone(), &resource),
             namespace => Api::namespaced_with(self.client.clone(), namespace, &resource),
         };
-        let patch = Patch::Merge(json!({"status": as_written(object, status)}));
+        let patch = Patch::Merge(json!({"status": build_status_json(object, status)}));
         let params = PatchParams::default();
         match timeout(WRITE_TIMEOUT, api.patch_status(&name.name, &params, &patch)).await {
             Ok(Ok(_)) => Ok(()),
@@ -97,14 +100,14 @@ impl StatusWriter {
                 }
                 Ok(())
             }
-            _ => Err(WriteError),
+            _ => Err(StatusWriteError),
         }
     }
 }
 
-fn key_of(object: &Value) -> Key {
+fn read_uid_and_generation(object: &Value) -> UidAndGeneration {
     let uid = object.pointer("/metadata/uid").and_then(Value::as_str).unwrap_or_default();
-    (uid.to_owned(), generation(object))
+    (uid.to_owned(), read_generation(object))
 }
 
 #[cfg(test)]
@@ -160,12 +163,12 @@ mod tests {
         let (mut writer, writes) = writer();
         let mut object = policy(1, &json!({}));
         for _ in 0..2 {
-            writer.write_all(&policy_state(&object, &[("p", 1)])).await;
+            writer.try_write_changed_statuses(&policy_state(&object, &[("p", 1)])).await;
         }
         assert_eq!(writes.lock().unwrap().len(), 1, "what was written is not yet seen, and not written again");
         object["status"] = writes.lock().unwrap()[0].clone();
         let (mut others, others_writes) = self::writer();
-        others.write_all(&policy_state(&object, &[("p", 1)])).await;
+        others.try_write_changed_statuses(&policy_state(&object, &[("p", 1)])).await;
         assert_eq!(others_writes.lock().unwrap().len(), 0, "another replica sees that it is so");
     }
 
@@ -173,7 +176,7 @@ mod tests {
     async fn status_reports_the_error_and_the_generation_in_force() {
         let (mut writer, writes) = writer();
         let broken = policy(2, &json!({"mode": "strict"}));
-        writer.write_all(&policy_state(&broken, &[("p", 1)])).await;
+        writer.try_write_changed_statuses(&policy_state(&broken, &[("p", 1)])).await;
         let written = writes.lock().unwrap()[0]["conditions"].clone();
         let field = |index: usize, key: &str| written[index][key].as_str().unwrap().to_owned();
         assert_eq!(
@@ -194,7 +197,7 @@ mod tests {
         let enforcing = policy(1, &json!({"mode": "enforce"}));
         let mut state = policy_state(&enforcing, &[("p", 1)]);
         state.set = state.set.capped(Mode::Warn);
-        writer.write_all(&state).await;
+        writer.try_write_changed_statuses(&state).await;
         assert_eq!(writes.lock().unwrap()[0]["mode"], "warn");
     }
 
@@ -220,13 +223,13 @@ mod tests {
         let (writer, request_count) = failing_writer(3);
         let (states, receiver) = watch::channel(None);
         let began = tokio::time::Instant::now();
-        let running = tokio::spawn(writer.run(receiver));
+        let running = tokio::spawn(writer.write_statuses_until_closed(receiver));
         states.send_replace(Some(Arc::new(policy_state(&policy(1, &json!({})), &[("p", 1)]))));
         while request_count.load(Ordering::SeqCst) < 4 {
             tokio::time::advance(Duration::from_millis(50)).await;
             tokio::task::yield_now().await;
         }
-        assert!(began.elapsed() >= PAUSES.0 * 7, "{:?}", began.elapsed());
+        assert!(began.elapsed() >= RETRY_PAUSES.0 * 7, "{:?}", began.elapsed());
         drop(states);
         running.await.unwrap();
         assert_eq!(request_count.load(Ordering::SeqCst), 4, "once written, it is left alone");
@@ -236,7 +239,7 @@ mod tests {
     async fn a_newer_state_replaces_a_state_whose_write_fails() {
         let (writer, request_count) = failing_writer(usize::MAX);
         let (states, receiver) = watch::channel(None);
-        let running = tokio::spawn(writer.run(receiver));
+        let running = tokio::spawn(writer.write_statuses_until_closed(receiver));
         states.send_replace(Some(Arc::new(policy_state(&policy(1, &json!({})), &[("p", 1)]))));
         while request_count.load(Ordering::SeqCst) == 0 {
             tokio::task::yield_now().await;

@@ -129,7 +129,7 @@ fn check_replaced_master(set: &ServerSet, joined: &[&Member], unjoined: &[&Membe
     // A workload with only one master may be one shard of a larger Cluster, and its unjoined nodes may be new replicas.
     let is_whole =
         count_masters(joined) > 1 && joined.iter().all(|server| number(server, "cluster_known_nodes") <= servers);
-    let is_late = |server: &&Member| !server.answers.is_fresh() || count_unreached(node) > 0;
+    let is_late = |server: &&Member| !server.answers.has_just_started() || count_unreached(node) > 0;
     let is_settled = set.have_all_answered() && unjoined.iter().any(is_late);
     if !is_whole || !is_settled || !lacks_master(joined) {
         return None;
@@ -205,7 +205,7 @@ fn create(set: &ServerSet) -> Option<Cure> {
 
 fn check_unreached(set: &ServerSet, nodes: &[&Member]) -> Option<Diagnosis> {
     let worst = *nodes.iter().max_by_key(|node| count_unreached(node))?;
-    if nodes.iter().all(|node| node.answers.is_fresh()) {
+    if nodes.iter().all(|node| node.answers.has_just_started()) {
         return Some(Diagnosis::unknown("the nodes have just started"));
     }
     let has_whole_view = nodes.iter().any(|node| count_unreached(node) == 0 && count_unassigned(node) == 0);

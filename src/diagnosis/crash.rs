@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::cure::{Action, Console, Cure, Target};
 use super::shape::{has_data_in_pod, keeps_data};
-use crate::kubernetes::{Inventory, ObjectRef, Quantity, list, plain, shell_word, text};
-use crate::redis::release_of;
+use crate::kubernetes::{Inventory, ObjectRef, Quantity, array_at, quote_for_shell, scalar_to_string, text_at};
+use crate::redis::parse_image_version;
 use crate::rules::maxmemory::size;
 use crate::rules::{OutageCause, new_release_refuses_old_rdb_format};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
@@ -43,7 +43,10 @@ pub(crate) struct Revision {
 impl Crash<'_> {
     /// Returns an explanation if the current image can't read the data that the previous revision's image wrote.
     pub(crate) fn describe_older_image(&self) -> Option<String> {
-        let (old, new) = (release_of(self.previous_image()?)?, release_of(self.container.image.split('@').next()?)?);
+        let (old, new) = (
+            parse_image_version(self.previous_image()?)?,
+            parse_image_version(self.container.image.split('@').next()?)?,
+        );
         if !new_release_refuses_old_rdb_format(old, new) || !keeps_data(self.container) {
             return None;
         }
@@ -52,13 +55,13 @@ impl Crash<'_> {
     }
 
     fn previous_container(&self) -> Option<&Value> {
-        list(&self.previous.as_ref()?.template, "/spec/containers")
+        array_at(&self.previous.as_ref()?.template, "/spec/containers")
             .iter()
-            .find(|container| text(container, "/name") == self.container.name)
+            .find(|container| text_at(container, "/name") == self.container.name)
     }
 
     fn previous_image(&self) -> Option<&str> {
-        text(self.previous_container()?, "/image").split('@').next()
+        text_at(self.previous_container()?, "/image").split('@').next()
     }
 
     pub(crate) fn has_fs_group(&self) -> bool {
@@ -118,10 +121,11 @@ impl Crash<'_> {
     fn undo_configuration(&self) -> Option<Cure> {
         let (old, new) = (self.previous_container()?, self.container.at.find(self.object)?);
         let has_start_changed = START_FIELDS.iter().any(|field| old.get(field) != new.get(field));
-        let volumes = list(&self.previous.as_ref()?.template, "/spec/volumes");
+        let volumes = array_at(&self.previous.as_ref()?.template, "/spec/volumes");
         let mounts = |file: &ObjectRef| {
             volumes.iter().any(|volume| {
-                [text(volume, "/configMap/name"), text(volume, "/secret/secretName")].contains(&file.name.as_str())
+                [text_at(volume, "/configMap/name"), text_at(volume, "/secret/secretName")]
+                    .contains(&file.name.as_str())
             })
         };
         let files = self.container.config.iter().flat_map(|config| &config.files);
@@ -191,7 +195,8 @@ impl Crash<'_> {
         let mut bytes = claim.storage.as_ref()?.bytes;
         for pointer in ["/spec/resources/requests/storage", "/status/capacity/storage"] {
             let stored_size = self.inventory.object(&object).found().and_then(|stored| stored.pointer(pointer));
-            bytes = bytes.max(stored_size.and_then(|size| Quantity::parse(&plain(size)).ok()?.bytes()).unwrap_or(0));
+            bytes = bytes
+                .max(stored_size.and_then(|size| Quantity::parse(&scalar_to_string(size)).ok()?.bytes()).unwrap_or(0));
         }
         let doubled = size::format_mi_rounded_up(bytes.saturating_mul(2));
         let patch = json!({"spec": {"resources": {"requests": {"storage": doubled}}}}).to_string();
@@ -232,7 +237,7 @@ impl Crash<'_> {
         if file.starts_with('/') && !file.starts_with(self.container.storage.as_ref()?.directory.value()?.as_str()) {
             return None;
         }
-        let file = shell_word(file);
+        let file = quote_for_shell(file);
         let script = format!(
             r#"[ "$(echo "$1" | grep -c ,fail)" = 1 ] && cp {file} "$(mktemp -d damaged.XXXXXX)" && echo "$1" | sed -E 's/myself,//; s/ ([a-z]+),fail[^ ]* / myself,\1 /' > {file} || echo 'nothing was changed'"#
         );
@@ -259,7 +264,7 @@ impl Crash<'_> {
         let storage = self.container.storage.as_ref()?;
         let mount = storage.volume.value()?.mount.find(self.object)?;
         // Kubernetes forbids subpath mounts in ephemeral containers.
-        if !text(mount, "/subPath").is_empty() || !text(mount, "/subPathExpr").is_empty() {
+        if !text_at(mount, "/subPath").is_empty() || !text_at(mount, "/subPathExpr").is_empty() {
             return None;
         }
         let mut fields = json!({"workingDir": storage.directory.value()?, "volumeMounts": [mount]});

@@ -143,12 +143,13 @@ impl Member {
     pub(super) fn seconds_unlinked(&self) -> Option<u64> {
         let uptime = self.number("uptime_in_seconds");
         let since = self.answers.info.number("master_link_down_since_seconds").unwrap_or(uptime);
-        self.answers.is_link_down().then_some(since.min(uptime))
+        self.answers.is_master_link_down().then_some(since.min(uptime))
     }
 
     /// Returns true if a replica of this master is waiting for its full sync, or receiving it.
     pub(super) fn feeds_new_replica(&self) -> bool {
-        usize::try_from(self.number("connected_slaves")).is_ok_and(|all| all > self.answers.replicas_in("online").len())
+        usize::try_from(self.number("connected_slaves"))
+            .is_ok_and(|all| all > self.answers.list_replicas_in_state("online").len())
     }
 
     pub(super) fn upstream(&self) -> Option<Address> {

@@ -3,23 +3,23 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, find_hosts, list, text, words};
+use crate::kubernetes::{Inventory, array_at, find_hosts_in_line, strings_at, text_at};
 use crate::workload::Workload;
 
 /// Lists the possible host names in a workload's commands, environment variables and ConfigMaps.
 pub(super) fn list_named_hosts(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<String> {
     let Some(template) = workload.template.find(object) else { return Vec::new() };
     let namespace = &workload.object.namespace;
-    let volumes = list(template, "/spec/volumes");
-    let mut config_maps: Vec<&str> = volumes.iter().map(|volume| text(volume, "/configMap/name")).collect();
+    let volumes = array_at(template, "/spec/volumes");
+    let mut config_maps: Vec<&str> = volumes.iter().map(|volume| text_at(volume, "/configMap/name")).collect();
     let mut texts = Vec::new();
-    for container in list(template, "/spec/initContainers").iter().chain(list(template, "/spec/containers")) {
-        texts.push([words(container, "/command"), words(container, "/args")].concat().join(" "));
-        for variable in list(container, "/env") {
-            texts.push(format!("{}={}", text(variable, "/name"), text(variable, "/value")));
-            config_maps.push(text(variable, "/valueFrom/configMapKeyRef/name"));
+    for container in array_at(template, "/spec/initContainers").iter().chain(array_at(template, "/spec/containers")) {
+        texts.push([strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" "));
+        for variable in array_at(container, "/env") {
+            texts.push(format!("{}={}", text_at(variable, "/name"), text_at(variable, "/value")));
+            config_maps.push(text_at(variable, "/valueFrom/configMapKeyRef/name"));
         }
-        config_maps.extend(list(container, "/envFrom").iter().map(|source| text(source, "/configMapRef/name")));
+        config_maps.extend(array_at(container, "/envFrom").iter().map(|source| text_at(source, "/configMapRef/name")));
     }
     for name in config_maps.into_iter().filter(|name| !name.is_empty()) {
         let data = inventory.config_map(namespace, name).found().and_then(|config_map| config_map["data"].as_object());
@@ -45,7 +45,7 @@ fn read_line(line: &str, namespace: &str) -> Vec<String> {
             hosts.push(word.trim_start_matches('-').to_owned());
         }
     }
-    for host in find_hosts(line, namespace) {
+    for host in find_hosts_in_line(line, namespace) {
         if host.pod.is_none() && host.namespace == namespace {
             hosts.push(host.service);
         }

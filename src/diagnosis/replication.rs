@@ -31,7 +31,7 @@ pub(super) fn check_masters(set: &ServerSet) -> Option<Diagnosis> {
         return None;
     }
     let ready = masters.iter().filter(|master| master.pod.as_ref().is_none_or(|pod| pod.is_ready));
-    if ready.filter(|master| !master.answers.is_fresh()).count() < 2 {
+    if ready.filter(|master| !master.answers.has_just_started()).count() < 2 {
         return Some(Diagnosis::unknown("a server is starting, and has no role yet"));
     }
     let message = format!("{} are masters of one set, so clients write to different data", name_all(&masters));
@@ -56,7 +56,7 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
         return (!replicas.iter().all(|replica| replica.is_linked()))
             .then(|| Diagnosis::outage(OutageCause::ServerDown, message));
     }
-    if replicas.iter().all(|replica| replica.answers.is_fresh()) {
+    if replicas.iter().all(|replica| replica.answers.has_just_started()) {
         return Some(Diagnosis::unknown("the servers have just started, and have no master yet"));
     }
     let stray =
@@ -76,7 +76,7 @@ fn describe_no_master(set: &ServerSet) -> Option<Diagnosis> {
 pub(super) fn check_replicas(set: &ServerSet) -> Option<Diagnosis> {
     let masters = set.masters();
     let [master] = masters.as_slice() else { return None };
-    for replica in set.replicas().into_iter().filter(|replica| !replica.answers.is_fresh()) {
+    for replica in set.replicas().into_iter().filter(|replica| !replica.answers.has_just_started()) {
         let follows = set.servers.iter().any(|other| replica.follows(other));
         let is_cut_off = replica.seconds_unlinked() >= Some(RECONNECT_SECONDS) && !master.feeds_new_replica();
         if !is_cut_off && !is_stray(set, replica) && !has_false_sync(set, replica) {

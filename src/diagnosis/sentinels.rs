@@ -7,7 +7,7 @@ use super::replication::{give_password, unite};
 use super::services::needs_sentinels;
 use super::sets::{ExcessSentinels, ServerSet, Watch};
 use super::verdict::Diagnosis;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::rules::OutageCause;
 use crate::workload::Topology;
 
@@ -170,7 +170,7 @@ fn offer_unwatched(set: &ServerSet, watch: Watch) -> Option<Cure> {
         all => (format!("the masters {}; if one is theirs", name_all(all)), None),
     };
     let address = address.map_or_else(|| "IP PORT".to_owned(), |address| format!("{} {}", address.host, address.port));
-    let (name, quorum) = (shell_word(watch.name()), watch.number("quorum"));
+    let (name, quorum) = (quote_for_shell(watch.name()), watch.number("quorum"));
     Some(Cure::without_command(format!(
         "no Sentinel watches {candidates}, run `SENTINEL REMOVE {name}` and `SENTINEL MONITOR {name} {address} {quorum}` on each \
          Sentinel, and set their auth-pass and timeouts again; otherwise start the server that they name"
@@ -181,14 +181,14 @@ fn offer_unwatched(set: &ServerSet, watch: Watch) -> Option<Cure> {
 pub(super) fn check_agreement(set: &ServerSet) -> Option<Diagnosis> {
     let mut watches = set.watches.clone();
     watches.retain(|watch| {
-        !watch.has_flag("s_down") && !watch.text("runid").is_empty() && !watch.sentinel.answers.is_fresh()
+        !watch.has_flag("s_down") && !watch.text("runid").is_empty() && !watch.sentinel.answers.has_just_started()
     });
     if set.is_sharded() {
         return None;
     }
     let first = *watches.first()?;
     let (wrong, truth, cure) = match set.masters().as_slice() {
-        [master] if !master.answers.is_fresh() => {
+        [master] if !master.answers.has_just_started() => {
             let wrong = watches.iter().find(|watch| !watch.names(master))?;
             (wrong, format!("the master is {}", master.name), unite(set).filter(|_| set.unasked().is_empty()))
         }
@@ -235,8 +235,10 @@ pub(super) fn check_down(set: &ServerSet) -> Option<Diagnosis> {
 }
 
 pub(super) fn check_quorum(set: &ServerSet) -> Option<Diagnosis> {
-    for sentinel in
-        set.sentinels.iter().filter(|sentinel| sentinel.response == Response::Answered && !sentinel.answers.is_fresh())
+    for sentinel in set
+        .sentinels
+        .iter()
+        .filter(|sentinel| sentinel.response == Response::Answered && !sentinel.answers.has_just_started())
     {
         let problem = if sentinel.answers.masters.is_empty() {
             "monitors no master"

@@ -167,7 +167,7 @@ fn check_protection(master: &Member) -> Option<Diagnosis> {
 }
 
 fn check_memory(set: &ServerSet, master: &Member) -> Option<Diagnosis> {
-    let (used, maxmemory) = (master.answers.counted_memory()?, master.number(MAXMEMORY));
+    let (used, maxmemory) = (master.answers.bytes_counted_for_maxmemory()?, master.number(MAXMEMORY));
     let reason = match master.text("maxmemory_policy") {
         "noeviction" => "its policy is noeviction",
         policy if policy.starts_with("volatile-") && master.count("expires") == 0 => "no key has a TTL",
@@ -254,7 +254,7 @@ fn check_good_replicas(master: &Member) -> Option<Diagnosis> {
         None if good > 0 => return Some(Diagnosis::unknown(format!("a verdict requires CONFIG GET on {name}"))),
         _ => {}
     }
-    if master.answers.is_fresh() || master.feeds_new_replica() {
+    if master.answers.has_just_started() || master.feeds_new_replica() {
         return Some(Diagnosis::unknown(format!("{name} waits for the first sync of its replicas")));
     }
     let advice = format!("lower {MIN_REPLICAS} to {good} until the replicas are back");

@@ -26,7 +26,7 @@ pub(super) fn check(set: &ServerSet) -> Option<Diagnosis> {
         services.iter().copied().filter(|service| service.selects(&pod.labels)).collect();
     if !pod.is_ready && !master_services.is_empty() && master_services.iter().all(|service| service.needs_ready_pods) {
         let message = format!("{} runs, but its Pod is not ready, so no Service leads to it", master.name);
-        if master.answers.is_fresh() {
+        if master.answers.has_just_started() {
             return Some(Diagnosis::unknown(message));
         }
         return Some(Diagnosis::outage(OutageCause::MasterNotReady, message));
@@ -83,7 +83,7 @@ fn check_named_pod(set: &ServerSet, services: &[&FrontService], writer: &Writer,
         "{} connects to Pod {name}, where writes get READONLY; the master is {}",
         writer.application, master.name
     );
-    if replica.answers.is_fresh() {
+    if replica.answers.has_just_started() {
         return Some(Diagnosis::unknown(message));
     }
     Some(Diagnosis::outage(OutageCause::ServiceMissesMaster, message).cured_by(readdress(set, writer, master)))
@@ -131,7 +131,7 @@ fn check_endpoints(
         None => format!("Service {}", service.object.name),
     };
     let message = format!("{subject} {effect}; the master is {}", master.name);
-    if master.answers.is_fresh() && reached.is_empty() {
+    if master.answers.has_just_started() && reached.is_empty() {
         return Some(Diagnosis::unknown(message));
     }
     let is_followed = set.servers.iter().any(|server| server.is_linked() && server.follows(master));

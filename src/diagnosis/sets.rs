@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::member::{Address, Member, Response};
 use crate::kubernetes::ObjectRef;
-use crate::workload::{Fields, LONE_SERVER};
+use crate::workload::{ADDRESS_ONLY_KIND, Fields};
 
 /// The time within which a Sentinel pings the other Sentinels, plus a margin.
 const PING_SECONDS: u64 = 5;
@@ -84,7 +84,8 @@ fn add_lost_sentinels<'a>(sets: &mut Vec<ServerSet<'a>>, mut lost: ServerSet<'a>
 /// Returns true if `server` belongs to the same set as `other`. Replicating from `other` does not count if the server's
 /// workload should have its own master, since `other` is then a foreign master.
 fn joins(server: &Member, other: &Member) -> bool {
-    let is_lone_node = |node: &Member| node.shape.object.kind == LONE_SERVER && node.number("cluster_enabled") == 1;
+    let is_lone_node =
+        |node: &Member| node.shape.object.kind == ADDRESS_ONLY_KIND && node.number("cluster_enabled") == 1;
     server.shape.resource == other.shape.resource
         || server.shape.upstreams.iter().any(|host| other.shape.answers_to(host))
         || (!server.shape.holds_master() && server.follows(other))
@@ -168,8 +169,8 @@ impl<'a> ServerSet<'a> {
     pub(super) fn find_foreign_sentinels(&self) -> Option<ExcessSentinels<'a>> {
         let youngest = self.sentinels.iter().map(|sentinel| sentinel.number("uptime_in_seconds")).min()?;
         let pods = u64::try_from(self.sentinels.len()).ok()?;
-        for &watch in self.watches.iter().filter(|watch| watch.sentinel.shape.object.kind != LONE_SERVER) {
-            let expected = pods.max(watch.sentinel.shape.sentinels);
+        for &watch in self.watches.iter().filter(|watch| watch.sentinel.shape.object.kind != ADDRESS_ONLY_KIND) {
+            let expected = pods.max(watch.sentinel.shape.sentinel_count);
             // The `CKQUORUM` reply begins like `OK 3 usable Sentinels`. The Sentinel of a replaced Pod is counted until
             // it is detected as down, so recently started sets are skipped.
             let usable = watch.text("ckquorum").split(' ').nth(1).and_then(|count| count.parse().ok()).unwrap_or(0);

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::named_hosts::list_named_hosts;
-use crate::kubernetes::{Inventory, Kind, Lookup, NamedClient, ObjectRef, list, service_key, text};
+use crate::kubernetes::{Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_service_key, text_at};
 use crate::rules::Scene;
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
 
@@ -26,7 +26,7 @@ pub(crate) struct Shape {
     /// True if the workload's servers always start as replicas of another workload.
     pub(super) is_follower: bool,
     /// The number of Sentinels, in any workload, that are known to monitor this workload's master.
-    pub(super) sentinels: u64,
+    pub(super) sentinel_count: u64,
     /// A `NetworkPolicy` that blocks all clients from one of the workload's servers or Sentinels.
     pub(super) closed_by: Option<ObjectRef>,
     /// True if every server saves its data on a volume that outlives its Pod.
@@ -78,9 +78,9 @@ impl Shape {
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
         let mut hosts = Vec::new();
         for config in configs {
-            hosts.extend(config.master_hosts());
+            hosts.extend(config.master_host_per_start_command());
         }
-        let names_other = |host: Option<&str>| host.is_some_and(|host| !workload.is_own_pod(host));
+        let names_other = |host: Option<&str>| host.is_some_and(|host| !workload.is_host_of_own_pod(host));
         Self {
             object: workload.object.clone(),
             resource: workload.object.clone(),
@@ -89,7 +89,7 @@ impl Shape {
             topology: workload.topology,
             watched_by: workload.watched_by.clone(),
             is_follower: !hosts.is_empty() && hosts.iter().copied().all(names_other),
-            sentinels: workload.sentinels.as_ref().and_then(Sentinels::known).unwrap_or(0),
+            sentinel_count: workload.sentinels.as_ref().and_then(Sentinels::known).unwrap_or(0),
             closed_by: None,
             upstreams: hosts.into_iter().flatten().map(str::to_owned).collect(),
             named_hosts: Vec::new(),
@@ -165,12 +165,15 @@ impl Shape {
 
 impl FrontService {
     fn read(scene: &Scene, service: &Value, selector: &Map<String, Value>) -> Self {
-        let clients = scene.list_connections_to_service(text(service, "/metadata/name"));
+        let clients = scene.list_connections_to_service(text_at(service, "/metadata/name"));
         Self {
             object: ObjectRef::of(service),
             selector: selector.clone(),
-            ports: list(service, "/spec/ports").iter().filter_map(|entry| scene.resolve_target_port(entry)).collect(),
-            is_headless: text(service, "/spec/clusterIP") == "None",
+            ports: array_at(service, "/spec/ports")
+                .iter()
+                .filter_map(|entry| scene.resolve_target_port(entry))
+                .collect(),
+            is_headless: text_at(service, "/spec/clusterIP") == "None",
             needs_ready_pods: service["spec"]["publishNotReadyAddresses"] != true,
             has_plain_client: clients
                 .iter()
@@ -188,20 +191,20 @@ impl FrontService {
 impl Writer {
     fn list(scene: &Scene, service: &Value) -> Vec<Self> {
         let mut writers = Vec::new();
-        for connection in scene.list_connections_to_service(text(service, "/metadata/name")) {
+        for connection in scene.list_connections_to_service(text_at(service, "/metadata/name")) {
             let NamedClient { name, client } = &connection.from;
             if client.knows_sentinel || client.is_idle {
                 continue;
             }
             for mention in connection.mentions.iter().filter(|mention| !mention.is_for_reads) {
                 let named = mention.host.port.as_ref().map_or(client.ports.as_slice(), std::slice::from_ref);
-                let mut entries: Vec<&Value> = list(service, "/spec/ports").iter().collect();
+                let mut entries: Vec<&Value> = array_at(service, "/spec/ports").iter().collect();
                 entries.retain(|entry| named.iter().any(|port| entry["port"] == *port));
                 if !entries.is_empty() && entries.iter().all(|entry| is_side_port(entry)) {
                     continue;
                 }
                 // A headless Service does not map ports, so the port in the application's address is the Pod's port.
-                let ports = if text(service, "/spec/clusterIP") == "None" && mention.host.port.is_some() {
+                let ports = if text_at(service, "/spec/clusterIP") == "None" && mention.host.port.is_some() {
                     named.to_vec()
                 } else {
                     entries.iter().filter_map(|entry| scene.resolve_target_port(entry)).collect()
@@ -216,7 +219,7 @@ impl Writer {
 
 /// Returns true if a Service port's name shows that it is for Sentinel or metrics, and not for a Redis server.
 fn is_side_port(service_port: &Value) -> bool {
-    ["sentinel", "metrics", "exporter"].iter().any(|name| text(service_port, "/name").contains(name))
+    ["sentinel", "metrics", "exporter"].iter().any(|name| text_at(service_port, "/name").contains(name))
 }
 
 impl FrontProxy {
@@ -225,9 +228,9 @@ impl FrontProxy {
         let namespace = &scene.workload().object.namespace;
         let mut proxies: Vec<Self> = Vec::new();
         for service in scene.service_names_including_single_pod() {
-            let clients = Lookup::All(&Kind::CLIENTS, service_key(namespace, service));
+            let clients = Lookup::All(&Kind::CLIENTS, format_service_key(namespace, service));
             for summary in inventory.look(&clients).found().unwrap_or_default() {
-                let NamedClient { name, client } = NamedClient::read(summary);
+                let NamedClient { name, client } = NamedClient::from_workload_or_summary(summary);
                 let Some(proxy) = client.proxy.filter(|proxy| !proxy.services.is_empty()) else { continue };
                 let leads_here =
                     proxy.upstreams.iter().any(|host| host.service == service && host.namespace == *namespace);

@@ -3,8 +3,10 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::capacity::bytes;
-use crate::kubernetes::{Inventory, ObjectRef, json, list, owning_workloads, referenced_deployment, text};
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
+use crate::kubernetes::{
+    Inventory, ObjectRef, array_at, find_deployment_of_argo_rollout, json, list_possible_owning_workloads, text_at,
+};
 use crate::rules::{self, Ratio, Strongest};
 use crate::workload::{Container, CustomOwner, Workload};
 
@@ -22,10 +24,13 @@ pub(crate) enum OwnerRelation {
 impl OwnerRelation {
     pub(crate) fn for_workload(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
         let Some(owner) = find_owner(object, inventory) else { return Self::NoOwner };
-        let owner = referenced_deployment(owner).and_then(|name| inventory.object(&name).found()).unwrap_or(owner);
+        let owner =
+            find_deployment_of_argo_rollout(owner).and_then(|name| inventory.object(&name).found()).unwrap_or(owner);
         // An operator may set another maxmemory at run time.
-        let is_managed_by_operator =
-            [object, owner].into_iter().filter_map(CustomOwner::of).any(|owner| owner.is_redis_operator);
+        let is_managed_by_operator = [object, owner]
+            .into_iter()
+            .filter_map(CustomOwner::find_in_owner_references)
+            .any(|owner| owner.is_redis_operator);
         let is_shrunk = workload.object.kind == "Pod"
             && workload.servers().any(|server| is_limit_lowered_too_far_for_maxmemory(server, owner));
         if is_shrunk && !is_managed_by_operator { Self::ShrunkPod } else { Self::Child }
@@ -40,15 +45,17 @@ impl OwnerRelation {
 
 /// Returns the workload that owns `object`; `None` if the inventory contains no such workload.
 fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
-    let namespace = text(object, "/metadata/namespace");
-    for reference in list(object, "/metadata/ownerReferences") {
+    let namespace = text_at(object, "/metadata/namespace");
+    for reference in array_at(object, "/metadata/ownerReferences") {
         let owner = ObjectRef::new(
-            text(reference, "/apiVersion"),
-            text(reference, "/kind"),
+            text_at(reference, "/apiVersion"),
+            text_at(reference, "/kind"),
             namespace,
-            text(reference, "/name"),
+            text_at(reference, "/name"),
         );
-        if let Some(workload) = owning_workloads(&owner).iter().find_map(|name| inventory.object(name).found()) {
+        if let Some(workload) =
+            list_possible_owning_workloads(&owner).iter().find_map(|name| inventory.object(name).found())
+        {
             return Some(workload);
         }
     }
@@ -59,8 +66,8 @@ fn find_owner<'a>(object: &Value, inventory: &'a dyn Inventory) -> Option<&'a Va
 fn is_limit_lowered_too_far_for_maxmemory(server: &Container, owner: &Value) -> bool {
     let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
     let (Some(maxmemory), Some(limit)) = (maxmemory, server.memory.limit_bytes()) else { return false };
-    let mut containers = list(owner, "/spec/template/spec/containers").iter();
-    let Some(template) = containers.find(|container| text(container, "/name") == server.name) else { return false };
-    let declared = json::at(template, "/resources/limits/memory").and_then(bytes);
+    let mut containers = array_at(owner, "/spec/template/spec/containers").iter();
+    let Some(template) = containers.find(|container| text_at(container, "/name") == server.name) else { return false };
+    let declared = json::at(template, "/resources/limits/memory").and_then(parse_quantity_as_bytes);
     declared.is_some_and(|declared| limit < declared) && maxmemory.value > Ratio::GUIDE.of(limit)
 }

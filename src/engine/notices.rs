@@ -9,7 +9,7 @@ use super::message;
 use super::message::warning::warn_of_unfixed_finding_unshortened;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator};
 use super::verdict::{Answer, Request, Verdict};
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::patch::{Entry, Key, Mark};
 use crate::policy::Action;
 use crate::rules::{self, Finding};
@@ -46,7 +46,7 @@ impl Notices {
         }
         let values: Vec<String> =
             new_values_mark.entries.iter().map(|(key, entry)| format_owned_value(key, entry)).collect();
-        let fixed = (!values.is_empty()).then(|| printable(&format!("Plimsoll set {}", values.join("; "))));
+        let fixed = (!values.is_empty()).then(|| to_printable_line(&format!("Plimsoll set {}", values.join("; "))));
         Self { fixed, warnings: message::fit_warnings_to_api_limits(warnings) }
     }
 

@@ -16,7 +16,7 @@ use super::request::marks::RequestMarks;
 use super::request::review::Review;
 use super::request::sender::{Sender, read_last_applied_configuration};
 use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Operation, Request, Verdict};
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_updated_in_place};
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_kruise_in_place_update};
 use crate::patch::ownership::{MarkContent, ParsedMark, have_same_pod_template};
 use crate::patch::plan::{self, PLAN, expand_plan_if_present, has_expanded_plan, has_plan, without_plan};
 use crate::patch::{self, Mark};
@@ -147,7 +147,7 @@ pub(super) fn decide_mutation_and_store_plan(policies: &Policies, review: Review
 /// Returns true if the owned values go into a new plan. `policy_wants_plan` is true under `writeTo: pods`.
 fn should_store_as_plan(policy_wants_plan: bool, mutated: &Value, prior_object: Option<&Value>) -> bool {
     match prior_object {
-        Some(before) if have_same_pod_template(before, mutated) || is_updated_in_place(before, mutated) => {
+        Some(before) if have_same_pod_template(before, mutated) || is_kruise_in_place_update(before, mutated) => {
             has_expanded_plan(before)
         }
         _ => policy_wants_plan,

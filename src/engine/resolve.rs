@@ -176,7 +176,8 @@ impl Resolution {
         if let Some(verdict) = planned::decide_planned_pod_without_lookups(sent, &self.request) {
             return Progress::Done(Box::new(verdict.into()));
         }
-        let surroundings = Surroundings::new(&self.seen, &self.cache.0).with_aliases(self.policies.image_aliases());
+        let surroundings =
+            Surroundings::new(&self.seen, &self.cache.0).with_image_aliases(self.policies.image_aliases());
         let (candidates, update) = (self.candidates.as_deref(), self.update.take());
         let marks = self.marks.get_or_insert_with(|| RequestMarks::read(&self.request)).clone();
         let intent = self
@@ -192,7 +193,8 @@ impl Resolution {
         };
         let cached = CachedReads { candidates, update, marks: Some(marks), intent: Some(intent), model: None };
         let review = Review::read(self.hook, &self.request, surroundings, options, cached);
-        let missing = self.rounds.begin(review.list_missing_lookups(&self.policies), &self.seen);
+        let missing =
+            self.rounds.select_lookups_for_next_round(review.list_missing_lookups(&self.policies), &self.seen);
         if missing.is_empty() {
             return Progress::Done(Box::new(decide_review_and_add_receipt(&self.policies, review, &sent.object)));
         }

@@ -65,7 +65,7 @@ impl ComponentModel {
         }
         // Admission reads a custom resource in isolation, so at every door only the resource's own Sentinels count.
         for master in model.sentinels.iter_mut().flat_map(|sentinels| &mut sentinels.masters) {
-            master.fellows = Some(0);
+            master.sentinels_in_other_workloads = Some(0);
         }
         let operator = operator_of(&component.resource);
         let expanded = operator.map(|operator| Arc::new(OperatorComponent { operator, component, references }));

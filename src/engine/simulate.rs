@@ -11,7 +11,7 @@ use super::request::kind::reason_kind_is_never_patched;
 use super::request::maker::usual_user;
 use super::resolve::{Resolution, WorkloadCache};
 use super::verdict::{FIXED_RULES_ANNOTATION, Hook, Judged, Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_updated_in_place};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_kruise_in_place_update};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::{self, Finding, SettingGroup, setting_group_of_rule};
@@ -56,7 +56,7 @@ impl Outcome {
         if withheld.is_empty()
             || policies.mode(policy) != Mode::Enforce
             || reason_kind_is_never_patched(&ObjectRef::of(old)).is_some()
-            || is_updated_in_place(old, &self.stored)
+            || is_kruise_in_place_update(old, &self.stored)
         {
             return Vec::new();
         }

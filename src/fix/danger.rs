@@ -59,7 +59,7 @@ pub(super) enum Danger {
 pub(crate) struct Effect {
     data: Option<DataOutcome>,
     pub(super) measure: Option<Measure>,
-    pub(super) words: String,
+    pub(super) description: String,
 }
 
 impl Effect {
@@ -167,7 +167,7 @@ pub(super) fn judge_sets(
     policies: &Policies,
     list_dangers: impl Fn(&EditedWorkload) -> Vec<Danger> + Sync,
 ) -> Vec<EditVerdict> {
-    let policies = &policies.showing(ShownAdvice::None);
+    let policies = &policies.with_shown_advice(ShownAdvice::None);
     let identify = |workload: &ManifestWorkload| {
         (workload.file().to_owned(), workload.name().clone(), workload.workload.object.clone())
     };
@@ -187,7 +187,11 @@ pub(super) fn judge_sets(
         Some(EditVerdict {
             owner: *owner,
             workload: new_workload.workload.object.clone(),
-            effect: Effect { data: edit.change.data, measure: edited.find_measure(), words: edit.change.predict() },
+            effect: Effect {
+                data: edit.change.data,
+                measure: edited.find_measure(),
+                description: edit.change.predict(),
+            },
             restarted: edit.change.restarts.then(|| new_workload.workload.clone()),
             dangers: list_dangers(&edited),
             documents: edit.objects.iter().filter_map(|name| new.find_id(new_workload, name)).collect(),

@@ -10,8 +10,8 @@ use similar::udiff::UnifiedHunkHeader;
 use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops};
 
 use super::file::{EditedFile, split_json_values};
-use crate::kubernetes::{list_differences, printable};
-use crate::redis::{HIDDEN, Redacted, is_secret_name_line, show_secret_names};
+use crate::kubernetes::{list_differing_fields, to_printable_line};
+use crate::redis::{HIDDEN, Redacted, line_only_refers_to_secret, restore_secret_references};
 use crate::report::Page;
 use crate::yaml::{mask_document, split_parts};
 
@@ -51,7 +51,7 @@ pub(crate) fn write_diff(page: &mut Page<'_>, file: &EditedFile) -> io::Result<(
     };
     // `git apply` drops the first folder of a path.
     let needs_folder = file.name.contains('/') && !file.name.starts_with('/') && !file.name.starts_with("./");
-    let name = printable(&format!("{}{}", if needs_folder { "./" } else { "" }, file.name));
+    let name = to_printable_line(&format!("{}{}", if needs_folder { "./" } else { "" }, file.name));
     let old_name = if file.old_bytes.is_empty() { "/dev/null" } else { name.as_str() };
     writeln!(page.out, "{FILE}--- {old_name}{FILE:#}\n{FILE}+++ {name}{FILE:#}")?;
     for hunk in hunks.iter().flat_map(|hunk| cut_context(hunk, is_suspect)) {
@@ -101,7 +101,7 @@ fn write_line(page: &mut Page<'_>, tag: ChangeTag, line: &str) -> io::Result<()>
     };
     let text = redact_comment(line.strip_suffix('\n').unwrap_or(line));
     // Output to a pipe keeps its tabs and carriage returns, because `patch` needs them.
-    let text = if page.width.is_some() { printable(&text.trim_end().replace('\t', "    ")) } else { text };
+    let text = if page.width.is_some() { to_printable_line(&text.trim_end().replace('\t', "    ")) } else { text };
     writeln!(page.out, "{style}{marker}{text}{style:#}")?;
     if line.ends_with('\n') { Ok(()) } else { writeln!(page.out, "\\ No newline at end of file") }
 }
@@ -151,7 +151,7 @@ fn redact_template(text: &str) -> String {
         let (indent, content) = line.split_at(line.len() - line.trim_start().len());
         let is_content = !content.is_empty() && !content.starts_with("{{");
         let is_hidden = !content.is_empty() && (hides_next || indent.len() > secret_indent);
-        if is_secret_name_line(content) {
+        if line_only_refers_to_secret(content) {
             shown.push(line.to_owned());
         } else {
             shown.push(if is_hidden { format!("{indent}{HIDDEN}") } else { redact_text(line) });
@@ -172,7 +172,7 @@ fn redact_text(text: &str) -> String {
 
 fn hide_passwords(document: &Value) -> Value {
     let mut shown = Redacted::object(document).into_value();
-    show_secret_names(document, &mut shown);
+    restore_secret_references(document, &mut shown);
     hide_secret_data(&mut shown, false);
     shown
 }
@@ -181,7 +181,7 @@ fn hide_passwords(document: &Value) -> Value {
 /// printed.
 fn hide_outside_probes(document: &Value) -> Value {
     let mut shown = hide_passwords(document);
-    for at in list_differences(document, &shown).iter().filter(|at| at.as_str().contains("Probe/exec")) {
+    for at in list_differing_fields(document, &shown).iter().filter(|at| at.as_str().contains("Probe/exec")) {
         if let Some((slot, written)) = shown.pointer_mut(at.as_str()).zip(at.find(document)) {
             slot.clone_from(written);
         }

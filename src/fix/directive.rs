@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::round::{Due, Edited, Round, config_maps};
 use super::words::{add_line, means_the_same, replace_value};
-use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, list, plain};
+use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, array_at, scalar_to_string};
 use crate::manifests::{DocumentId, ManifestWorkload};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Edit, has_no_maxmemory};
@@ -48,8 +48,10 @@ pub(super) fn write_directive(round: &Round, selected: &Due, directive: Directiv
     }
     // `fix` as a Helm post-renderer has so far appended the first maxmemory of such a server as an argument. Moving the
     // value elsewhere would restart the server.
-    let appends =
-        config.rests_on_shortcuts && name == MAXMEMORY && has_no_maxmemory(server) && !selected.chosen.needs_config_map;
+    let appends = config.fits_budget_only_with_shortcuts
+        && name == MAXMEMORY
+        && has_no_maxmemory(server)
+        && !selected.chosen.needs_config_map;
     if !appends
         && let Some(edited) = config.directive(name).value().and_then(|setting| attempt.replace(server, setting))
     {
@@ -107,7 +109,7 @@ impl Attempt<'_> {
     fn replace(&self, server: &Container, setting: &Setting<String>) -> Option<Edited> {
         let Directive { name, value, .. } = self.directive;
         let candidates = self.list_places(server, &setting.origin).into_iter().filter_map(|place| {
-            let old = plain(self.find(&place)?);
+            let old = scalar_to_string(self.find(&place)?);
             let line = place.line.and_then(|line| usize::try_from(line).ok());
             let new = if means_the_same(old.trim(), &setting.value) {
                 old.replacen(old.trim(), value, 1)
@@ -165,7 +167,7 @@ impl Attempt<'_> {
         let object = if is_edited { &edited.object } else { workload.object() };
         let inventory = Layered::with(workload.inventory(), Arc::clone(&edited.object));
         let surroundings = Surroundings::from(&inventory as &dyn Inventory);
-        surroundings.with_aliases(self.round.policies.image_aliases()).read_workload(object)
+        surroundings.with_image_aliases(self.round.policies.image_aliases()).read_workload(object)
     }
 
     /// Returns true if, in `model`, each server of `workload` either keeps its value of the directive or gets the value
@@ -222,7 +224,7 @@ fn name_place(place: &Place) -> String {
 /// Restores the trailing line break of each variable to which an option was appended, so that a YAML block scalar
 /// remains a block scalar.
 fn keep_final_blanks(before: &Value, object: &mut Value, env: &Pointer) {
-    for (index, entry) in list(before, env.as_str()).iter().enumerate() {
+    for (index, entry) in array_at(before, env.as_str()).iter().enumerate() {
         let old = entry.get("value").and_then(Value::as_str).unwrap_or_default();
         if let Some(Value::String(new)) = object.pointer_mut(env.key(index).key("value").as_str())
             && new != old

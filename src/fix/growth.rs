@@ -6,7 +6,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::round::Due;
-use crate::kubernetes::{Pointer, Quantity, list_differences, plain};
+use crate::kubernetes::{Pointer, Quantity, list_differing_fields, scalar_to_string};
 use crate::manifests::ManifestWorkload;
 use crate::rules::Edit;
 use crate::workload::Container;
@@ -36,7 +36,7 @@ impl LargeStep {
     pub(super) fn find(selected: &Due, memory_option_bytes: Option<u64>) -> Option<Self> {
         let (workload, old) = (selected.workload, selected.workload.resource());
         let new = apply_memory(selected)?;
-        for place in list_differences(old, &new).iter().filter(|place| is_memory(place)) {
+        for place in list_differing_fields(old, &new).iter().filter(|place| is_memory(place)) {
             let resources = place.parent()?.parent()?;
             let container = workload.workload.containers.iter().find(|container| resources.is_within(&container.at));
             // In an operator's custom resource, `resources` is not inside a container, so use the first server.
@@ -121,7 +121,7 @@ fn apply_memory(selected: &Due) -> Option<Value> {
 }
 
 fn read_bytes(object: &Value, resources: &Pointer, requests_or_limits: &str) -> Option<u64> {
-    Quantity::parse(&plain(resources.key(requests_or_limits).key("memory").find(object)?)).ok()?.bytes()
+    Quantity::parse(&scalar_to_string(resources.key(requests_or_limits).key("memory").find(object)?)).ok()?.bytes()
 }
 
 fn has_maxmemory(server: &Container) -> bool {

@@ -11,7 +11,7 @@ use super::apply::list_new_objects;
 use super::danger::Danger;
 use super::selection::Selection;
 use crate::engine::{FixTrust, FixableFinding};
-use crate::kubernetes::{ObjectRef, printable};
+use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::patch::stages::stage_of_finding;
 use crate::report::Page;
 use crate::rules::Stage;
@@ -174,7 +174,12 @@ pub(super) fn write_left(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()
         let mut previous = None;
         for Left { workload, file, rule, advice, danger, objects, lines, .. } in findings {
             if previous.replace((workload, file)) != Some((workload, file)) {
-                writeln!(page.out, "{BOLD}{}{BOLD:#}  {}", printable(&workload.to_string()), printable(file))?;
+                writeln!(
+                    page.out,
+                    "{BOLD}{}{BOLD:#}  {}",
+                    to_printable_line(&workload.to_string()),
+                    to_printable_line(file)
+                )?;
             }
             page.wrapped(rule, 2)?;
             page.wrapped(advice, 4)?;
@@ -182,12 +187,14 @@ pub(super) fn write_left(page: &mut Page<'_>, unfixed: &[Left]) -> io::Result<()
                 page.wrapped(&format!("held: {danger}"), 4)?;
             }
             for object in objects {
-                print_block(object, 2).lines().try_for_each(|line| writeln!(page.out, "      {}", printable(line)))?;
+                print_block(object, 2)
+                    .lines()
+                    .try_for_each(|line| writeln!(page.out, "      {}", to_printable_line(line)))?;
             }
             for AdviceSnippet { heading, body, .. } in lines {
-                writeln!(page.out, "    {}:", printable(heading))?;
+                writeln!(page.out, "    {}:", to_printable_line(heading))?;
                 let text = body.as_str().map_or_else(|| print_block(body, 2), str::to_owned);
-                text.lines().try_for_each(|line| writeln!(page.out, "      {}", printable(line)))?;
+                text.lines().try_for_each(|line| writeln!(page.out, "      {}", to_printable_line(line)))?;
             }
         }
     }

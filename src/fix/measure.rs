@@ -3,7 +3,7 @@
 
 use std::io;
 
-use crate::kubernetes::{Quantity, list, shell_word, text};
+use crate::kubernetes::{Quantity, array_at, quote_for_shell, text_at};
 use crate::manifests::ManifestWorkload;
 use crate::report::Page;
 use crate::rules::maxmemory::size;
@@ -138,7 +138,7 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
         port => format!("{program}-cli -p {port}"),
     };
     let has_cli_password =
-        list(scene.container_json(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
+        array_at(scene.container_json(server), "/env").iter().any(|entry| entry["name"] == "REDISCLI_AUTH");
     let (flags, query) = match (auth.password, find_password(&scene, server)) {
         _ if has_cli_password => ("", format!("{client} info memory")),
         (Tristate::No, _) | (Tristate::Unknown, None) => ("", format!("{client} info memory")),
@@ -148,17 +148,21 @@ fn write_command(workload: &ManifestWorkload, server: &Container) -> Option<Stri
     let (namespace, name) = match object.namespace.as_str() {
         _ if is_name_guessed => (" -n NAMESPACE".to_owned(), "NAME"),
         "" => (String::new(), object.name.as_str()),
-        namespace => (format!(" -n {}", shell_word(namespace)), object.name.as_str()),
+        namespace => (format!(" -n {}", quote_for_shell(namespace)), object.name.as_str()),
     };
     let target = if is_one_server { format!("{}/{name}", object.kind.to_lowercase()) } else { "POD".to_owned() };
-    Some(format!("kubectl{namespace} exec{flags} {} -c {} -- {query}", shell_word(&target), shell_word(&server.name)))
+    Some(format!(
+        "kubectl{namespace} exec{flags} {} -c {} -- {query}",
+        quote_for_shell(&target),
+        quote_for_shell(&server.name)
+    ))
 }
 
 /// Returns a shell expression for the server's password; `None` unless exactly one environment variable may provide it.
 fn find_password(scene: &Scene, server: &Container) -> Option<String> {
     let mut expressions = Vec::new();
-    for entry in list(scene.container_json(server), "/env") {
-        let name = text(entry, "/name");
+    for entry in array_at(scene.container_json(server), "/env") {
+        let name = text_at(entry, "/name");
         let upper = name.to_ascii_uppercase();
         let is_for_others = ["SENTINEL", "MASTER", "PRIMARY", "ALLOW_EMPTY"].iter().any(|word| upper.contains(word));
         if is_for_others || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_') {

@@ -10,7 +10,7 @@ use super::measure::Measure;
 use super::plan::{Applied, PlannedFixes};
 use super::selection::{Selection, name_workload};
 use crate::change::RandomPlaces;
-use crate::kubernetes::{ObjectRef, Quantity, shell_word};
+use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::manifests::ManifestSet;
 use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
@@ -61,7 +61,9 @@ impl PlannedFixes {
         }
         let workloads = unlimited.iter().map(|unfixed| name_workload(&unfixed.workload)).collect();
         let with_size = Selection { memory: Some(FIRST_LIMIT), workloads, ..after_steps };
-        for (workload, planned) in self.plan_next(set, &policies.with_first_limit(FIRST_LIMIT), &with_size) {
+        for (workload, planned) in
+            self.plan_next(set, &policies.with_fix_for_missing_memory_limit(FIRST_LIMIT), &with_size)
+        {
             if !planned.sets_limit {
                 continue;
             }
@@ -195,7 +197,7 @@ impl NextRun {
     fn write_options(&self, workload: &ObjectRef) -> String {
         let name = name_workload(workload);
         let separator = if name.starts_with('-') { '=' } else { ' ' };
-        let mut options = vec![format!(" --workload{separator}{}", shell_word(&name))];
+        let mut options = vec![format!(" --workload{separator}{}", quote_for_shell(&name))];
         if self.gives_size {
             options.push(format!("--memory {}", Quantity::of_bytes(FIRST_LIMIT)));
         }

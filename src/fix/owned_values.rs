@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::helm::apply_value_edits;
-use crate::kubernetes::plain;
+use crate::kubernetes::scalar_to_string;
 use crate::patch::ownership::{ChartValues, chart_values};
 use crate::patch::{AppliedValue, applied_values};
 use crate::rules::{AdviceStep, ChartKeys};
@@ -20,7 +20,7 @@ pub(crate) struct OwnedValues {
 /// Returns the Helm values that reproduce the workload's owned values; `None` unless a known chart rendered the
 /// workload.
 pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<OwnedValues> {
-    let release = ChartRelease::of(object, &workload.servers().next()?.name)?;
+    let release = ChartRelease::recognise_from_workload(object, &workload.servers().next()?.name)?;
     let chart_fields = chart_values(workload, object);
     let mut owned = OwnedValues { values: json!({}), shared_keys: Vec::new(), missing: Vec::new() };
     let mut edits = Vec::new();
@@ -35,7 +35,7 @@ pub(crate) fn find_owned_values(workload: &Workload, object: &Value) -> Option<O
             Some(value_edits) => edits.extend(value_edits),
             // The value is left out of the message, because a probe's command may contain a password.
             None if entry.via.is_none() => owned.missing.push(format!("{} of container {}", key.path, key.container)),
-            None => owned.missing.push(format!("{} {}", key.path, plain(&entry.set))),
+            None => owned.missing.push(format!("{} {}", key.path, scalar_to_string(&entry.set))),
         }
     }
     for edit in &edits {
@@ -61,7 +61,7 @@ fn to_edits(applied: &AppliedValue, workload: &Workload, release: ChartRelease) 
     let AppliedValue { key, entry, .. } = applied;
     let container = workload.containers.iter().find(|container| container.name == key.container)?;
     ChartKeys::for_container(release, workload, container, "")?.translate_step_to_value_edits(&match entry.via {
-        Some(_) => AdviceStep::set_directive(&key.path, plain(&entry.set)),
+        Some(_) => AdviceStep::set_directive(&key.path, scalar_to_string(&entry.set)),
         None => AdviceStep::from_field_change(container.at.join(&key.path.replace('.', "/")), &entry.set, None),
     })
 }

@@ -116,7 +116,7 @@ enum RoundEnd {
 impl PlannedFixes {
     /// Reverts all earlier fixes, and then applies the selected fixes that are not withheld until nothing changes.
     pub(super) fn settle(&mut self, set: &mut ManifestSet, policies: &Policies, selection: &Selection) {
-        let without_advice = policies.showing(ShownAdvice::None);
+        let without_advice = policies.with_shown_advice(ShownAdvice::None);
         let mut starts_over = true;
         while starts_over {
             self.take_back(set);

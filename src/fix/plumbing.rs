@@ -2,21 +2,21 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Pointer, list, text};
+use crate::kubernetes::{Pointer, array_at, text_at};
 
 /// Returns a copy of `workload` without the volumes of `config_maps` and without their mounts.
 pub(super) fn unmount(workload: &Value, config_maps: &[&str]) -> Value {
     let mut workload = workload.clone();
     let Some(pod) = workload.pointer_mut("/spec/template/spec") else { return workload };
     let mut volumes = Vec::new();
-    for volume in list(pod, "/volumes") {
-        if config_maps.contains(&text(volume, "/configMap/name")) {
+    for volume in array_at(pod, "/volumes") {
+        if config_maps.contains(&text_at(volume, "/configMap/name")) {
             volumes.push(volume["name"].clone());
         }
     }
     let mut lists = vec![Pointer::new("/volumes")];
     for containers in ["/containers", "/initContainers"] {
-        for index in 0..list(pod, containers).len() {
+        for index in 0..array_at(pod, containers).len() {
             lists.push(Pointer::new(containers).key(index).key("volumeMounts"));
         }
     }

@@ -11,7 +11,10 @@ use super::plan::Applied;
 use super::plumbing::{is_frame_of_appended_text, unmount};
 use super::words::means_the_same;
 use crate::engine::FixTrust;
-use crate::kubernetes::{ObjectRef, Pointer, Quantity, list_differences, list_refused_changes, plain, strip_hash};
+use crate::kubernetes::{
+    ObjectRef, Pointer, Quantity, list_differing_fields, list_refused_changes, scalar_to_string,
+    strip_kustomize_hash_suffix,
+};
 use crate::manifests::ManifestSet;
 use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::PURPOSE;
@@ -40,7 +43,7 @@ impl Rendering {
         let objects = set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
         let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
         let mut serious = BTreeSet::new();
-        let policies = &policies.showing(ShownAdvice::None);
+        let policies = &policies.with_shown_advice(ShownAdvice::None);
         for workload in set.workloads_under(Some(policies)) {
             for judged in workload.judge(policies) {
                 findings.insert(FindingId::of(&judged.finding));
@@ -68,9 +71,11 @@ impl Rendering {
     /// Finds an object by name. A generated ConfigMap also matches if only Kustomize's hash suffix differs.
     fn find_counterpart(&self, name: &ObjectRef) -> Option<(&ObjectRef, &Arc<Value>)> {
         self.objects.get_key_value(name).or_else(|| {
-            let stem = strip_hash(&name.name).filter(|_| name.kind == "ConfigMap")?;
+            let stem = strip_kustomize_hash_suffix(&name.name).filter(|_| name.kind == "ConfigMap")?;
             self.objects.iter().find(|(other, _)| {
-                other.kind == name.kind && other.namespace == name.namespace && strip_hash(&other.name) == Some(stem)
+                other.kind == name.kind
+                    && other.namespace == name.namespace
+                    && strip_kustomize_hash_suffix(&other.name) == Some(stem)
             })
         })
     }
@@ -134,8 +139,9 @@ impl Proof {
     /// password.
     pub(super) fn allow_random(&mut self, second_rendering: &Rendering) {
         for (name, old) in &self.before.objects {
-            let places =
-                second_rendering.object(name).map_or_else(|| vec![Pointer::root()], |new| list_differences(old, new));
+            let places = second_rendering
+                .object(name)
+                .map_or_else(|| vec![Pointer::root()], |new| list_differing_fields(old, new));
             self.random.extend(places.into_iter().map(|at| (name.clone(), at)));
         }
     }
@@ -236,7 +242,7 @@ impl Proof {
             }
             let new: &Value = if config_maps.is_empty() { new } else { &unmount(new, &config_maps) };
             let intended = self.intended.object(name).unwrap_or(old);
-            for at in list_differences(old, new) {
+            for at in list_differing_fields(old, new) {
                 let place = Difference { old: at.find(old), new: at.find(new), intended: at.find(intended), at: &at };
                 if !self.allows(&place)
                     && !annotates_pods_instead(&place, intended)
@@ -345,7 +351,7 @@ fn annotates_pods_instead(difference: &Difference, intended: &Value) -> bool {
 }
 
 fn is_same_amount(first: &Value, second: &Value) -> bool {
-    let [first, second] = [first, second].map(plain);
+    let [first, second] = [first, second].map(scalar_to_string);
     !first.is_empty()
         && (means_the_same(&first, &second)
             || Quantity::parse(&first).is_ok_and(|quantity| Quantity::parse(&second) == Ok(quantity)))
@@ -358,7 +364,8 @@ fn is_derived_from_content(at: &Pointer, old: Option<&str>, new: &str) -> bool {
     if at.as_str().contains("/metadata/annotations/") {
         return old.is_none_or(is_digest) && is_digest(new);
     }
-    at.as_str().ends_with("/name") && old.and_then(strip_hash).is_some_and(|stem| strip_hash(new) == Some(stem))
+    at.as_str().ends_with("/name")
+        && old.and_then(strip_kustomize_hash_suffix).is_some_and(|stem| strip_kustomize_hash_suffix(new) == Some(stem))
 }
 
 fn is_name(word: &str, directive: &str) -> bool {

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::measure::read_maxmemory;
-use crate::kubernetes::{Pointer, list_differences};
+use crate::kubernetes::{Pointer, list_differing_fields};
 use crate::manifests::ManifestWorkload;
 use crate::redis::{Word, has_placeholder};
 use crate::rules::{MAXMEMORY_POLICY, StartVariant};
@@ -24,7 +24,7 @@ pub(super) fn is_needless(old: &ManifestWorkload, new: &ManifestWorkload) -> boo
         }
         writes_default |= is_default;
     }
-    let mut places = list_differences(old.object(), new.object());
+    let mut places = list_differing_fields(old.object(), new.object());
     places.retain(|place| place.is_within(&new.workload.template));
     let is_minor = |place: &Pointer| is_cpu(place, old.object()) || (writes_default && may_deliver_directive(place));
     (writes_default || !places.is_empty()) && places.iter().all(is_minor)

@@ -168,7 +168,7 @@ mod tests {
         resources: {limits: {memory: 1Gi, cpu: 200m}}}]}}}}";
 
     fn find_fixable_finding(rule: &str, least: FixTrust) -> Option<FixableFinding> {
-        let policies = Policies::pinned_profile("resilient", Some(Ruleset::V0_4)).unwrap();
+        let policies = Policies::load_profile_with_ruleset("resilient", Some(Ruleset::V0_4)).unwrap();
         let set = ManifestSet::from_text("jobs.yaml", QUEUE, None);
         set.workloads()[0].find_fixable(&policies, least).into_iter().find(|fixable| fixable.finding.rule == rule)
     }

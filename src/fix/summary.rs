@@ -14,7 +14,7 @@ use super::run::Outcome;
 use super::waiting::Waiting;
 use super::withheld::{Risk, Withheld};
 use crate::engine::FixTrust;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::patch::stages::stage_of_finding;
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
@@ -64,7 +64,8 @@ pub(crate) fn write_short_summary(page: &mut Page<'_>, outcome: &Outcome, tense:
         workloads.sort_by_key(|fixes| Reverse(find_effect(fixes)));
         for fixes in workloads {
             let Some(Applied { fixable, file, .. }) = fixes.first() else { continue };
-            let effect = find_effect(fixes).map_or(String::new(), |effect| format!(": applying this {}", effect.words));
+            let effect =
+                find_effect(fixes).map_or(String::new(), |effect| format!(": applying this {}", effect.description));
             page.wrapped(&format!("{} in {file}{effect}", fixable.finding.workload), 0)?;
             let rules: BTreeSet<&str> = fixes.iter().map(|fix| fix.fixable.finding.rule.as_str()).collect();
             page.wrapped(&format!("{label} {}", Vec::from_iter(rules).join(", ")), 2)?;
@@ -185,8 +186,8 @@ fn write_added_memory_requests(page: &mut Page<'_>, outcome: &Outcome, tense: Te
 
 fn write_withheld(page: &mut Page<'_>, withheld: &[Withheld]) -> io::Result<()> {
     for Withheld { workload, file, rule, subject, risk } in withheld {
-        let workload = printable(&workload.to_string());
-        writeln!(page.out, "{BOLD}{workload}{BOLD:#}  left to you, in {}", printable(file))?;
+        let workload = to_printable_line(&workload.to_string());
+        writeln!(page.out, "{BOLD}{workload}{BOLD:#}  left to you, in {}", to_printable_line(file))?;
         page.wrapped(&format!("{rule} ({subject})"), 2)?;
         page.wrapped(&risk.to_string(), 4)?;
         writeln!(page.out)?;
@@ -196,8 +197,8 @@ fn write_withheld(page: &mut Page<'_>, withheld: &[Withheld]) -> io::Result<()> 
 
 fn write_waiting(page: &mut Page<'_>, waiting: &Waiting) -> io::Result<()> {
     let Waiting { workload, file, server, rules, obstacle, .. } = waiting;
-    let workload = printable(&workload.to_string());
-    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  waits for a memory limit, in {}", printable(file))?;
+    let workload = to_printable_line(&workload.to_string());
+    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  waits for a memory limit, in {}", to_printable_line(file))?;
     page.wrapped(&format!("{} ({server})", rules.join(", ")), 2)?;
     if let Some(obstacle) = obstacle {
         page.wrapped(obstacle, 4)?;
@@ -211,10 +212,10 @@ fn is_of_one_workload(first: &Applied, second: &Applied) -> bool {
 
 fn write_workload(page: &mut Page<'_>, fixes: &[Applied], label: &str) -> io::Result<()> {
     let Some(first) = fixes.first() else { return Ok(()) };
-    let workload = printable(&first.fixable.finding.workload.to_string());
-    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", printable(&first.file))?;
+    let workload = to_printable_line(&first.fixable.finding.workload.to_string());
+    writeln!(page.out, "{BOLD}{workload}{BOLD:#}  {label}{}", to_printable_line(&first.file))?;
     if let Some(effect) = find_effect(fixes) {
-        page.wrapped(&format!("applying this {}", effect.words), 2)?;
+        page.wrapped(&format!("applying this {}", effect.description), 2)?;
     }
     write_measures(page, fixes)?;
     for applied @ Applied { fixable, chosen, note, file, changed_file, .. } in fixes {

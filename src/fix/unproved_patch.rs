@@ -4,7 +4,7 @@ use std::io;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::redis::Redacted;
 use crate::report::Page;
 use crate::yaml::print_block;
@@ -22,7 +22,7 @@ impl UnprovedPatch {
         page.wrapped(&format!("To paste into the `patches` of {}, though no build has proved it:", self.file), 0)?;
         let patch = print_block(Redacted::object(&self.content).value(), 2) + "\n";
         for line in print_block(&json!([{"target": self.target, "patch": patch}]), 2).lines() {
-            writeln!(page.out, "  {}", printable(line))?;
+            writeln!(page.out, "  {}", to_printable_line(line))?;
         }
         writeln!(page.out)
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anstyle::Style;
 use serde_json::Value;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::redis::Redacted;
 use crate::report::Page;
 use crate::yaml::print_block;
@@ -27,7 +27,12 @@ pub(crate) struct Unwritten {
 
 impl Unwritten {
     pub(super) fn write(&self, page: &mut Page<'_>) -> io::Result<()> {
-        writeln!(page.out, "{BOLD}{}{BOLD:#}  not written, for {}", printable(&self.title), printable(&self.file))?;
+        writeln!(
+            page.out,
+            "{BOLD}{}{BOLD:#}  not written, for {}",
+            to_printable_line(&self.title),
+            to_printable_line(&self.file)
+        )?;
         let mut by_reason: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for (rule, reason) in &self.reasons {
             by_reason.entry(reason).or_default().insert(rule);
@@ -39,7 +44,7 @@ impl Unwritten {
         if !self.values.is_null() {
             page.wrapped("Paste these values (not tested):", 2)?;
             for line in print_block(Redacted::object(&self.values).value(), 2).lines() {
-                writeln!(page.out, "    {}", printable(line))?;
+                writeln!(page.out, "    {}", to_printable_line(line))?;
             }
         }
         writeln!(page.out)

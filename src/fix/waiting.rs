@@ -31,7 +31,7 @@ pub(crate) fn find_waiting<'a>(
     policies: &Policies,
     selection: &Selection,
 ) -> Vec<Waiting> {
-    let with_size = policies.with_first_limit(SOME_LIMIT);
+    let with_size = policies.with_fix_for_missing_memory_limit(SOME_LIMIT);
     let mut waiting = Vec::new();
     for set in sets {
         for workload in set.workloads_under(Some(policies)) {

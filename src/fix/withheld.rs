@@ -71,5 +71,5 @@ pub(super) fn relies_on_newer_release(Due { workload, fixable, chosen, .. }: &Du
     let reads_config = matches!(stage_of_finding(&fixable.finding), Some(Stage::Limit | Stage::Maxmemory))
         || chosen.edits.iter().any(|edit| matches!(edit, Edit::Directive { .. }));
     let servers = workload.workload.servers().filter(|server| server.name == fixable.finding.subject);
-    reads_config && servers.filter_map(|server| server.config.as_ref()).any(Config::needs_newer_release)
+    reads_config && servers.filter_map(|server| server.config.as_ref()).any(Config::needs_release_newer_than_known)
 }

@@ -9,7 +9,7 @@ use super::change::Change;
 use super::memory::{Memory, NamespaceMemory, StoredWorkload};
 use crate::engine::{DetailedFinding, simulate_admission};
 use crate::manifests::{ManifestWorkload, map_in_parallel};
-use crate::policy::{Action, Policies, Reach};
+use crate::policy::{Action, Policies, WebhookNamespaceSelectors};
 
 /// Returns the added memory requests of each namespace in which they change. `findings` has one list for each of the
 /// `workloads`. Quotas are ignored, because the manifests may belong to several clusters.
@@ -35,7 +35,9 @@ pub(crate) fn measure_creation(
 }
 
 fn added_memory(policies: &Policies, workload: &ManifestWorkload, findings: &[DetailedFinding]) -> Memory {
-    let is_excluded = Reach::default().why_excluded(policies, &workload.name().namespace).is_some();
+    let is_excluded = WebhookNamespaceSelectors::default()
+        .explain_namespace_exclusion(policies, &workload.name().namespace)
+        .is_some();
     if is_excluded || !workload.is_first() {
         return Memory::default();
     }

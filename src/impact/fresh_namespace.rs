@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, list, text};
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, array_at, text_at};
 
 /// An inventory that hides the Pods, revisions and claims that an existing workload of the same name has created.
 pub(super) struct FreshNamespace<'a> {
@@ -22,9 +22,9 @@ impl<'a> FreshNamespace<'a> {
         let is_revision = Kind::of(object).is_some_and(|kind| kind.role == KindRole::Revision);
         match object.kind.as_str() {
             "Pod" | "ReplicaSet" => true,
-            "PersistentVolumeClaim" => list(self.workload, "/spec/volumeClaimTemplates").iter().any(|template| {
+            "PersistentVolumeClaim" => array_at(self.workload, "/spec/volumeClaimTemplates").iter().any(|template| {
                 let claim_prefix =
-                    format!("{}-{}-", text(template, "/metadata/name"), text(self.workload, "/metadata/name"));
+                    format!("{}-{}-", text_at(template, "/metadata/name"), text_at(self.workload, "/metadata/name"));
                 object.name.starts_with(&claim_prefix)
             }),
             _ => is_revision,

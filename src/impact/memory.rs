@@ -6,8 +6,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::change::Change;
-use crate::kubernetes::capacity::{Counted, Pods, ResourceQuota, ScopeError, Scopes};
-use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef, text};
+use crate::kubernetes::capacity::{PodGroup, QuotaScopes, RequestsOrLimits, ResourceQuota, ScopeError};
+use crate::kubernetes::{Inventory, Kind, KindRole, ObjectRef, text_at};
 use crate::manifests::ManifestSet;
 use crate::operators::expand_with_twins;
 
@@ -36,7 +36,7 @@ pub(crate) struct Quota {
     /// The quota's hard limit on memory requests, in bytes.
     pub(crate) hard: u64,
     /// The memory that remains under the proposed policy, or the reason why that is unknown.
-    pub(crate) left: Result<Remaining, QuotaError>,
+    pub(crate) remaining: Result<Remaining, QuotaError>,
 }
 
 /// The reason why the remaining memory of a quota can't be computed.
@@ -83,7 +83,7 @@ impl StoredWorkload {
 
     /// Returns how much more memory the workload's Pods request under the proposed policy.
     pub(super) fn added_memory(&self, inventory: &dyn Inventory) -> Memory {
-        sum_added_memory(&self.stored.map(|stored| Pods::read(stored, inventory)), &Scopes::default())
+        sum_added_memory(&self.stored.map(|stored| PodGroup::from_workload(stored, inventory)), &QuotaScopes::default())
     }
 
     /// Returns true if the Pods request less under the proposed policy. That happens when the webhook reverts a raised
@@ -95,7 +95,9 @@ impl StoredWorkload {
     /// Returns one Pod's memory request under the proposed policy, if it exceeds `threshold_bytes` and the current
     /// request does not.
     pub(crate) fn outgrown(&self, threshold_bytes: u64, manifests: &ManifestSet) -> Option<u64> {
-        let requests = self.stored.map(|stored| Pods::read(stored, manifests).memory(Counted::Requests));
+        let requests = self
+            .stored
+            .map(|stored| PodGroup::from_workload(stored, manifests).memory_per_pod(RequestsOrLimits::Requests));
         (requests.old <= threshold_bytes && requests.new > threshold_bytes).then_some(requests.new)
     }
 }
@@ -103,8 +105,8 @@ impl StoredWorkload {
 /// The Pods of one namespace: those of Redis workloads under both policies, and those of all other workloads.
 #[derive(Default)]
 struct NamespacePods<'a> {
-    redis: Vec<Change<Pods<'a>>>,
-    others: Vec<Pods<'a>>,
+    redis: Vec<Change<PodGroup<'a>>>,
+    others: Vec<PodGroup<'a>>,
 }
 
 impl NamespaceMemory {
@@ -112,10 +114,10 @@ impl NamespaceMemory {
     pub(crate) fn measure(workloads: &[StoredWorkload], manifests: &ManifestSet) -> Vec<Self> {
         let mut namespaces = Vec::new();
         for (namespace, pods) in pods_by_namespace(workloads, manifests) {
-            let added = pods.added(&Scopes::default());
+            let added = pods.added(&QuotaScopes::default());
             let mut quotas = Vec::new();
             for quota in manifests.of_kind("ResourceQuota") {
-                if text(quota, "/metadata/namespace") == namespace {
+                if text_at(quota, "/metadata/namespace") == namespace {
                     quotas.extend(Quota::read(quota, &pods, manifests));
                 }
             }
@@ -135,7 +137,7 @@ fn pods_by_namespace<'a>(
     let mut namespaces: BTreeMap<String, NamespacePods> = BTreeMap::new();
     let known: BTreeSet<&ObjectRef> = workloads.iter().map(|workload| &workload.object).collect();
     for workload in workloads {
-        let pods = workload.stored.map(|stored| Pods::read(stored, manifests));
+        let pods = workload.stored.map(|stored| PodGroup::from_workload(stored, manifests));
         namespaces.entry(workload.object.namespace.clone()).or_default().redis.push(pods);
     }
     if manifests.is_of_cluster() {
@@ -143,7 +145,8 @@ fn pods_by_namespace<'a>(
     }
     // A quota in a manifest has no `status.used`, so its usage has to be summed from the other workloads in the
     // manifests.
-    let counted = Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.is_namesake());
+    let counted =
+        Kind::workloads().filter(|kind| kind.role == KindRole::Workload && !kind.shares_name_with_earlier_kind());
     for object in counted.flat_map(|kind| manifests.of_kind(kind.name)) {
         let name = ObjectRef::of(object);
         let is_child = object.pointer("/metadata/ownerReferences/0").is_some();
@@ -151,7 +154,7 @@ fn pods_by_namespace<'a>(
             continue;
         }
         if let Some(pods) = namespaces.get_mut(&name.namespace) {
-            pods.others.push(Pods::read(object, manifests));
+            pods.others.push(PodGroup::from_workload(object, manifests));
         }
     }
     namespaces
@@ -159,12 +162,12 @@ fn pods_by_namespace<'a>(
 
 impl NamespacePods<'_> {
     /// Returns the memory that the proposed policy adds to the requests of the Redis Pods within these quota scopes.
-    fn added(&self, scopes: &Scopes) -> Memory {
+    fn added(&self, scopes: &QuotaScopes) -> Memory {
         self.redis.iter().fold(Memory::default(), |sum, pods| sum.plus(sum_added_memory(pods, scopes)))
     }
 
     /// Returns the memory that all Pods within these quota scopes request under the current policy.
-    fn requested(&self, scopes: &Scopes) -> Memory {
+    fn requested(&self, scopes: &QuotaScopes) -> Memory {
         let all = self.redis.iter().map(|pods| &pods.old).chain(&self.others);
         all.fold(Memory::default(), |sum, pods| sum.plus(Memory::requested_by(pods, scopes)))
     }
@@ -173,11 +176,11 @@ impl NamespacePods<'_> {
 impl Quota {
     /// Reads a `ResourceQuota` and computes its remainder; `None` if it does not limit memory requests.
     fn read(quota: &Value, pods: &NamespacePods, manifests: &ManifestSet) -> Option<Self> {
-        let ResourceQuota { name, scopes, bounds } = ResourceQuota::read(quota)?;
-        let bound = bounds.into_iter().find(|bound| bound.counted == Counted::Requests)?;
+        let ResourceQuota { name, scopes, bounds } = ResourceQuota::from_object(quota)?;
+        let bound = bounds.into_iter().find(|bound| bound.counted == RequestsOrLimits::Requests)?;
         if bound.used.is_none() && manifests.is_of_cluster() {
             // Not all of a cluster's Pods have been read, so the usage can't be computed without the quota's status.
-            return Some(Self { name, hard: bound.hard, left: Err(QuotaError::NotCounted) });
+            return Some(Self { name, hard: bound.hard, remaining: Err(QuotaError::NotCounted) });
         }
         let remaining = scopes.map(|scopes| Remaining::compute(bound.hard, bound.used, &scopes, pods));
         let remaining = remaining.map_err(QuotaError::Scope);
@@ -189,7 +192,7 @@ impl Remaining {
     /// The message that explains why a Pod without a `priorityClassName` is assumed to have no `PriorityClass`.
     pub(crate) const ASSUMPTION: &str = "no default one is among the manifests";
 
-    fn compute(hard_bytes: u64, used_bytes: Option<u64>, scopes: &Scopes, pods: &NamespacePods) -> Self {
+    fn compute(hard_bytes: u64, used_bytes: Option<u64>, scopes: &QuotaScopes, pods: &NamespacePods) -> Self {
         let used_now = match used_bytes {
             // The quota's `status.used` already includes the DaemonSet Pods of all nodes.
             Some(used_bytes) => Memory { bytes: to_signed(used_bytes), each_node: 0 },
@@ -201,20 +204,20 @@ impl Remaining {
         Self {
             bytes: to_signed(hard_bytes).saturating_sub(after.bytes),
             each_node: after.each_node,
-            scopes: scopes.names(),
-            assumes_no_default_class: counted.any(|pods| scopes.depend_on_default_class(pods)),
+            scopes: scopes.format_each_scope(),
+            assumes_no_default_class: counted.any(|pods| scopes.depend_on_default_priority_class(pods)),
         }
     }
 }
 
 impl Memory {
     /// Returns the memory that these Pods request; zero if they are outside the quota scopes.
-    fn requested_by(pods: &Pods, scopes: &Scopes) -> Self {
-        if !scopes.count(pods) {
+    fn requested_by(pods: &PodGroup, scopes: &QuotaScopes) -> Self {
+        if !scopes.match_pods(pods) {
             return Self::default();
         }
-        let bytes = to_signed(pods.memory(Counted::Requests).saturating_mul(pods.number));
-        Self { bytes, each_node: if pods.each_node { bytes } else { 0 } }
+        let bytes = to_signed(pods.memory_per_pod(RequestsOrLimits::Requests).saturating_mul(pods.pod_count));
+        Self { bytes, each_node: if pods.is_one_per_node { bytes } else { 0 } }
     }
 
     pub(super) fn plus(self, other: Self) -> Self {
@@ -227,7 +230,7 @@ impl Memory {
 
 /// Returns the memory that the proposed policy adds to these Pods' requests. The policy may also move the Pods into a
 /// quota's scopes, and then their whole request is added.
-fn sum_added_memory(pods: &Change<Pods>, scopes: &Scopes) -> Memory {
+fn sum_added_memory(pods: &Change<PodGroup>, scopes: &QuotaScopes) -> Memory {
     let old = Memory::requested_by(&pods.old, scopes);
     Memory::requested_by(&pods.new, scopes)
         .plus(Memory { bytes: old.bytes.saturating_neg(), each_node: old.each_node.saturating_neg() })

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::kubernetes::ObjectRef;
-use crate::policy::{Installed, Mode, Policies, Target};
+use crate::policy::{InstalledWebhookSettings, Mode, Policies, Target};
 
 /// A namespace with Redis workloads whose requests reach the webhook.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,12 +21,13 @@ impl NamespaceMode {
     /// Returns the effective mode and the denied workloads of each namespace in `denied_by_namespace`.
     pub(crate) fn list(
         policies: &Policies,
-        installed: Option<&Installed>,
+        installed: Option<&InstalledWebhookSettings>,
         denied_by_namespace: BTreeMap<String, BTreeSet<ObjectRef>>,
     ) -> Vec<Self> {
         let mut namespaces = Vec::with_capacity(denied_by_namespace.len());
         for (namespace, denied) in denied_by_namespace {
-            let cap = installed.and_then(|installed| installed.mode_in(policies.labels_of_namespace(&namespace)));
+            let cap =
+                installed.and_then(|installed| installed.mode_for_namespace(policies.labels_of_namespace(&namespace)));
             let mode = cap.map(|cap| cap.min(policies.of(&Target::namespace(&namespace)).mode));
             namespaces.push(Self { namespace, mode, denied });
         }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::fresh_namespace::FreshNamespace;
 use crate::engine::{Outcome, simulate_admission};
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::policy::{Policies, Reach, Target};
+use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 
 /// The policy name that is shown for a cluster without Plimsoll.
 pub(crate) const NO_POLICY: &str = "none";
@@ -35,7 +35,9 @@ impl NamedPolicies {
     ) -> Outcome {
         let surroundings = workload.manifests();
         let namespace = &workload.name().namespace;
-        match self.policies.as_ref().filter(|policies| Reach::default().why_excluded(policies, namespace).is_none()) {
+        match self.policies.as_ref().filter(|policies| {
+            WebhookNamespaceSelectors::default().explain_namespace_exclusion(policies, namespace).is_none()
+        }) {
             Some(policies) if old_object.is_none() => {
                 simulate_admission(policies, object, None, &FreshNamespace::new(surroundings, object))
             }

@@ -7,9 +7,9 @@ use super::fresh_namespace::FreshNamespace;
 use super::side_effects::SideEffects;
 use crate::engine::{Outcome, Simulation, with_adopt_annotation, with_pod_restart_change};
 use crate::kubernetes::Lookup;
-use crate::kubernetes::capacity::take_out_uncounted;
+use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
 use crate::manifests::{ManifestWorkload, map_in_parallel};
-use crate::policy::{Policies, Reach, Target};
+use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 
 /// The predicted result of a workload's next rollout.
 pub(crate) struct Rollout {
@@ -24,7 +24,7 @@ pub(crate) struct Rollout {
 /// resource but the first.
 pub(crate) fn next_rollouts(
     policies: &Policies,
-    reach: &Reach,
+    reach: &WebhookNamespaceSelectors,
     workloads: &[ManifestWorkload],
 ) -> Vec<Option<Rollout>> {
     map_in_parallel(workloads, |workload| next_rollout(policies, reach, workload))
@@ -39,8 +39,12 @@ pub(crate) struct Creation {
 
 /// Simulates creating a stored workload anew, without its existing Pods and claims. Returns `None` if the webhook would
 /// not be called, and for all components of a resource but the first.
-pub(crate) fn simulate_creation(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Creation> {
-    if !workload.is_first() || reach.why_excluded(policies, &workload.name().namespace).is_some() {
+pub(crate) fn simulate_creation(
+    policies: &Policies,
+    reach: &WebhookNamespaceSelectors,
+    workload: &ManifestWorkload,
+) -> Option<Creation> {
+    if !workload.is_first() || reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
         return None;
     }
     let namespace = FreshNamespace::new(workload.manifests(), workload.resource());
@@ -53,13 +57,17 @@ fn list_references<'a>(workload: &'a ManifestWorkload) -> &'a [Lookup] {
     if workload.component().is_some() { &[] } else { &workload.workload.references }
 }
 
-fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload) -> Option<Rollout> {
+fn next_rollout(
+    policies: &Policies,
+    reach: &WebhookNamespaceSelectors,
+    workload: &ManifestWorkload,
+) -> Option<Rollout> {
     if !workload.is_first() {
         return None;
     }
     let stored = workload.resource();
     let restarted = Arc::new(with_pod_restart_change(stored)?);
-    if reach.why_excluded(policies, &workload.name().namespace).is_some() {
+    if reach.explain_namespace_exclusion(policies, &workload.name().namespace).is_some() {
         let outcome = Outcome { stored: Arc::clone(stored), ..Outcome::default() };
         return Some(Rollout { outcome, adoptable: Vec::new(), side_effects: SideEffects::default() });
     }
@@ -78,7 +86,7 @@ fn next_rollout(policies: &Policies, reach: &Reach, workload: &ManifestWorkload)
     let side_effects = SideEffects::between(stored, &outcome.stored);
     if workload.component().is_none() {
         let mut counted = Arc::unwrap_or_clone(outcome.stored);
-        take_out_uncounted(&mut counted);
+        strip_fields_irrelevant_to_quota(&mut counted);
         outcome.stored = Arc::new(counted);
     }
     Some(Rollout { outcome, rules_fixable_by_adoption: adoptable, side_effects })

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::fields::{list, text, words};
-use super::hosts::{Host, find_hosts};
+use super::fields::{array_at, strings_at, text_at};
+use super::hosts::{ServiceHost, find_hosts_in_line};
 use super::inventory::Inventory;
 use super::json;
 use super::kinds::Kind;
-use super::logins::{may_give_login, may_mount_login};
+use super::logins::{may_contain_redis_credentials, may_mount_redis_credentials};
 use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
 use crate::purpose::{ClientSigns, Purpose, SettingUse};
@@ -49,8 +49,8 @@ pub(crate) enum ClientRole {
 
 /// One occurrence of a host name in a client's configuration.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Mention {
-    pub(crate) host: Host,
+pub(crate) struct HostMention {
+    pub(crate) host: ServiceHost,
     pub(crate) role: ClientRole,
     #[serde(default, skip_serializing_if = "SettingUse::is_general")]
     pub(crate) usage: SettingUse,
@@ -66,8 +66,8 @@ pub(crate) struct Mention {
 /// The facts about a workload or CronJob as a Redis client. They include host names, but never a password.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
-pub(crate) struct Client {
-    pub(crate) mentions: Vec<Mention>,
+pub(crate) struct ClientFacts {
+    pub(crate) mentions: Vec<HostMention>,
     /// True if the client's configuration mentions Sentinel.
     pub(crate) knows_sentinel: bool,
     /// True if a setting contains a master name, which only a client of Sentinel needs.
@@ -102,29 +102,32 @@ pub(crate) struct Client {
 #[derive(Debug)]
 pub(crate) struct NamedClient {
     pub(crate) name: ObjectRef,
-    pub(crate) client: Client,
+    pub(crate) client: ClientFacts,
 }
 
 /// A map from a Service's [`format_service_key`] to the summaries of the clients that name that Service.
 pub(crate) type ClientIndex = BTreeMap<String, Vec<Arc<Value>>>;
 
 /// Returns the key of a Service in a [`ClientIndex`].
-pub(crate) fn service_key(namespace: &str, service: &str) -> String {
+pub(crate) fn format_service_key(namespace: &str, service: &str) -> String {
     format!("{namespace}/{service}")
 }
 
 /// Indexes clients by the Services that they name, also in those of their ConfigMaps that `inventory` has.
-pub(crate) fn index_clients(clients: impl Iterator<Item = NamedClient>, inventory: &dyn Inventory) -> ClientIndex {
+pub(crate) fn index_clients_by_service(
+    clients: impl Iterator<Item = NamedClient>,
+    inventory: &dyn Inventory,
+) -> ClientIndex {
     let mut index = ClientIndex::new();
     for NamedClient { name, mut client } in clients {
-        client.add_config_maps(&name.namespace, inventory);
+        client.scan_config_maps(&name.namespace, inventory);
         client.mentions.retain(|mention| mention.role != ClientRole::Tool);
         let mentioned = client.mentions.iter().map(|mention| &mention.host);
         let hosts = mentioned.chain(client.proxy.iter().flat_map(|proxy| &proxy.upstreams));
-        let mut keys: Vec<String> = hosts.map(|host| service_key(&host.namespace, &host.service)).collect();
+        let mut keys: Vec<String> = hosts.map(|host| format_service_key(&host.namespace, &host.service)).collect();
         keys.sort_unstable();
         keys.dedup();
-        let Some(summary) = (!keys.is_empty()).then(|| Arc::new(client.summary(&name))) else { continue };
+        let Some(summary) = (!keys.is_empty()).then(|| Arc::new(client.to_summary_object(&name))) else { continue };
         for key in keys {
             index.entry(key).or_default().push(Arc::clone(&summary));
         }
@@ -134,17 +137,17 @@ pub(crate) fn index_clients(clients: impl Iterator<Item = NamedClient>, inventor
 
 impl NamedClient {
     /// Reads the client facts from a workload, a CronJob, or a summary object that replaces either.
-    pub(crate) fn read(object: &Value) -> Self {
+    pub(crate) fn from_workload_or_summary(object: &Value) -> Self {
         let name = ObjectRef::of(object);
         let client = match object.get(SUMMARY_FIELD) {
-            Some(summary) => Client::deserialize(summary).unwrap_or_default(),
-            None => Client::read(&name, object),
+            Some(summary) => ClientFacts::deserialize(summary).unwrap_or_default(),
+            None => ClientFacts::from_workload(&name, object),
         };
         Self { name, client }
     }
 
     /// Returns the place where a host name is written: in the client's manifest or in a ConfigMap.
-    pub(crate) fn place_of(&self, mention: &Mention) -> Place {
+    pub(crate) fn place_of_host_mention(&self, mention: &HostMention) -> Place {
         let object = match &mention.config_map {
             Some(name) => ObjectRef::new("v1", "ConfigMap", &self.name.namespace, name),
             None => self.name.clone(),
@@ -153,54 +156,58 @@ impl NamedClient {
     }
 }
 
-impl Client {
+impl ClientFacts {
     /// Returns an object with only the name and this client's facts, which an audit keeps in place of the workload.
-    pub(crate) fn summary(&self, name: &ObjectRef) -> Value {
+    pub(crate) fn to_summary_object(&self, name: &ObjectRef) -> Value {
         let metadata = json!({"name": name.name, "namespace": name.namespace});
         json!({"apiVersion": name.api_version, "kind": name.kind, "metadata": metadata, SUMMARY_FIELD: self})
     }
 
     /// Returns true for an object that [`ClientFacts::to_summary_object`] made.
-    pub(crate) fn is_summary(object: &Value) -> bool {
+    pub(crate) fn is_summary_object(object: &Value) -> bool {
         object.get(SUMMARY_FIELD).is_some()
     }
 
     /// Reads a GitOps Helm release as a client of the queues and stores that its values name, because its chart may not
     /// be available.
-    pub(crate) fn of_release(release: &Value) -> Self {
+    pub(crate) fn from_helm_release(release: &Value) -> Self {
         let spec = json::at(release, "/spec/template/spec").unwrap_or(&release["spec"]);
         let namespaces = [
-            text(spec, "/targetNamespace"),
-            text(spec, "/destination/namespace"),
-            text(release, "/metadata/namespace"),
+            text_at(spec, "/targetNamespace"),
+            text_at(spec, "/destination/namespace"),
+            text_at(release, "/metadata/namespace"),
         ];
         let namespace = namespaces.into_iter().find(|namespace| !namespace.is_empty()).unwrap_or_default();
         let mut client = Self::default();
-        client.signs.read_chart(text(spec, "/chartRef/name"));
-        client.add_values("", spec, &Origin { role: ClientRole::Application, namespace, config_map: None });
+        client.signs.read_chart(text_at(spec, "/chartRef/name"));
+        client.scan_helm_values(
+            "",
+            spec,
+            &SettingContext { role: ClientRole::Application, namespace, config_map: None },
+        );
         let Self { mentions, signs, .. } = &mut client;
         mentions.retain(|mention| signs.sign_for(&mention.usage).is_some_and(|sign| sign.purpose != Purpose::Cache));
         client
     }
 
     /// Scans the Helm values below the dotted `path` for hosts and other client facts.
-    fn add_values(&mut self, path: &str, value: &Value, origin: &Origin) {
+    fn scan_helm_values(&mut self, path: &str, value: &Value, origin: &SettingContext) {
         match value {
             Value::Object(fields) => {
                 for (key, field) in fields {
                     // An environment variable is written as `{name, value}`, so its name serves as the key.
-                    let key = if key == "value" { text(value, "/name") } else { key };
-                    self.add_values(&format!("{path}.{key}"), field, origin);
+                    let key = if key == "value" { text_at(value, "/name") } else { key };
+                    self.scan_helm_values(&format!("{path}.{key}"), field, origin);
                 }
             }
             Value::Array(items) => {
                 for item in items {
-                    self.add_values(path, item, origin);
+                    self.scan_helm_values(path, item, origin);
                 }
             }
             Value::String(lines) if lines.contains('\n') => {
                 for line in lines.lines().filter(|line| !line.trim_start().starts_with('#')) {
-                    self.add_line(line, origin, &Pointer::root(), None);
+                    self.scan_setting_line(line, origin, &Pointer::root(), None);
                 }
             }
             Value::String(scalar) => match path.rsplit('.').next() {
@@ -208,13 +215,13 @@ impl Client {
                 Some("image" | "repository") => {
                     self.signs.read_container(scalar, "");
                 }
-                _ => self.add_line(&format!("{path}={scalar}"), origin, &Pointer::root(), None),
+                _ => self.scan_setting_line(&format!("{path}={scalar}"), origin, &Pointer::root(), None),
             },
             _ => {}
         }
     }
 
-    pub(crate) fn read(name: &ObjectRef, object: &Value) -> Self {
+    pub(crate) fn from_workload(name: &ObjectRef, object: &Value) -> Self {
         let mut client = Self::default();
         let template = match Kind::of(name) {
             Some(kind) if *kind == Kind::CRON_JOB => "/spec/jobTemplate/spec/template",
@@ -222,20 +229,22 @@ impl Client {
         };
         let at = Pointer::new(template).key("spec");
         let Some(pod) = at.find(object) else { return client };
-        if object["spec"]["suspend"] == true || is_chart_test(object) {
+        if object["spec"]["suspend"] == true || is_helm_test_hook(object) {
             return client;
         }
         client.is_idle = object["spec"]["replicas"] == 0;
-        client.lacks_password = json::at(object, template).is_some_and(|template| !may_mount_login(template));
-        let runs_redis = list(pod, "/containers").iter().any(|container| is_redis_image(text(container, "/image")));
+        client.lacks_password =
+            json::at(object, template).is_some_and(|template| !may_mount_redis_credentials(template));
+        let runs_redis =
+            array_at(pod, "/containers").iter().any(|container| is_redis_image(text_at(container, "/image")));
         if !runs_redis && let Some(template) = json::at(object, template) {
-            client.proxy = Proxy::recognise(object, template).map(Box::new);
+            client.proxy = Proxy::detect_in_workload(object, template).map(Box::new);
         }
         for field in ["initContainers", "containers"] {
             for (index, container) in pod[field].as_array().into_iter().flatten().enumerate() {
                 let is_known_application = field == "containers"
-                    && client.signs.read_container(text(container, "/image"), &command_line(container));
-                let role = match find_client_role(container) {
+                    && client.signs.read_container(text_at(container, "/image"), &lowercase_command_line(container));
+                let role = match guess_client_role(container) {
                     ClientRole::Backup => ClientRole::Backup,
                     _ if runs_redis && name.kind != Kind::CRON_JOB.name => continue,
                     // An init container that waits for Redis writes nothing.
@@ -243,50 +252,51 @@ impl Client {
                     ClientRole::Tool if is_known_application => ClientRole::Gateway,
                     role => role,
                 };
-                client.add_container(container, &at.key(field).key(index), role, &name.namespace);
+                client.scan_container(container, &at.key(field).key(index), role, &name.namespace);
             }
         }
-        for volume in list(pod, "/volumes") {
-            push_name(&mut client.claims, text(volume, "/persistentVolumeClaim/claimName"));
+        for volume in array_at(pod, "/volumes") {
+            push_unique_name(&mut client.claims, text_at(volume, "/persistentVolumeClaim/claimName"));
             if !runs_redis {
-                push_name(&mut client.config_maps, text(volume, "/configMap/name"));
+                push_unique_name(&mut client.config_maps, text_at(volume, "/configMap/name"));
             }
         }
         if !client.signs.is_empty() {
             client.proxy = None; // A known application, such as oauth2-proxy, uses Redis itself.
         }
-        client.is_backup |= name.name.contains("backup") && !list(pod, "/containers").iter().all(only_saves);
+        client.is_backup |=
+            name.name.contains("backup") && !array_at(pod, "/containers").iter().all(runs_bgsave_without_copying);
         if client.is_backup && name.kind == Kind::CRON_JOB.name {
             client.mentions.iter_mut().for_each(|mention| mention.role = ClientRole::Backup);
         }
         client
     }
 
-    fn add_container(&mut self, container: &Value, at: &Pointer, role: ClientRole, namespace: &str) {
+    fn scan_container(&mut self, container: &Value, at: &Pointer, role: ClientRole, namespace: &str) {
         self.is_backup |= role == ClientRole::Backup;
-        let origin = Origin { role, namespace, config_map: None };
-        for (index, variable) in list(container, "/env").iter().enumerate() {
-            let line = format!("{}={}", text(variable, "/name"), text(variable, "/value"));
-            self.add_line(&line, &origin, &at.key("env").key(index), None);
+        let origin = SettingContext { role, namespace, config_map: None };
+        for (index, variable) in array_at(container, "/env").iter().enumerate() {
+            let line = format!("{}={}", text_at(variable, "/name"), text_at(variable, "/value"));
+            self.scan_setting_line(&line, &origin, &at.key("env").key(index), None);
             if role == ClientRole::Application {
-                push_name(&mut self.config_maps, text(variable, "/valueFrom/configMapKeyRef/name"));
+                push_unique_name(&mut self.config_maps, text_at(variable, "/valueFrom/configMapKeyRef/name"));
             }
         }
         for field in ["command", "args"] {
-            for line in words(container, &format!("/{field}")).join(" ").lines() {
+            for line in strings_at(container, &format!("/{field}")).join(" ").lines() {
                 self.visits_all_nodes |=
                     ["for ", "while ", "xargs", "--cluster"].iter().any(|word| line.contains(word));
-                self.add_line(line, &origin, &at.key(field), None);
+                self.scan_setting_line(line, &origin, &at.key(field), None);
             }
         }
         if role == ClientRole::Application {
-            for source in list(container, "/envFrom") {
-                push_name(&mut self.config_maps, text(source, "/configMapRef/name"));
+            for source in array_at(container, "/envFrom") {
+                push_unique_name(&mut self.config_maps, text_at(source, "/configMapRef/name"));
             }
         }
     }
 
-    fn add_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
+    fn scan_config_maps(&mut self, namespace: &str, inventory: &dyn Inventory) {
         let role = if self.is_backup { ClientRole::Backup } else { ClientRole::Application };
         for name in std::mem::take(&mut self.config_maps) {
             let data = inventory
@@ -294,30 +304,30 @@ impl Client {
                 .found()
                 .and_then(|config_map| json::at(config_map, "/data")?.as_object());
             self.lacks_password &= data.is_some();
-            let origin = Origin { role, namespace, config_map: Some(&name) };
+            let origin = SettingContext { role, namespace, config_map: Some(&name) };
             for (key, value) in data.into_iter().flatten() {
                 let (value, at) = (value.as_str().unwrap_or_default(), Pointer::new("/data").key(key));
                 if !value.contains('\n') {
-                    self.add_line(&format!("{key}={value}"), &origin, &at, None);
+                    self.scan_setting_line(&format!("{key}={value}"), &origin, &at, None);
                     continue;
                 }
                 for (number, line) in (1..).zip(value.lines()).filter(|(_, line)| !line.trim_start().starts_with('#')) {
-                    self.add_line(line, &origin, &at, Some(number));
+                    self.scan_setting_line(line, &origin, &at, Some(number));
                 }
             }
         }
     }
 
-    fn add_line(&mut self, text: &str, origin: &Origin, at: &Pointer, line_number: Option<u32>) {
+    fn scan_setting_line(&mut self, text: &str, origin: &SettingContext, at: &Pointer, line_number: Option<u32>) {
         let lower = text.to_ascii_lowercase();
         self.knows_sentinel |= !lower.ends_with("false") && SENTINEL_WORDS.iter().any(|word| lower.contains(word));
-        self.lacks_password = self.lacks_password && !may_give_login(&lower);
+        self.lacks_password = self.lacks_password && !may_contain_redis_credentials(&lower);
         let setting = lower.split_once('=').map_or("", |(setting, _)| setting);
         if origin.role == ClientRole::Application && NO_WRITE_WORDS.iter().any(|word| setting.contains(word)) {
             return;
         }
         if let Some(proxy) = &mut self.proxy {
-            proxy.add_line(text, origin.namespace);
+            proxy.add_upstreams_from_line(text, origin.namespace);
         }
         let usage = self.signs.read_setting(&lower);
         let (key, value) = lower.split_once(['=', ':']).unwrap_or_default();
@@ -329,9 +339,9 @@ impl Client {
             self.ports.push(port);
         }
         let is_for_reads = key.split(|letter: char| !letter.is_alphanumeric()).any(|word| READ_WORDS.contains(&word));
-        for host in find_hosts(text, origin.namespace) {
+        for host in find_hosts_in_line(text, origin.namespace) {
             let (config_map, at) = (origin.config_map.map(str::to_owned), at.as_str().to_owned());
-            self.mentions.push(Mention {
+            self.mentions.push(HostMention {
                 host,
                 role: origin.role,
                 usage: usage.clone(),
@@ -345,24 +355,24 @@ impl Client {
 }
 
 /// The context in which lines of a client's configuration are read: the container's role and the source object.
-struct Origin<'a> {
+struct SettingContext<'a> {
     role: ClientRole,
     namespace: &'a str,
     config_map: Option<&'a str>,
 }
 
 /// Guesses from a container's image and command why it connects to Redis.
-pub(crate) fn find_client_role(container: &Value) -> ClientRole {
-    let image = text(container, "/image");
-    let command = command_line(container);
-    let name = text(container, "/name");
+pub(crate) fn guess_client_role(container: &Value) -> ClientRole {
+    let image = text_at(container, "/image");
+    let command = lowercase_command_line(container);
+    let name = text_at(container, "/name");
     // An application may be called `invoice-exporter`, so the image must also name Redis, or an option of
     // redis_exporter must be set.
     let names_server = ["redis", "valkey", "keydb", "sentinel"].iter().any(|word| image.contains(word));
-    let has_variable = list(container, "/env").iter().any(|variable| variable["name"] == "REDIS_ADDR");
+    let has_variable = array_at(container, "/env").iter().any(|variable| variable["name"] == "REDIS_ADDR");
     if image.contains("exporter") && (names_server || has_variable || command.contains("redis.addr")) {
         ClientRole::Exporter
-    } else if only_saves(container) {
+    } else if runs_bgsave_without_copying(container) {
         ClientRole::Tool
     } else if command.contains("bgsave")
         || BACKUP_WORDS.iter().any(|word| command.contains(word) || image.contains(word) || name.contains(word))
@@ -376,19 +386,19 @@ pub(crate) fn find_client_role(container: &Value) -> ClientRole {
 }
 
 /// Returns true for a Pod that only `helm test` starts.
-fn is_chart_test(object: &Value) -> bool {
+fn is_helm_test_hook(object: &Value) -> bool {
     let hooks = object["metadata"]["annotations"]["helm.sh/hook"].as_str().unwrap_or_default();
     hooks.split(',').all(|hook| hook.trim().starts_with("test"))
 }
 
-fn only_saves(container: &Value) -> bool {
-    let command = command_line(container);
+fn runs_bgsave_without_copying(container: &Value) -> bool {
+    let command = lowercase_command_line(container);
     command.contains("bgsave") && !COPY_WORDS.iter().any(|word| command.contains(word))
 }
 
 /// Returns a container's command and arguments as one line, in lower case.
-pub(crate) fn command_line(container: &Value) -> String {
-    [words(container, "/command"), words(container, "/args")].concat().join(" ").to_ascii_lowercase()
+pub(crate) fn lowercase_command_line(container: &Value) -> String {
+    [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ").to_ascii_lowercase()
 }
 
 fn is_redis_image(image: &str) -> bool {
@@ -396,7 +406,7 @@ fn is_redis_image(image: &str) -> bool {
     ["redis", "valkey", "keydb"].contains(&name.trim_end_matches("-cluster").trim_end_matches("-sentinel"))
 }
 
-fn push_name(names: &mut Vec<String>, name: &str) {
+fn push_unique_name(names: &mut Vec<String>, name: &str) {
     if !name.is_empty() && !names.iter().any(|listed| listed == name) {
         names.reserve_exact(1);
         names.push(name.to_owned());

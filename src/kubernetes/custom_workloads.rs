@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::fields::text;
+use super::fields::text_at;
 use super::inventory::Inventory;
 use super::json;
 use super::kinds::Kind;
@@ -12,36 +12,37 @@ use super::lookup::Lookup;
 use super::object::ObjectRef;
 
 /// Returns the Deployment from which an Argo Rollout takes its Pod template; `None` for any other object.
-pub(crate) fn referenced_deployment(object: &Value) -> Option<ObjectRef> {
-    if text(object, "/kind") != Kind::ROLLOUT.name {
+pub(crate) fn find_deployment_of_argo_rollout(object: &Value) -> Option<ObjectRef> {
+    if text_at(object, "/kind") != Kind::ROLLOUT.name {
         return None;
     }
     let reference = json::at(object, "/spec/workloadRef")?;
-    let namespace = text(object, "/metadata/namespace");
-    let deployment = ObjectRef::new("apps/v1", "Deployment", namespace, text(reference, "/name"));
-    (text(reference, "/kind") == deployment.kind).then_some(deployment)
+    let namespace = text_at(object, "/metadata/namespace");
+    let deployment = ObjectRef::new("apps/v1", "Deployment", namespace, text_at(reference, "/name"));
+    (text_at(reference, "/kind") == deployment.kind).then_some(deployment)
 }
 
 /// Returns the Argo Rollout whose `workloadRef` names this Deployment, if the Deployment is scaled to zero.
-pub(crate) fn referencing_rollout<'a>(workload: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
-    if text(workload, "/kind") != "Deployment" || json::at(workload, "/spec/replicas")?.as_u64() != Some(0) {
+pub(crate) fn find_argo_rollout_of_deployment<'a>(workload: &Value, inventory: &'a dyn Inventory) -> Option<&'a Value> {
+    if text_at(workload, "/kind") != "Deployment" || json::at(workload, "/spec/replicas")?.as_u64() != Some(0) {
         return None;
     }
     let name = ObjectRef::of(workload);
     let rollouts = inventory.look(&Lookup::All(&Kind::ROLLOUT, name.namespace.clone())).found()?;
     let mut rollouts = rollouts.iter().map(|rollout| &**rollout);
-    rollouts.find(|rollout| referenced_deployment(rollout).is_some_and(|deployment| deployment.name == name.name))
+    rollouts
+        .find(|rollout| find_deployment_of_argo_rollout(rollout).is_some_and(|deployment| deployment.name == name.name))
 }
 
 /// Returns true if OpenKruise applies an update to the running Pods, because only images or the template's metadata
 /// change. If Plimsoll added a fix, OpenKruise would reject the update, or replace the Pods and lose their `emptyDir`.
-pub(crate) fn is_updated_in_place(stored: &Value, new: &Value) -> bool {
+pub(crate) fn is_kruise_in_place_update(stored: &Value, new: &Value) -> bool {
     let policies = ["/spec/updateStrategy/type", "/spec/updateStrategy/rollingUpdate/podUpdatePolicy"];
-    policies.iter().any(|at| text(new, at).starts_with("InPlace"))
-        && spec_without_images(stored) == spec_without_images(new)
+    policies.iter().any(|at| text_at(new, at).starts_with("InPlace"))
+        && pod_spec_without_images(stored) == pod_spec_without_images(new)
 }
 
-fn spec_without_images(object: &Value) -> Option<Value> {
+fn pod_spec_without_images(object: &Value) -> Option<Value> {
     let mut spec = json::at(object, "/spec/template/spec")?.clone();
     for field in ["containers", "initContainers"] {
         let containers = spec.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten();

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::fields::{plain, text};
+use super::fields::{scalar_to_string, text_at};
 use super::quantity::Quantity;
 
 /// The `rollingUpdate` of a StatefulSet or DaemonSet has different defaults from a Deployment's.
@@ -63,28 +63,29 @@ const POD_DEFAULTS: [(&str, &str); 4] = [
 ];
 
 /// The map fields whose keys the user chooses, so that their entries are never normalized.
-const FREE_MAPS: [&str; 6] = ["annotations", "binaryData", "data", "labels", "matchLabels", "nodeSelector"];
+const USER_KEYED_MAPS: [&str; 6] = ["annotations", "binaryData", "data", "labels", "matchLabels", "nodeSelector"];
 /// The fields for which an empty value means something different from an absent field.
-const MEANT_IF_EMPTY: [&str; 5] = ["affinity", "lifecycle", "namespaceSelector", "podSelector", "storageClassName"];
+const SIGNIFICANT_IF_EMPTY: [&str; 5] =
+    ["affinity", "lifecycle", "namespaceSelector", "podSelector", "storageClassName"];
 /// The metadata fields that record where and when an object is stored. Comparisons ignore them.
-const BOOKKEEPING: [&str; 6] =
+const STORAGE_METADATA_FIELDS: [&str; 6] =
     ["creationTimestamp", "generation", "managedFields", "namespace", "resourceVersion", "uid"];
 
 /// Returns an object without its defaults, empty fields, status and namespace, and with each quantity normalized. Lists
 /// keep their positions, so a pointer into the result is also valid for the original object.
-pub(crate) fn without_defaults(object: &Value) -> Value {
-    let mut normalized = normalize("", object);
+pub(crate) fn strip_api_server_defaults(object: &Value) -> Value {
+    let mut normalized = strip_defaults_from_field("", object);
     if object["kind"] == "Pod"
         && let Some(spec) = normalized.get_mut("spec").and_then(Value::as_object_mut)
     {
-        drop_defaults_of_pod(spec);
+        drop_pod_only_defaults(spec);
     }
     normalized
 }
 
 /// Removes the defaults that the API server adds to a Pod but not to a Pod template.
-fn drop_defaults_of_pod(spec: &mut Map<String, Value>) {
-    spec.retain(|key, value| !POD_DEFAULTS.contains(&(key.as_str(), plain(value).as_str())));
+fn drop_pod_only_defaults(spec: &mut Map<String, Value>) {
+    spec.retain(|key, value| !POD_DEFAULTS.contains(&(key.as_str(), scalar_to_string(value).as_str())));
     for field in ["containers", "initContainers"] {
         for container in spec.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten() {
             let limits = container["resources"]["limits"].clone();
@@ -97,18 +98,18 @@ fn drop_defaults_of_pod(spec: &mut Map<String, Value>) {
 
 /// Removes defaults and empty fields from the value of `field_name`. A list's items are normalized under the list's
 /// name.
-fn normalize(field_name: &str, value: &Value) -> Value {
+fn strip_defaults_from_field(field_name: &str, value: &Value) -> Value {
     match value {
-        Value::Array(items) => items.iter().map(|item| normalize(field_name, item)).collect(),
-        Value::Object(fields) if !FREE_MAPS.contains(&field_name) => {
+        Value::Array(items) => items.iter().map(|item| strip_defaults_from_field(field_name, item)).collect(),
+        Value::Object(fields) if !USER_KEYED_MAPS.contains(&field_name) => {
             let mut kept = Map::new();
             for (key, field) in fields {
                 let field = match field_name {
                     "limits" | "requests" => normalize_quantity(field),
-                    "updateStrategy" => normalize(ROLLING_UPDATE_OF_SET, field),
-                    _ => normalize(key, field),
+                    "updateStrategy" => strip_defaults_from_field(ROLLING_UPDATE_OF_SET, field),
+                    _ => strip_defaults_from_field(key, field),
                 };
-                if !is_unset(key, &field) && !is_default(field_name, key, value) {
+                if !is_null_or_empty_field(key, &field) && !has_default_value(field_name, key, value) {
                     let key = if key == "serviceAccount" { "serviceAccountName" } else { key };
                     kept.insert(key.to_owned(), field);
                 }
@@ -120,16 +121,16 @@ fn normalize(field_name: &str, value: &Value) -> Value {
 }
 
 fn normalize_quantity(value: &Value) -> Value {
-    match Quantity::parse(&plain(value)) {
+    match Quantity::parse(&scalar_to_string(value)) {
         Ok(quantity) => format!("{quantity:?}").into(),
         Err(_) => value.clone(),
     }
 }
 
-fn is_unset(key: &str, value: &Value) -> bool {
+fn is_null_or_empty_field(key: &str, value: &Value) -> bool {
     match value {
         Value::Null => true,
-        _ if MEANT_IF_EMPTY.contains(&key) => false,
+        _ if SIGNIFICANT_IF_EMPTY.contains(&key) => false,
         Value::String(text) => text.is_empty(),
         Value::Array(items) => items.is_empty(),
         Value::Object(fields) => fields.is_empty(),
@@ -138,15 +139,15 @@ fn is_unset(key: &str, value: &Value) -> bool {
 }
 
 /// Returns true if the field `key` of `parent` has the value that the API server would fill in anyway.
-fn is_default(parent_name: &str, key: &str, parent: &Value) -> bool {
+fn has_default_value(parent_name: &str, key: &str, parent: &Value) -> bool {
     let value = &parent[key];
     match (parent_name, key) {
         ("" | "volumeClaimTemplates", "apiVersion" | "kind" | "status") => true,
-        ("metadata", _) => BOOKKEEPING.contains(&key),
+        ("metadata", _) => STORAGE_METADATA_FIELDS.contains(&key),
         ("ports", "targetPort") => *value == parent["port"],
-        (_, "imagePullPolicy") => value == default_pull_policy(text(parent, "/image")),
+        (_, "imagePullPolicy") => value == default_pull_policy(text_at(parent, "/image")),
         _ => DEFAULTS.iter().any(|(parent_field, field, default)| {
-            *field == key && [parent_name, "*"].contains(parent_field) && plain(value) == *default
+            *field == key && [parent_name, "*"].contains(parent_field) && scalar_to_string(value) == *default
         }),
     }
 }

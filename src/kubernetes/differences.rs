@@ -7,13 +7,13 @@ use serde_json::Value;
 use super::object::Pointer;
 
 /// Lists the pointers to the innermost values in which two JSON trees differ. A list whose length differs is one entry.
-pub(crate) fn list_differences(old: &Value, new: &Value) -> Vec<Pointer> {
+pub(crate) fn list_differing_fields(old: &Value, new: &Value) -> Vec<Pointer> {
     let mut places = Vec::new();
-    add_differences(&mut places, Pointer::root(), old, new);
+    collect_differing_fields(&mut places, Pointer::root(), old, new);
     places
 }
 
-fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
+fn collect_differing_fields(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Value) {
     match (old, new) {
         _ if old == new => {}
         (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {
@@ -21,12 +21,12 @@ fn add_differences(places: &mut Vec<Pointer>, at: Pointer, old: &Value, new: &Va
             let mut seen = BTreeSet::new();
             for (key, _) in fields.filter(|(key, _)| seen.insert(*key)) {
                 let [old, new] = [old, new].map(|map| map.get(key).unwrap_or(&Value::Null));
-                add_differences(places, at.key(key), old, new);
+                collect_differing_fields(places, at.key(key), old, new);
             }
         }
         (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
             for (index, (old, new)) in old.iter().zip(new).enumerate() {
-                add_differences(places, at.key(index), old, new);
+                collect_differing_fields(places, at.key(index), old, new);
             }
         }
         _ => places.push(at),

@@ -10,7 +10,7 @@ const REDIS_SCHEMES: [&str; 5] = ["redis", "rediss", "valkey", "valkeys", "tcp"]
 
 /// A DNS name, parsed as a Service or as a Pod behind a Service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Host {
+pub(crate) struct ServiceHost {
     pub(crate) namespace: String,
     pub(crate) service: String,
     pub(crate) pod: Option<String>,
@@ -18,7 +18,7 @@ pub(crate) struct Host {
 }
 
 /// Returns the hosts that a line of configuration names, as a Pod in `namespace` resolves them.
-pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
+pub(crate) fn find_hosts_in_line(line: &str, namespace: &str) -> Vec<ServiceHost> {
     let line = line.to_ascii_lowercase();
     let names_hosts = HOST_WORDS.iter().any(|word| line.contains(word));
     let mut hosts = Vec::new();
@@ -40,7 +40,7 @@ pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
             None => (address, None),
         };
         if url.is_some() || (!is_after_secret_word && (port.is_some() || (names_hosts && !word.ends_with(':')))) {
-            add_readings(&mut hosts, name, port, namespace);
+            add_hosts_for_dns_name(&mut hosts, name, port, namespace);
         }
     }
     hosts
@@ -48,7 +48,7 @@ pub(crate) fn find_hosts(line: &str, namespace: &str) -> Vec<Host> {
 
 /// Returns the hosts in a line of a proxy's configuration. Proxies embed `HOST:PORT` in tokens such as `TCP:cache:6379`
 /// and `cache:6379:1`.
-pub(super) fn find_upstreams(line: &str, namespace: &str) -> Vec<Host> {
+pub(super) fn find_proxy_upstreams(line: &str, namespace: &str) -> Vec<ServiceHost> {
     let mut hosts = Vec::new();
     for word in line.split_whitespace() {
         let without_password = word.rsplit('@').next().unwrap_or_default();
@@ -58,24 +58,24 @@ pub(super) fn find_upstreams(line: &str, namespace: &str) -> Vec<Host> {
                 if let Ok(port) = port.parse()
                     && name.starts_with(char::is_alphabetic)
                 {
-                    add_readings(&mut hosts, name, Some(port), namespace);
+                    add_hosts_for_dns_name(&mut hosts, name, Some(port), namespace);
                 }
             }
         }
     }
     // If the line has a `HOST:PORT`, a bare name beside it is only the proxy's alias, so bare names are just a
     // fallback.
-    if hosts.is_empty() { find_hosts(&line.replace(['{', '}'], " "), namespace) } else { hosts }
+    if hosts.is_empty() { find_hosts_in_line(&line.replace(['{', '}'], " "), namespace) } else { hosts }
 }
 
 /// Adds each interpretation of a DNS name: `a.b` is a Service in namespace `b`, or a Pod behind Service `b`.
-fn add_readings(hosts: &mut Vec<Host>, name: &str, port: Option<u16>, own_namespace: &str) {
+fn add_hosts_for_dns_name(hosts: &mut Vec<ServiceHost>, name: &str, port: Option<u16>, own_namespace: &str) {
     let (name, has_svc_suffix) = match name.split_once(".svc") {
         Some((name, rest)) if rest.is_empty() || rest.starts_with('.') => (name, true),
         _ => (name, false),
     };
     let labels: Vec<&str> = name.split('.').collect();
-    if !labels.iter().all(|label| super::names::is_label(label)) {
+    if !labels.iter().all(|label| super::names::is_dns_label(label)) {
         return;
     }
     let interpretations = match labels.as_slice() {
@@ -88,7 +88,7 @@ fn add_readings(hosts: &mut Vec<Host>, name: &str, port: Option<u16>, own_namesp
         _ => Vec::new(),
     };
     for (pod, service, namespace) in interpretations {
-        hosts.push(Host {
+        hosts.push(ServiceHost {
             namespace: namespace.to_owned(),
             service: service.to_owned(),
             pod: pod.map(str::to_owned),
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     fn list_hosts(line: &str) -> Vec<String> {
-        let hosts = find_hosts(line, "shop").into_iter();
+        let hosts = find_hosts_in_line(line, "shop").into_iter();
         hosts.map(|host| format!("{}/{}/{}", host.namespace, host.service, host.pod.unwrap_or_default())).collect()
     }
 
@@ -126,7 +126,8 @@ mod tests {
             "{address: cache}",
             "--to=redis://me:1234@cache:6379",
         ] {
-            let services: Vec<String> = find_upstreams(line, "shop").into_iter().map(|host| host.service).collect();
+            let services: Vec<String> =
+                find_proxy_upstreams(line, "shop").into_iter().map(|host| host.service).collect();
             assert_eq!(services, ["cache"], "{line}");
         }
     }
@@ -139,7 +140,7 @@ mod tests {
             "-h cache -a hunter2",
             "url=redis://cache?password=hunter2",
         ] {
-            assert!(!format!("{:?}", find_hosts(line, "shop")).contains("hunter2"), "{line}");
+            assert!(!format!("{:?}", find_hosts_in_line(line, "shop")).contains("hunter2"), "{line}");
         }
     }
 }

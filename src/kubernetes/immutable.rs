@@ -3,19 +3,19 @@
 
 use serde_json::{Value, json};
 
-use super::defaults::without_defaults;
-use super::differences::list_differences;
-use super::fields::{list, plain, text};
-use super::invalid::{Contradiction, find_strategy, forbids_rolling_update, list_contradictions};
+use super::defaults::strip_api_server_defaults;
+use super::differences::list_differing_fields;
+use super::fields::{array_at, scalar_to_string, text_at};
+use super::invalid::{FieldConflict, forbids_rolling_update, list_field_conflicts, update_strategy_pointer};
 use super::json;
 use super::object::Pointer;
 use super::quantity::Quantity;
-use super::secret::list_changed_keys;
+use super::secret::list_changed_secret_keys;
 
 pub(crate) const CLAIM_SIZE: &str = "/spec/resources/requests/storage";
 const SELECTOR: &str = "/spec/selector";
 const CLAIM_TEMPLATES: &str = "/spec/volumeClaimTemplates";
-const CLASS: &str = "/spec/storageClassName";
+const STORAGE_CLASS_FIELD: &str = "/spec/storageClassName";
 const CLASS_ANNOTATION: &str = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
 const HEALTH_PORT: &str = "/spec/healthCheckNodePort";
 
@@ -37,7 +37,7 @@ pub(crate) enum RefusalCause {
     StoredDefault,
     /// The stored object has a default `rollingUpdate` that the new strategy forbids, and server-side apply keeps it.
     StoredDefaultOnServerSide,
-    Invalid(Contradiction),
+    Invalid(FieldConflict),
 }
 
 impl RefusedChange {
@@ -52,14 +52,14 @@ pub(crate) fn list_refused_changes(old: &Value, new: &Value) -> Vec<RefusedChang
         return Vec::new();
     }
     if old["kind"] == "Secret" {
-        return Vec::from_iter(find_refusal_of_secret(old, new));
+        return Vec::from_iter(find_refused_secret_change(old, new));
     }
     let mut refused = list_immutable_changes(old, new);
-    refused.extend(find_stored_default(old, new));
-    let old_contradictions = list_contradictions(old);
-    for contradiction in list_contradictions(new) {
+    refused.extend(find_conflict_with_default_rolling_update(old, new));
+    let old_contradictions = list_field_conflicts(old);
+    for contradiction in list_field_conflicts(new) {
         if !old_contradictions.contains(&contradiction) {
-            refused.push(RefusedChange::new(contradiction.field(), RefusalCause::Invalid(contradiction)));
+            refused.push(RefusedChange::new(contradiction.field_pointer(), RefusalCause::Invalid(contradiction)));
         }
     }
     refused
@@ -67,14 +67,18 @@ pub(crate) fn list_refused_changes(old: &Value, new: &Value) -> Vec<RefusedChang
 
 fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
     let mut refused = Vec::new();
-    let normal_old = as_compared(old);
-    let normal_new = as_compared(new);
+    let normal_old = normalize_for_comparison(old);
+    let normal_new = normalize_for_comparison(new);
     for field in list_immutable_fields(old) {
         let old_value = normal_old.pointer(field).unwrap_or(&Value::Null);
         let new_value = normal_new.pointer(field).unwrap_or(&Value::Null);
-        let differences = list_differences(old_value, new_value);
-        let Some(inner) = differences.iter().find(|inner| !is_allowed(field, inner, old, new)) else { continue };
-        let may_be_chosen = matches!(*field, CLASS | "/spec/volumeName" | "/spec/clusterIP")
+        let differences = list_differing_fields(old_value, new_value);
+        let Some(inner) =
+            differences.iter().find(|inner| !is_permitted_change_to_immutable_field(field, inner, old, new))
+        else {
+            continue;
+        };
+        let may_be_chosen = matches!(*field, STORAGE_CLASS_FIELD | "/spec/volumeName" | "/spec/clusterIP")
             && old_value.is_null()
             && new_value != "None";
         let cause = if may_be_chosen { RefusalCause::ChosenByCluster } else { RefusalCause::Immutable };
@@ -85,13 +89,13 @@ fn list_immutable_changes(old: &Value, new: &Value) -> Vec<RefusedChange> {
 
 /// Normalizes an object as the API server does before comparing. In a `volumeClaimTemplates` entry, the namespace and
 /// an empty selector are significant.
-fn as_compared(object: &Value) -> Value {
-    let mut normal = without_defaults(object);
-    fill_in_selector(&mut normal);
+fn normalize_for_comparison(object: &Value) -> Value {
+    let mut normal = strip_api_server_defaults(object);
+    default_selector_to_pod_labels(&mut normal);
     let templates = normal.pointer_mut(CLAIM_TEMPLATES).and_then(Value::as_array_mut).into_iter().flatten();
-    for (template, written) in templates.zip(list(object, CLAIM_TEMPLATES)) {
+    for (template, written) in templates.zip(array_at(object, CLAIM_TEMPLATES)) {
         if let Some(metadata) = template.get_mut("metadata").and_then(Value::as_object_mut) {
-            metadata.insert("namespace".to_owned(), text(written, "/metadata/namespace").into());
+            metadata.insert("namespace".to_owned(), text_at(written, "/metadata/namespace").into());
         }
         if let Some(spec) = template.get_mut("spec").and_then(Value::as_object_mut) {
             spec.entry("selector").or_insert(written["spec"]["selector"].is_object().into());
@@ -100,7 +104,7 @@ fn as_compared(object: &Value) -> Value {
     normal
 }
 
-fn find_refusal_of_secret(old: &Value, new: &Value) -> Option<RefusedChange> {
+fn find_refused_secret_change(old: &Value, new: &Value) -> Option<RefusedChange> {
     let [old_type, new_type] = [old, new].map(|secret| secret["type"].as_str().unwrap_or("Opaque"));
     let field = if old_type != new_type {
         "/type"
@@ -108,7 +112,7 @@ fn find_refusal_of_secret(old: &Value, new: &Value) -> Option<RefusedChange> {
         return None;
     } else if new["immutable"] != true {
         "/immutable"
-    } else if list_changed_keys(old, new).is_empty() {
+    } else if list_changed_secret_keys(old, new).is_empty() {
         return None;
     } else {
         "/data"
@@ -118,12 +122,12 @@ fn find_refusal_of_secret(old: &Value, new: &Value) -> Option<RefusedChange> {
 
 /// Finds a new strategy type that conflicts with the `rollingUpdate` which the API server filled in as a default. An
 /// apply removes only the fields that an earlier apply wrote, so that default stays.
-fn find_stored_default(old: &Value, new: &Value) -> Option<RefusedChange> {
-    let field = find_strategy(new)?;
+fn find_conflict_with_default_rolling_update(old: &Value, new: &Value) -> Option<RefusedChange> {
+    let field = update_strategy_pointer(new)?;
     let old_strategy = old.pointer(field).unwrap_or(&Value::Null);
     let new_strategy = new.pointer(field)?;
     let is_deployment = new["kind"] == "Deployment";
-    let has_default = match text(old_strategy, "/type") {
+    let has_default = match text_at(old_strategy, "/type") {
         "" => true,
         "RollingUpdate" => is_deployment,
         _ => false,
@@ -140,13 +144,13 @@ fn find_stored_default(old: &Value, new: &Value) -> Option<RefusedChange> {
 }
 
 fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
-    match (text(object, "/apiVersion"), text(object, "/kind")) {
+    match (text_at(object, "/apiVersion"), text_at(object, "/kind")) {
         ("apps/v1", "StatefulSet") => &[SELECTOR, "/spec/serviceName", "/spec/podManagementPolicy", CLAIM_TEMPLATES],
         ("apps/v1", "Deployment" | "DaemonSet" | "ReplicaSet") => &[SELECTOR],
         ("v1", "Pod") => &["/spec"],
         ("v1", "PersistentVolumeClaim") => &[
             "/spec/accessModes",
-            CLASS,
+            STORAGE_CLASS_FIELD,
             CLASS_ANNOTATION,
             "/spec/resources/limits",
             "/spec/volumeMode",
@@ -164,15 +168,15 @@ fn list_immutable_fields(object: &Value) -> &'static [&'static str] {
 
 /// Returns true if a change is an exception that an otherwise immutable field allows. `changed_at` is relative to
 /// `field`.
-fn is_allowed(field: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
-    let types = [old, new].map(|service| text(service, "/spec/type"));
+fn is_permitted_change_to_immutable_field(field: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bool {
+    let types = [old, new].map(|service| text_at(service, "/spec/type"));
     match field {
-        CLAIM_SIZE => claim_size(new) >= claim_size(old),
+        CLAIM_SIZE => claim_storage_request(new) >= claim_storage_request(old),
         "/spec/clusterIP" if types.contains(&"ExternalName") => true,
         // The API server keeps the stored `clusterIP` if an update omits it, and a Service that stays headless can't be
         // exposed.
-        "/spec/clusterIP" if text(new, field).is_empty() => {
-            text(old, field) != "None" || matches!(text(new, "/spec/type"), "" | "ClusterIP")
+        "/spec/clusterIP" if text_at(new, field).is_empty() => {
+            text_at(old, field) != "None" || matches!(text_at(new, "/spec/type"), "" | "ClusterIP")
         }
         "/spec/loadBalancerClass" => types != ["LoadBalancer"; 2],
         HEALTH_PORT => {
@@ -185,25 +189,29 @@ fn is_allowed(field: &str, changed_at: &Pointer, old: &Value, new: &Value) -> bo
             source.is_null() || *source == old["spec"]["dataSource"] || *source == old["spec"]["dataSourceRef"]
         }
         // The storage class may move from the beta annotation into `storageClassName`.
-        CLASS | CLASS_ANNOTATION => {
+        STORAGE_CLASS_FIELD | CLASS_ANNOTATION => {
             let annotated = old.pointer(CLASS_ANNOTATION);
-            annotated.is_some() && old.pointer(CLASS).is_none() && new.pointer(CLASS) == annotated
+            annotated.is_some()
+                && old.pointer(STORAGE_CLASS_FIELD).is_none()
+                && new.pointer(STORAGE_CLASS_FIELD) == annotated
         }
-        "/spec" => is_allowed_in_pod(changed_at, &old["spec"], &new["spec"]),
+        "/spec" => is_permitted_pod_spec_change(changed_at, &old["spec"], &new["spec"]),
         _ => false,
     }
 }
 
-fn is_allowed_in_pod(changed_at: &Pointer, old: &Value, new: &Value) -> bool {
+fn is_permitted_pod_spec_change(changed_at: &Pointer, old: &Value, new: &Value) -> bool {
     match changed_at.segments().next().as_deref() {
         Some("tolerations") => {
             let is_same = |first: &Value, second: &Value| {
-                ["/key", "/operator", "/value", "/effect"].iter().all(|key| text(first, key) == text(second, key))
+                ["/key", "/operator", "/value", "/effect"].iter().all(|key| text_at(first, key) == text_at(second, key))
             };
-            list(old, "/tolerations").iter().all(|old| list(new, "/tolerations").iter().any(|new| is_same(old, new)))
+            array_at(old, "/tolerations")
+                .iter()
+                .all(|old| array_at(new, "/tolerations").iter().any(|new| is_same(old, new)))
         }
         Some("schedulingGates") => {
-            list(new, "/schedulingGates").iter().all(|gate| list(old, "/schedulingGates").contains(gate))
+            array_at(new, "/schedulingGates").iter().all(|gate| array_at(old, "/schedulingGates").contains(gate))
         }
         Some(key @ "activeDeadlineSeconds") => {
             new[key].as_u64().unwrap_or(u64::MAX) <= old[key].as_u64().unwrap_or(u64::MAX)
@@ -212,12 +220,12 @@ fn is_allowed_in_pod(changed_at: &Pointer, old: &Value, new: &Value) -> bool {
     }
 }
 
-fn claim_size(claim: &Value) -> Option<Quantity> {
-    Quantity::parse(&plain(json::at(claim, CLAIM_SIZE)?)).ok()
+fn claim_storage_request(claim: &Value) -> Option<Quantity> {
+    Quantity::parse(&scalar_to_string(json::at(claim, CLAIM_SIZE)?)).ok()
 }
 
 /// Fills in a missing selector from the Pod template's labels, as the API versions before `apps/v1` did.
-fn fill_in_selector(workload: &mut Value) {
+fn default_selector_to_pod_labels(workload: &mut Value) {
     let Some(labels) = json::at(workload, "/spec/template/metadata/labels").cloned() else { return };
     if let Some(spec) = workload.get_mut("spec").and_then(Value::as_object_mut) {
         spec.entry("selector").or_insert(json!({"matchLabels": labels}));

@@ -2,27 +2,27 @@
 
 use serde_json::Value;
 
-use super::fields::{list, plain, text};
-use super::selector::selects;
+use super::fields::{array_at, scalar_to_string, text_at};
+use super::selector::selector_matches_labels;
 
 /// A conflict between fields of one object, for which the API server rejects the object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Contradiction {
-    LabelsOffSelector,
+pub(crate) enum FieldConflict {
+    LabelsMismatchSelector,
     /// The strategy at this JSON pointer has `rollingUpdate`, which its type forbids.
-    RollingUpdateBesideType(&'static str),
-    NoRoomToRoll,
+    RollingUpdateForbiddenByType(&'static str),
+    ZeroSurgeAndUnavailable,
     MountWithoutVolume,
     HeadlessExposed,
     UnnamedPort,
 }
 
-impl Contradiction {
-    pub(super) fn field(self) -> &'static str {
+impl FieldConflict {
+    pub(super) fn field_pointer(self) -> &'static str {
         match self {
-            Self::LabelsOffSelector => "/spec/template/metadata/labels",
-            Self::RollingUpdateBesideType(strategy) => strategy,
-            Self::NoRoomToRoll => "/spec/strategy/rollingUpdate",
+            Self::LabelsMismatchSelector => "/spec/template/metadata/labels",
+            Self::RollingUpdateForbiddenByType(strategy) => strategy,
+            Self::ZeroSurgeAndUnavailable => "/spec/strategy/rollingUpdate",
             Self::MountWithoutVolume => "/spec/template/spec/volumes",
             Self::HeadlessExposed => "/spec/type",
             Self::UnnamedPort => "/spec/ports",
@@ -30,18 +30,18 @@ impl Contradiction {
     }
 }
 
-pub(super) fn list_contradictions(object: &Value) -> Vec<Contradiction> {
-    match (text(object, "/apiVersion"), text(object, "/kind")) {
-        ("apps/v1", _) => list_in_workload(object),
-        ("v1", "Service") => list_in_service(object),
+pub(super) fn list_field_conflicts(object: &Value) -> Vec<FieldConflict> {
+    match (text_at(object, "/apiVersion"), text_at(object, "/kind")) {
+        ("apps/v1", _) => list_workload_field_conflicts(object),
+        ("v1", "Service") => list_service_field_conflicts(object),
         _ => Vec::new(),
     }
 }
 
 /// Returns the JSON pointer to a Deployment's or StatefulSet's update strategy, in which only the default type allows
 /// `rollingUpdate`.
-pub(super) fn find_strategy(object: &Value) -> Option<&'static str> {
-    match (text(object, "/apiVersion"), text(object, "/kind")) {
+pub(super) fn update_strategy_pointer(object: &Value) -> Option<&'static str> {
+    match (text_at(object, "/apiVersion"), text_at(object, "/kind")) {
         ("apps/v1", "Deployment") => Some("/spec/strategy"),
         ("apps/v1", "StatefulSet") => Some("/spec/updateStrategy"),
         _ => None,
@@ -49,50 +49,51 @@ pub(super) fn find_strategy(object: &Value) -> Option<&'static str> {
 }
 
 pub(super) fn forbids_rolling_update(strategy: &Value) -> bool {
-    matches!(text(strategy, "/type"), "Recreate" | "OnDelete")
+    matches!(text_at(strategy, "/type"), "Recreate" | "OnDelete")
 }
 
-fn list_in_workload(workload: &Value) -> Vec<Contradiction> {
+fn list_workload_field_conflicts(workload: &Value) -> Vec<FieldConflict> {
     let spec = &workload["spec"];
     let mut contradictions = Vec::new();
     if spec["selector"].is_object()
-        && !selects(spec.get("selector"), spec["template"]["metadata"]["labels"].as_object())
+        && !selector_matches_labels(spec.get("selector"), spec["template"]["metadata"]["labels"].as_object())
     {
-        contradictions.push(Contradiction::LabelsOffSelector);
+        contradictions.push(FieldConflict::LabelsMismatchSelector);
     }
-    if let Some(field) = find_strategy(workload)
+    if let Some(field) = update_strategy_pointer(workload)
         && let Some(strategy) = workload.pointer(field)
         && forbids_rolling_update(strategy)
         && strategy["rollingUpdate"].is_object()
     {
-        contradictions.push(Contradiction::RollingUpdateBesideType(field));
+        contradictions.push(FieldConflict::RollingUpdateForbiddenByType(field));
     }
-    let is_zero = |key: &str| matches!(plain(&spec["strategy"]["rollingUpdate"][key]).as_str(), "0" | "0%");
+    let is_zero = |key: &str| matches!(scalar_to_string(&spec["strategy"]["rollingUpdate"][key]).as_str(), "0" | "0%");
     if is_zero("maxSurge") && is_zero("maxUnavailable") {
-        contradictions.push(Contradiction::NoRoomToRoll);
+        contradictions.push(FieldConflict::ZeroSurgeAndUnavailable);
     }
     // Older API servers don't validate a StatefulSet's volume mounts until its Pods are created.
     if workload["kind"] != "StatefulSet" && has_mount_without_volume(&spec["template"]["spec"]) {
-        contradictions.push(Contradiction::MountWithoutVolume);
+        contradictions.push(FieldConflict::MountWithoutVolume);
     }
     contradictions
 }
 
 fn has_mount_without_volume(pod_spec: &Value) -> bool {
-    let containers = list(pod_spec, "/containers").iter().chain(list(pod_spec, "/initContainers"));
-    let mut mounts = containers.flat_map(|container| list(container, "/volumeMounts"));
-    mounts.any(|mount| list(pod_spec, "/volumes").iter().all(|volume| volume["name"] != mount["name"]))
+    let containers = array_at(pod_spec, "/containers").iter().chain(array_at(pod_spec, "/initContainers"));
+    let mut mounts = containers.flat_map(|container| array_at(container, "/volumeMounts"));
+    mounts.any(|mount| array_at(pod_spec, "/volumes").iter().all(|volume| volume["name"] != mount["name"]))
 }
 
-fn list_in_service(service: &Value) -> Vec<Contradiction> {
+fn list_service_field_conflicts(service: &Value) -> Vec<FieldConflict> {
     let mut contradictions = Vec::new();
-    if text(service, "/spec/clusterIP") == "None" && matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort")
+    if text_at(service, "/spec/clusterIP") == "None"
+        && matches!(text_at(service, "/spec/type"), "LoadBalancer" | "NodePort")
     {
-        contradictions.push(Contradiction::HeadlessExposed);
+        contradictions.push(FieldConflict::HeadlessExposed);
     }
-    let ports = list(service, "/spec/ports");
-    if ports.len() > 1 && ports.iter().any(|port| text(port, "/name").is_empty()) {
-        contradictions.push(Contradiction::UnnamedPort);
+    let ports = array_at(service, "/spec/ports");
+    if ports.len() > 1 && ports.iter().any(|port| text_at(port, "/name").is_empty()) {
+        contradictions.push(FieldConflict::UnnamedPort);
     }
     contradictions
 }

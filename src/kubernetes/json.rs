@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use serde_json::{Map, Value};
 
 /// In maps up to this size, a linear search is faster than hashing the key.
-const SMALL: usize = 16;
+const MAX_LINEAR_SEARCH_KEYS: usize = 16;
 
 /// The estimated bytes of memory that one JSON value takes, not counting its string content.
 pub const NODE_BYTES: usize = 64;
@@ -19,12 +19,12 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
     while !rest.is_empty() {
         // `strip_prefix` is avoided here, because it calls `memcmp` in the build that `cargo install` makes.
         let ("/", tail) = rest.split_at_checked(1)? else { return None };
-        let (end, escaped) = measure_key(tail);
+        let (end, escaped) = scan_first_pointer_key(tail);
         let (key, next) = tail.split_at_checked(end)?;
         current = match current {
-            Value::Object(map) if escaped => get(map, &unescaped(key))?,
+            Value::Object(map) if escaped => get(map, &unescape_pointer_key(key))?,
             Value::Object(map) => get(map, key)?,
-            Value::Array(list) => list.get(parse_index(key)?)?,
+            Value::Array(list) => list.get(parse_array_index(key)?)?,
             _ => return None,
         };
         rest = next;
@@ -33,7 +33,7 @@ pub fn at<'a>(tree: &'a Value, pointer: &str) -> Option<&'a Value> {
 }
 
 /// Returns the length of a JSON pointer's first key, and true if that key contains a `~` escape.
-fn measure_key(pointer: &str) -> (usize, bool) {
+fn scan_first_pointer_key(pointer: &str) -> (usize, bool) {
     let mut escaped = false;
     let mut rest = pointer.as_bytes();
     while let [byte, tail @ ..] = rest
@@ -48,7 +48,7 @@ fn measure_key(pointer: &str) -> (usize, bool) {
 /// Returns the value under `key`, without hashing the key if the map is small.
 #[must_use]
 pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
-    if map.len() > SMALL {
+    if map.len() > MAX_LINEAR_SEARCH_KEYS {
         return map.get(key);
     }
     for (name, value) in map {
@@ -89,15 +89,15 @@ pub fn holds(tree: &Value, exact_text: &str) -> bool {
 /// Returns true if any string value in a JSON tree contains `substring`. Keys are not searched.
 #[must_use]
 pub fn mentions(tree: &Value, substring: &str) -> bool {
-    mentions_any(tree, &[substring])
+    contains_any_substring(tree, &[substring])
 }
 
 /// Returns true if any string value in a JSON tree contains one of `substrings`. Keys are not searched.
-pub(crate) fn mentions_any(tree: &Value, substrings: &[&str]) -> bool {
+pub(crate) fn contains_any_substring(tree: &Value, substrings: &[&str]) -> bool {
     match tree {
         Value::String(string) => substrings.iter().any(|text| string.len() >= text.len() && string.contains(text)),
-        Value::Array(list) => list.iter().any(|value| mentions_any(value, substrings)),
-        Value::Object(map) => map.values().any(|value| mentions_any(value, substrings)),
+        Value::Array(list) => list.iter().any(|value| contains_any_substring(value, substrings)),
+        Value::Object(map) => map.values().any(|value| contains_any_substring(value, substrings)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
@@ -158,12 +158,12 @@ pub fn pairs<'a>(
 }
 
 /// Decodes the escapes `~0` and `~1` in one key of a JSON pointer.
-pub(crate) fn unescaped(key: &str) -> Cow<'_, str> {
+pub(crate) fn unescape_pointer_key(key: &str) -> Cow<'_, str> {
     if key.contains('~') { Cow::Owned(key.replace("~1", "/").replace("~0", "~")) } else { Cow::Borrowed(key) }
 }
 
 /// Parses an array index as RFC 6901 defines it: digits without a sign or a leading zero.
-fn parse_index(key: &str) -> Option<usize> {
+fn parse_array_index(key: &str) -> Option<usize> {
     let is_canonical = key == "0" || !key.starts_with(['0', '+']);
     is_canonical.then(|| key.parse().ok()).flatten()
 }

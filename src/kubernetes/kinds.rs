@@ -95,8 +95,8 @@ static KINDS: &[Kind] = &[
     Kind::new("valkey.io/v1alpha1", "ValkeyCluster", "valkeyclusters", KindRole::Workload),
     Kind::new("dragonflydb.io/v1alpha1", "Dragonfly", "dragonflies", KindRole::Workload),
     Kind::ROLLOUT,
-    Kind::custom_workload("apps.kruise.io/v1beta1", "StatefulSet", "statefulsets", "asts"),
-    Kind::custom_workload("apps.kruise.io/v1alpha1", "CloneSet", "clonesets", "clone"),
+    Kind::new_custom_workload("apps.kruise.io/v1beta1", "StatefulSet", "statefulsets", "asts"),
+    Kind::new_custom_workload("apps.kruise.io/v1alpha1", "CloneSet", "clonesets", "clone"),
     Kind::DEPLOYMENT_CONFIG,
     Kind::new("apps/v1", "ControllerRevision", "controllerrevisions", KindRole::Revision),
     Kind { short: "cm", ..Kind::new("v1", "ConfigMap", "configmaps", KindRole::Configuration) },
@@ -130,11 +130,11 @@ impl std::hash::Hash for Kind {
 
 impl Kind {
     /// Argo's `Rollout`, which makes ReplicaSets as a Deployment does.
-    pub(crate) const ROLLOUT: Self = Self::custom_workload("argoproj.io/v1alpha1", "Rollout", "rollouts", "ro");
+    pub(crate) const ROLLOUT: Self = Self::new_custom_workload("argoproj.io/v1alpha1", "Rollout", "rollouts", "ro");
 
     /// OpenShift's `DeploymentConfig`, which makes `ReplicationControllers`.
     pub(crate) const DEPLOYMENT_CONFIG: Self =
-        Self::custom_workload("apps.openshift.io/v1", "DeploymentConfig", "deploymentconfigs", "dc");
+        Self::new_custom_workload("apps.openshift.io/v1", "DeploymentConfig", "deploymentconfigs", "dc");
 
     /// `LimitRange`, which gives containers their default limits.
     pub const LIMIT_RANGE: Self =
@@ -156,17 +156,18 @@ impl Kind {
         ..Self::new("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies", KindRole::Neighbour)
     };
 
-    pub(crate) const CRON_JOB: Self = Self::neighbour("batch/v1", "CronJob", "cronjobs");
+    pub(crate) const CRON_JOB: Self = Self::new_listed_neighbour("batch/v1", "CronJob", "cronjobs");
     pub(crate) const STORAGE_CLASS: Self =
-        Self { namespaced: false, ..Self::neighbour("storage.k8s.io/v1", "StorageClass", "storageclasses") };
+        Self { namespaced: false, ..Self::new_listed_neighbour("storage.k8s.io/v1", "StorageClass", "storageclasses") };
     pub(crate) const VOLUME_SNAPSHOT: Self =
-        Self::neighbour("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "volumesnapshots");
-    pub(crate) const VELERO_SCHEDULE: Self = Self::neighbour("velero.io/v1", "Schedule", "schedules");
+        Self::new_listed_neighbour("snapshot.storage.k8s.io/v1", "VolumeSnapshot", "volumesnapshots");
+    pub(crate) const VELERO_SCHEDULE: Self = Self::new_listed_neighbour("velero.io/v1", "Schedule", "schedules");
     pub(crate) const SERVICE_MONITOR: Self =
-        Self::neighbour("monitoring.coreos.com/v1", "ServiceMonitor", "servicemonitors");
-    pub(crate) const POD_MONITOR: Self = Self::neighbour("monitoring.coreos.com/v1", "PodMonitor", "podmonitors");
+        Self::new_listed_neighbour("monitoring.coreos.com/v1", "ServiceMonitor", "servicemonitors");
+    pub(crate) const POD_MONITOR: Self =
+        Self::new_listed_neighbour("monitoring.coreos.com/v1", "PodMonitor", "podmonitors");
     pub(crate) const PROMETHEUS_RULE: Self =
-        Self::neighbour("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
+        Self::new_listed_neighbour("monitoring.coreos.com/v1", "PrometheusRule", "prometheusrules");
 
     /// A pseudo-kind. Listing it with a [Service's key](super::format_service_key) as the namespace returns the clients
     /// of that Service.
@@ -241,7 +242,7 @@ impl Kind {
     };
 
     /// Creates a kind with the role `Neighbour`, whose objects the rules list in a workload's namespace.
-    const fn neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
+    const fn new_listed_neighbour(api_version: &'static str, name: &'static str, plural: &'static str) -> Self {
         Self { listed: true, ..Self::new(api_version, name, plural, KindRole::Neighbour) }
     }
 
@@ -260,7 +261,7 @@ impl Kind {
     }
 
     /// Creates a workload kind that has a Pod template and exists only in some clusters, such as Argo's `Rollout`.
-    const fn custom_workload(
+    const fn new_custom_workload(
         api_version: &'static str,
         name: &'static str,
         plural: &'static str,
@@ -282,11 +283,11 @@ impl Kind {
     }
 
     /// Returns the kinds that can have findings: workloads and the resources of operators.
-    pub(crate) fn judged() -> impl Iterator<Item = &'static Self> {
-        KINDS.iter().filter(|kind| kind.is_judged())
+    pub(crate) fn judged_kinds() -> impl Iterator<Item = &'static Self> {
+        KINDS.iter().filter(|kind| kind.can_have_findings())
     }
 
-    pub(crate) fn is_judged(&self) -> bool {
+    pub(crate) fn can_have_findings(&self) -> bool {
         matches!(self.role, KindRole::Workload | KindRole::Controller)
     }
 
@@ -324,21 +325,22 @@ impl Kind {
     pub fn named(text: &str) -> Option<&'static Self> {
         let text = text.to_ascii_lowercase();
         let (name, group) = text.split_once('.').map_or((text.as_str(), None), |(name, group)| (name, Some(group)));
-        Self::judged().find(|kind| kind.is_called(name) && group.is_none_or(|group| group == kind.group()))
+        Self::judged_kinds()
+            .find(|kind| kind.has_name_or_alias(name) && group.is_none_or(|group| group == kind.group()))
     }
 
     /// Finds the workload kind for a name that a user typed, and prefers a kind in the group of `api_version`.
-    pub(crate) fn named_in(kind_name: &str, api_version: &str) -> Option<&'static Self> {
+    pub(crate) fn find_by_name_preferring_group(kind_name: &str, api_version: &str) -> Option<&'static Self> {
         let group = api_version.split_once('/').map_or("", |(group, _)| group);
         Self::named(&format!("{kind_name}.{group}")).or_else(|| Self::named(kind_name))
     }
 
     /// Returns true if an earlier entry of `KINDS` has the same name, as is the case for OpenKruise's StatefulSet.
-    pub(crate) fn is_namesake(&self) -> bool {
+    pub(crate) fn shares_name_with_earlier_kind(&self) -> bool {
         KINDS.iter().find(|kind| kind.name == self.name).is_some_and(|first| first != self)
     }
 
-    fn is_called(&self, name: &str) -> bool {
+    fn has_name_or_alias(&self, name: &str) -> bool {
         !name.is_empty() && (name == self.short || name == self.plural || name.eq_ignore_ascii_case(self.name))
     }
 
@@ -361,7 +363,7 @@ impl Kind {
 
     /// Returns true if a CustomResourceDefinition defines the kind. If that is not installed, lists of the kind are
     /// empty.
-    pub(crate) fn is_optional(&self) -> bool {
+    pub(crate) fn is_defined_by_crd(&self) -> bool {
         let group = self.group();
         group.contains('.')
             && !["networking.k8s.io", "node.k8s.io", "scheduling.k8s.io", "storage.k8s.io"].contains(&group)
@@ -394,7 +396,7 @@ mod tests {
         assert_eq!(Kind::named("CronJob"), None);
         let kruise = Kind::find("apps.kruise.io", "StatefulSet");
         assert_eq!([Kind::named("asts"), Kind::named("statefulsets.apps.kruise.io")], [kruise; 2]);
-        assert_eq!(Kind::named_in("StatefulSet", "apps.kruise.io/v1alpha1"), kruise);
+        assert_eq!(Kind::find_by_name_preferring_group("StatefulSet", "apps.kruise.io/v1alpha1"), kruise);
         assert_eq!(Kind::named("statefulset").map(Kind::group), Some("apps"));
         assert_eq!(Kind::named("cm"), None, "it is no workload");
     }

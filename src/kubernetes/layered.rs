@@ -12,7 +12,7 @@ use crate::budget::Budget;
 /// A view of another inventory in which one object is replaced or hidden.
 #[derive(Clone)]
 pub struct Layered<'a> {
-    below: &'a dyn Inventory,
+    base: &'a dyn Inventory,
     name: Lookup,
     /// A list look-up that is answered with only the replacement object.
     list: Option<Lookup>,
@@ -33,7 +33,7 @@ impl<'a> Layered<'a> {
     }
 
     /// Makes the look-up `list` return only the replacement object.
-    pub(crate) fn alone_in(self, list: Lookup) -> Self {
+    pub(crate) fn with_object_as_only_item_of(self, list: Lookup) -> Self {
         Self { list: Some(list), ..self }
     }
 }
@@ -41,7 +41,7 @@ impl<'a> Layered<'a> {
 impl Inventory for Layered<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         if *lookup != self.name && self.list.as_ref() != Some(lookup) {
-            return self.below.look(lookup);
+            return self.base.look(lookup);
         }
         match &self.object {
             Some(object) => Seen::Found(std::slice::from_ref(object)),
@@ -50,7 +50,7 @@ impl Inventory for Layered<'_> {
     }
 
     fn budget(&self) -> Option<&Budget> {
-        self.below.budget()
+        self.base.budget()
     }
 }
 

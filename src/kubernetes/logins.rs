@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::fields::{list, text};
+use super::fields::{array_at, text_at};
 
 /// Lower-case substrings of the name of a setting that contains credentials.
 const LOGIN_WORDS: [&str; 7] = ["pass", "pwd", "auth", "secret", "token", "credential", "cert"];
@@ -12,7 +12,7 @@ const OTHER_SYSTEMS: &str = "postgres pgpass mysql maria mongo database db_ smtp
 const REDIS_WORDS: [&str; 6] = ["redis", "valkey", "cache", "queue", "broker", "session"];
 
 /// Returns true if a variable, an option or a line of a file may contain Redis credentials.
-pub(super) fn may_give_login(lowercase_line: &str) -> bool {
+pub(super) fn may_contain_redis_credentials(lowercase_line: &str) -> bool {
     let name = if lowercase_line.starts_with('-') || lowercase_line.contains(" -") {
         lowercase_line
     } else {
@@ -21,27 +21,29 @@ pub(super) fn may_give_login(lowercase_line: &str) -> bool {
     let has_user =
         lowercase_line.split("://").skip(1).any(|rest| rest.contains('@')) || lowercase_line.contains("password=");
     let names_login = LOGIN_WORDS.iter().any(|word| name.contains(word)) || name.contains(" -a ");
-    (has_user && !is_of_other_system(lowercase_line)) || (names_login && !is_of_other_system(name))
+    (has_user && !is_for_non_redis_system(lowercase_line)) || (names_login && !is_for_non_redis_system(name))
 }
 
 /// Returns true if a Pod uses a Secret, or has one injected, that may contain Redis credentials.
-pub(super) fn may_mount_login(pod_template: &Value) -> bool {
-    let containers = list(pod_template, "/spec/containers").iter().chain(list(pod_template, "/spec/initContainers"));
+pub(super) fn may_mount_redis_credentials(pod_template: &Value) -> bool {
+    let containers =
+        array_at(pod_template, "/spec/containers").iter().chain(array_at(pod_template, "/spec/initContainers"));
     for container in containers {
-        let mut secrets = list(container, "/env").iter().filter(|entry| entry["valueFrom"]["secretKeyRef"].is_object());
-        if secrets.any(|entry| !is_of_other_system(&text(entry, "/name").to_ascii_lowercase()))
-            || list(container, "/envFrom").iter().any(|source| source["secretRef"].is_object())
+        let mut secrets =
+            array_at(container, "/env").iter().filter(|entry| entry["valueFrom"]["secretKeyRef"].is_object());
+        if secrets.any(|entry| !is_for_non_redis_system(&text_at(entry, "/name").to_ascii_lowercase()))
+            || array_at(container, "/envFrom").iter().any(|source| source["secretRef"].is_object())
         {
             return true;
         }
     }
-    let mut volumes = list(pod_template, "/spec/volumes").iter();
+    let mut volumes = array_at(pod_template, "/spec/volumes").iter();
     let mut annotations = pod_template["metadata"]["annotations"].as_object().into_iter().flatten();
     volumes.any(|volume| ["secret", "projected", "csi"].iter().any(|source| volume[source].is_object()))
         || annotations.any(|(key, _)| key.contains("vault") || key.contains("secret"))
 }
 
-fn is_of_other_system(setting: &str) -> bool {
+fn is_for_non_redis_system(setting: &str) -> bool {
     OTHER_SYSTEMS.split(' ').any(|word| setting.contains(word))
         && !REDIS_WORDS.iter().any(|word| setting.contains(word))
 }
@@ -50,26 +52,28 @@ fn is_of_other_system(setting: &str) -> bool {
 mod tests {
     use serde_json::json;
 
-    use super::{may_give_login, may_mount_login};
+    use super::{may_contain_redis_credentials, may_mount_redis_credentials};
 
     #[test]
     fn counts_only_credentials_that_may_be_for_redis() {
         for line in
             ["redis_password=x", "url=redis://:$(pw)@jobs", "  password: x", "web --redis-auth x", "x=jobs,password=y"]
         {
-            assert!(may_give_login(line), "{line}");
+            assert!(may_contain_redis_credentials(line), "{line}");
         }
         for line in ["redis_url=redis://jobs:6379", "postgres_password=x", "url=postgres://a:b@db", "mode=passive"] {
-            assert!(!may_give_login(line), "{line}");
+            assert!(!may_contain_redis_credentials(line), "{line}");
         }
     }
 
     #[test]
     fn a_secret_counts_unless_its_variable_names_another_system() {
         let with = |name: &str| json!({"spec": {"containers": [{"env": [{"name": name, "valueFrom": {"secretKeyRef": {"name": "a"}}}]}]}});
-        assert!(may_mount_login(&with("PW")) && may_mount_login(&with("REDIS_DB_PASSWORD")));
-        assert!(!may_mount_login(&with("DATABASE_URL")));
-        assert!(may_mount_login(&json!({"spec": {"containers": [{"envFrom": [{"secretRef": {"name": "a"}}]}]}})));
-        assert!(may_mount_login(&json!({"spec": {"volumes": [{"secret": {"secretName": "a"}}]}})));
+        assert!(may_mount_redis_credentials(&with("PW")) && may_mount_redis_credentials(&with("REDIS_DB_PASSWORD")));
+        assert!(!may_mount_redis_credentials(&with("DATABASE_URL")));
+        assert!(may_mount_redis_credentials(
+            &json!({"spec": {"containers": [{"envFrom": [{"secretRef": {"name": "a"}}]}]}})
+        ));
+        assert!(may_mount_redis_credentials(&json!({"spec": {"volumes": [{"secret": {"secretName": "a"}}]}})));
     }
 }

@@ -22,7 +22,7 @@ impl Lookup {
     pub(crate) const ALL_NAMESPACES: &str = "*";
 
     /// Returns the list look-ups whose results include the object called `name`.
-    pub(crate) fn lists_with(name: &ObjectRef) -> Vec<Self> {
+    pub(crate) fn list_lookups_containing(name: &ObjectRef) -> Vec<Self> {
         let Some(kind) = Kind::of(name) else { return Vec::new() };
         let mut lists = vec![Self::All(kind, name.namespace.clone())];
         if kind.template.is_some() {
@@ -34,7 +34,7 @@ impl Lookup {
     }
 
     /// Estimates the bytes of memory that this look-up and the message of its result take.
-    pub(crate) fn size(&self) -> usize {
+    pub(crate) fn estimate_memory_bytes(&self) -> usize {
         let name = if let Self::Object(object) = self { object.name.len() } else { 0 };
         2 * (size_of::<Self>() + self.namespace().len() + name)
     }

@@ -9,24 +9,28 @@ const MAX_ROUNDS: usize = 3;
 /// The number of look-up rounds that an evaluation may still make. Every door fetches the look-ups of a round together.
 #[derive(Debug)]
 pub(crate) struct LookupRounds {
-    left: usize,
+    remaining: usize,
 }
 
 impl Default for LookupRounds {
     fn default() -> Self {
-        Self { left: MAX_ROUNDS }
+        Self { remaining: MAX_ROUNDS }
     }
 }
 
 impl LookupRounds {
     /// Starts a round, and returns the `wanted` look-ups that `snapshot` has no result for. If the result is empty,
     /// nothing is missing or no round remains, and the evaluation uses what it has.
-    pub(crate) fn begin(&mut self, mut wanted: Vec<Lookup>, snapshot: &Snapshot) -> Vec<Lookup> {
+    pub(crate) fn select_lookups_for_next_round(
+        &mut self,
+        mut wanted: Vec<Lookup>,
+        snapshot: &Snapshot,
+    ) -> Vec<Lookup> {
         wanted.retain(|lookup| !snapshot.holds(lookup));
-        if wanted.is_empty() || self.left == 0 {
+        if wanted.is_empty() || self.remaining == 0 {
             return Vec::new();
         }
-        self.left -= 1;
+        self.remaining -= 1;
         wanted
     }
 }

@@ -47,7 +47,7 @@ impl MemoryLookups {
         objects.insert(ObjectRef::of(&object), object);
     }
 
-    fn find(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
+    fn find_matching_objects(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
         let objects = self.objects.read().unwrap_or_else(PoisonError::into_inner);
         let found: Vec<Arc<Value>> = if let Lookup::Object(name) = lookup {
             objects.get(name).map(Arc::clone).into_iter().collect()
@@ -61,7 +61,7 @@ impl MemoryLookups {
 
 impl Lookups for MemoryLookups {
     fn look(&self, lookup: Lookup) -> LookupFuture<'_> {
-        Box::pin(std::future::ready(self.find(&lookup)))
+        Box::pin(std::future::ready(self.find_matching_objects(&lookup)))
     }
 }
 
@@ -79,19 +79,19 @@ mod tests {
             json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"namespace": "shop", "name": "redis"}});
         let memory = MemoryLookups::new(vec![Arc::new(pod), Arc::new(set)]);
         let pods = |value: &str| Lookup::Pods("shop".to_owned(), vec![("app".to_owned(), value.to_owned())]);
-        assert!(matches!(memory.find(&pods("redis")), Seen::Found(found) if found.len() == 1));
-        assert_eq!(memory.find(&pods("valkey")), Seen::Absent);
+        assert!(matches!(memory.find_matching_objects(&pods("redis")), Seen::Found(found) if found.len() == 1));
+        assert_eq!(memory.find_matching_objects(&pods("valkey")), Seen::Absent);
         for kind in Kind::all() {
-            let all = |namespace: &str| memory.find(&Lookup::All(kind, namespace.to_owned())).found();
-            let is_there = ["Pod", "StatefulSet"].contains(&kind.name) && !kind.is_optional();
+            let all = |namespace: &str| memory.find_matching_objects(&Lookup::All(kind, namespace.to_owned())).found();
+            let is_there = ["Pod", "StatefulSet"].contains(&kind.name) && !kind.is_defined_by_crd();
             assert_eq!((all("shop").is_some(), all("other")), (is_there, None), "{kind:?}");
         }
         let set = ObjectRef::new("apps/v1", "StatefulSet", "shop", "redis");
         let set = Lookup::Object(set);
-        assert!(memory.find(&set).found().is_some());
+        assert!(memory.find_matching_objects(&set).found().is_some());
         let newer = json!({"apiVersion": "apps/v1", "kind": "StatefulSet",
             "metadata": {"namespace": "shop", "name": "redis"}, "spec": {"replicas": 2}});
         memory.put(Arc::new(newer));
-        assert_eq!(memory.find(&set).found().unwrap()[0]["spec"]["replicas"], 2);
+        assert_eq!(memory.find_matching_objects(&set).found().unwrap()[0]["spec"]["replicas"], 2);
     }
 }

@@ -38,32 +38,44 @@ mod snapshot;
 mod tree_size;
 
 pub(crate) use self::clients::{
-    Client, ClientIndex, ClientRole, Mention, NamedClient, command_line, find_client_role, index_clients, service_key,
+    ClientFacts, ClientIndex, ClientRole, HostMention, NamedClient, format_service_key, guess_client_role,
+    index_clients_by_service, lowercase_command_line,
 };
-pub(crate) use self::custom_workloads::{is_updated_in_place, referenced_deployment, referencing_rollout};
-pub(crate) use self::defaults::without_defaults;
-pub(crate) use self::differences::list_differences;
-pub(crate) use self::fields::{field, is_being_deleted, is_external, list, member, plain, said, text, words};
-pub(crate) use self::hosts::find_hosts;
+pub(crate) use self::custom_workloads::{
+    find_argo_rollout_of_deployment, find_deployment_of_argo_rollout, is_kruise_in_place_update,
+};
+pub(crate) use self::defaults::strip_api_server_defaults;
+pub(crate) use self::differences::list_differing_fields;
+pub(crate) use self::fields::{
+    array_at, is_being_deleted, is_exposed_outside_cluster, iter_strings_at, json_member, scalar_to_string,
+    string_in_map, strings_at, text_at,
+};
+pub(crate) use self::hosts::find_hosts_in_line;
 pub(crate) use self::immutable::{CLAIM_SIZE, RefusalCause, RefusedChange, list_refused_changes};
-pub(crate) use self::invalid::Contradiction;
+pub(crate) use self::invalid::FieldConflict;
 pub use self::inventory::{Inventory, Seen};
-pub(crate) use self::keys::Keys;
+pub(crate) use self::keys::DataKeys;
 pub use self::kinds::{Kind, KindRole};
 pub use self::layered::Layered;
 pub use self::lookup::Lookup;
 pub(crate) use self::lookup_rounds::LookupRounds;
 pub use self::lookups::{LookupFuture, Lookups, MemoryLookups};
-pub(crate) use self::names::{LABEL, is_label, is_rule_name, is_same_namespace, is_subdomain, strip_hash};
+pub(crate) use self::names::{
+    MAX_LABEL_BYTES, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name, may_be_same_namespace,
+    strip_kustomize_hash_suffix,
+};
 pub use self::object::{ObjectRef, Place, Pointer};
-pub(crate) use self::owner::{controller, is_custom, is_made_from_another, is_named_after, owning_workloads};
+pub(crate) use self::owner::{
+    find_controller_owner, has_name_generated_by_workload, is_controlled_by_deployment_or_custom_resource,
+    is_custom_resource_version, list_possible_owning_workloads,
+};
 pub(crate) use self::parse::{deserialize_object, parse_object};
-pub(crate) use self::printable::{is_unprintable, printable, printable_lines, shell_word};
+pub(crate) use self::printable::{is_unprintable, quote_for_shell, to_printable_line, to_printable_lines};
 pub(crate) use self::proxied_clients::{ProxiedClient, find_proxied_clients};
 pub use self::quantity::Quantity;
-pub(crate) use self::recorder::{Recorder, Recording};
-pub(crate) use self::redis_words::{may_be_external, may_concern_redis, may_concern_server};
-pub(crate) use self::secret::{ChangedKey, list_changed_keys};
-pub(crate) use self::selector::{Operator, selects, service_selects};
+pub(crate) use self::recorder::{LookupRecorder, RecordedLookups};
+pub(crate) use self::redis_words::{has_redis_keyword, has_redis_or_dragonfly_keyword, may_be_exposed_outside_cluster};
+pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys};
+pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, service_selects_labels};
 pub use self::snapshot::Snapshot;
-pub(crate) use self::tree_size::tree_bytes;
+pub(crate) use self::tree_size::estimate_parsed_json_bytes;

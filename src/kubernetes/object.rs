@@ -121,7 +121,7 @@ impl Pointer {
 
     /// Yields the pointer's keys and indices, unescaped.
     pub fn segments(&self) -> impl Iterator<Item = String> {
-        self.0.split('/').skip(1).map(|segment| json::unescaped(segment).into_owned())
+        self.0.split('/').skip(1).map(|segment| json::unescape_pointer_key(segment).into_owned())
     }
 
     /// Returns true if this pointer equals `other` or points inside it.

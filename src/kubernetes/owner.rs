@@ -2,35 +2,36 @@
 
 use serde_json::Value;
 
-use super::fields::{list, text};
+use super::fields::{array_at, text_at};
 use super::kinds::Kind;
 use super::object::ObjectRef;
 
 /// Returns true if the controller of a ReplicaSet or `ReplicationController` is a Deployment or a custom resource. No
 /// other owner exempts the object from review, because its author could name any ConfigMap as the controller.
-pub(crate) fn is_made_from_another(object: &Value) -> bool {
-    controller(object).is_some_and(|owner| owner.kind == "Deployment" || is_custom(&owner.api_version))
+pub(crate) fn is_controlled_by_deployment_or_custom_resource(object: &Value) -> bool {
+    find_controller_owner(object)
+        .is_some_and(|owner| owner.kind == "Deployment" || is_custom_resource_version(&owner.api_version))
 }
 
 /// Returns true if `api_version` belongs to a custom resource: its group has a dot and doesn't end in `.k8s.io`, which
 /// is reserved for Kubernetes.
-pub(crate) fn is_custom(api_version: &str) -> bool {
+pub(crate) fn is_custom_resource_version(api_version: &str) -> bool {
     let group = api_version.split_once('/').map_or("", |(group, _)| group);
     group.contains('.') && !group.ends_with(".k8s.io")
 }
 
 /// Returns the owner that an object's `ownerReferences` mark as its controller, in the object's own namespace.
-pub(crate) fn controller(object: &Value) -> Option<ObjectRef> {
-    let owners = list(object, "/metadata/ownerReferences");
+pub(crate) fn find_controller_owner(object: &Value) -> Option<ObjectRef> {
+    let owners = array_at(object, "/metadata/ownerReferences");
     let owner = owners.iter().find(|owner| owner.get("controller") == Some(&Value::Bool(true)))?;
-    let namespace = text(object, "/metadata/namespace");
-    Some(ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name")))
+    let namespace = text_at(object, "/metadata/namespace");
+    Some(ObjectRef::new(text_at(owner, "/apiVersion"), text_at(owner, "/kind"), namespace, text_at(owner, "/name")))
 }
 
 /// Lists the workloads that an owner reference may stand for: the owner itself and, for a ReplicaSet or
 /// `ReplicationController`, the workloads whose names fit. The owner is also listed under the API version that Plimsoll
 /// reads, which may differ from the reference's.
-pub(crate) fn owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
+pub(crate) fn list_possible_owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
     let named = |kind: &Kind, name: &str| ObjectRef::new(kind.api_version, kind.name, &owner.namespace, name);
     let mut workloads = vec![owner.clone()];
     workloads.extend(Kind::of(owner).map(|kind| named(kind, &owner.name)).filter(|known| known != owner));
@@ -48,7 +49,7 @@ pub(crate) fn owning_workloads(owner: &ObjectRef) -> Vec<ObjectRef> {
 
 /// Returns true if `child` has a name that the workload's controller gives to its Pods or ReplicaSets, such as
 /// `cart-0`, `cart-59f8d7c9b` or `cart-59f8d7c9b-x7k2p`. Unlike an owner reference, the name survives a restore.
-pub(crate) fn is_named_after(child: &ObjectRef, workload: &ObjectRef) -> bool {
+pub(crate) fn has_name_generated_by_workload(child: &ObjectRef, workload: &ObjectRef) -> bool {
     if child.namespace != workload.namespace || Kind::of(workload).is_none() {
         return false;
     }
@@ -59,27 +60,29 @@ pub(crate) fn is_named_after(child: &ObjectRef, workload: &ObjectRef) -> bool {
         ("StatefulSet", "Pod") | ("DeploymentConfig", "ReplicationController") => rest.parse::<u32>().is_ok(),
         ("DeploymentConfig", "Pod") => rest
             .split_once('-')
-            .is_some_and(|(version, suffix)| version.parse::<u32>().is_ok() && suffix.len() == SUFFIX),
-        ("DaemonSet" | "ReplicaSet" | "CloneSet", "Pod") => rest.len() == SUFFIX && is_generated(rest),
-        ("Deployment" | "Rollout", "ReplicaSet") => is_generated(rest),
+            .is_some_and(|(version, suffix)| version.parse::<u32>().is_ok() && suffix.len() == RANDOM_SUFFIX_LENGTH),
+        ("DaemonSet" | "ReplicaSet" | "CloneSet", "Pod") => {
+            rest.len() == RANDOM_SUFFIX_LENGTH && looks_like_generated_hash(rest)
+        }
+        ("Deployment" | "Rollout", "ReplicaSet") => looks_like_generated_hash(rest),
         ("Deployment" | "Rollout", "Pod") => match rest.split_once('-') {
-            Some((hash, suffix)) => is_generated(hash) && suffix.len() == SUFFIX,
-            None => child.name.len() == MAX_GENERATED && is_generated(rest),
+            Some((hash, suffix)) => looks_like_generated_hash(hash) && suffix.len() == RANDOM_SUFFIX_LENGTH,
+            None => child.name.len() == MAX_GENERATED_NAME_LENGTH && looks_like_generated_hash(rest),
         },
         _ => false,
     }
 }
 
 /// The number of random characters at the end of a name that Kubernetes generates.
-const SUFFIX: usize = 5;
+const RANDOM_SUFFIX_LENGTH: usize = 5;
 /// The length of a generated name whose prefix Kubernetes had to truncate.
-const MAX_GENERATED: usize = 63;
+const MAX_GENERATED_NAME_LENGTH: usize = 63;
 
 /// Returns true if a part of a name looks like a hash, which Kubernetes writes with digits and without vowels.
-fn is_generated(name_part: &str) -> bool {
+fn looks_like_generated_hash(name_part: &str) -> bool {
     let is_word =
         name_part.contains(['a', 'e', 'i', 'o', 'u']) && !name_part.contains(|letter: char| letter.is_ascii_digit());
-    name_part.len() >= SUFFIX && name_part.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !is_word
+    name_part.len() >= RANDOM_SUFFIX_LENGTH && name_part.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !is_word
 }
 
 #[cfg(test)]
@@ -106,8 +109,12 @@ mod tests {
         ] {
             let version = Kind::named(kind).unwrap().api_version;
             let child = ObjectRef::new("v1", child_kind, "shop", name);
-            assert_eq!(is_named_after(&child, &ObjectRef::new(version, kind, "shop", "cart")), expected, "{name}");
-            assert!(!is_named_after(&child, &ObjectRef::new(version, kind, "other", "cart")), "{name}");
+            assert_eq!(
+                has_name_generated_by_workload(&child, &ObjectRef::new(version, kind, "shop", "cart")),
+                expected,
+                "{name}"
+            );
+            assert!(!has_name_generated_by_workload(&child, &ObjectRef::new(version, kind, "other", "cart")), "{name}");
         }
     }
 }

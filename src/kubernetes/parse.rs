@@ -24,18 +24,18 @@ pub(crate) fn parse_object(text: &str) -> serde_json::Result<Value> {
 /// Deserializes an object inside a larger document, like [`parse_object`]. Use it in place of `Value::deserialize` for
 /// input from tenants.
 pub(crate) fn deserialize_object<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
-    let mut pending = Pending { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
-    TreeSeed { pending: &mut pending, depth: Depth::Root }.deserialize(deserializer)
+    let mut pending = OpenCollections { members: Vec::with_capacity(64), items: Vec::with_capacity(16) };
+    TreeSeed { pending: &mut pending, depth: ObjectPosition::Root }.deserialize(deserializer)
 }
 
 /// The entries of the maps and lists that the parser has not closed yet, with the innermost last.
-struct Pending {
+struct OpenCollections {
     members: Vec<(String, Value)>,
     items: Vec<Value>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Depth {
+enum ObjectPosition {
     Root,
     Metadata,
     Other,
@@ -43,8 +43,8 @@ enum Depth {
 
 /// The serde visitor that reads one JSON value.
 struct TreeSeed<'a> {
-    pending: &'a mut Pending,
-    depth: Depth,
+    pending: &'a mut OpenCollections,
+    depth: ObjectPosition,
 }
 
 impl<'de> DeserializeSeed<'de> for TreeSeed<'_> {
@@ -65,11 +65,15 @@ impl<'de> Visitor<'de> for TreeSeed<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
         let start = self.pending.members.len();
         while let Some(key) = map.next_key::<String>()? {
-            if key == RAW_VALUE_KEY || (self.depth == Depth::Metadata && key == "managedFields") {
+            if key == RAW_VALUE_KEY || (self.depth == ObjectPosition::Metadata && key == "managedFields") {
                 map.next_value::<IgnoredAny>()?;
                 continue;
             }
-            let depth = if self.depth == Depth::Root && key == "metadata" { Depth::Metadata } else { Depth::Other };
+            let depth = if self.depth == ObjectPosition::Root && key == "metadata" {
+                ObjectPosition::Metadata
+            } else {
+                ObjectPosition::Other
+            };
             let value = map.next_value_seed(TreeSeed { pending: self.pending, depth })?;
             self.pending.members.push((key, value));
         }
@@ -78,7 +82,9 @@ impl<'de> Visitor<'de> for TreeSeed<'_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Value, A::Error> {
         let start = self.pending.items.len();
-        while let Some(item) = list.next_element_seed(TreeSeed { pending: self.pending, depth: Depth::Other })? {
+        while let Some(item) =
+            list.next_element_seed(TreeSeed { pending: self.pending, depth: ObjectPosition::Other })?
+        {
             self.pending.items.push(item);
         }
         Ok(Value::Array(self.pending.items.split_off(start)))

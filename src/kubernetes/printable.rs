@@ -9,22 +9,22 @@ pub(crate) fn is_unprintable(character: char) -> bool {
 }
 
 /// Replaces control characters and line breaks with spaces, so that the text is safe to print on one line.
-pub(crate) fn printable(text: &str) -> String {
-    replace(text, is_unprintable)
+pub(crate) fn to_printable_line(text: &str) -> String {
+    replace_chars_with_spaces(text, is_unprintable)
 }
 
 /// Replaces control characters with spaces, but keeps line feeds.
-pub(crate) fn printable_lines(text: &str) -> String {
-    replace(text, |letter| letter != '\n' && is_unprintable(letter))
+pub(crate) fn to_printable_lines(text: &str) -> String {
+    replace_chars_with_spaces(text, |letter| letter != '\n' && is_unprintable(letter))
 }
 
 /// Quotes an argument of a command that a message suggests, so that a shell takes it as one word.
-pub(crate) fn shell_word(text: &str) -> String {
+pub(crate) fn quote_for_shell(text: &str) -> String {
     // Quoting fails only for NUL, which has already been replaced as unprintable.
-    shlex::try_quote(&printable(text)).unwrap_or_default().into_owned()
+    shlex::try_quote(&to_printable_line(text)).unwrap_or_default().into_owned()
 }
 
-fn replace(text: &str, is_replaced: impl Fn(char) -> bool) -> String {
+fn replace_chars_with_spaces(text: &str, is_replaced: impl Fn(char) -> bool) -> String {
     text.chars().map(|letter| if is_replaced(letter) { ' ' } else { letter }).collect()
 }
 
@@ -34,7 +34,7 @@ mod tests {
 
     #[test]
     fn replaces_control_and_bidi_characters_with_spaces() {
-        assert_eq!(printable("a\u{1b}[31m\nb\u{202e}c\u{9b}d\u{2066}"), "a [31m b c d ");
-        assert_eq!(printable_lines("a\r\nb\u{85}ü"), "a \nb ü");
+        assert_eq!(to_printable_line("a\u{1b}[31m\nb\u{202e}c\u{9b}d\u{2066}"), "a [31m b c d ");
+        assert_eq!(to_printable_lines("a\r\nb\u{85}ü"), "a \nb ü");
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::clients::{ClientRole, NamedClient};
-use super::hosts::Host;
+use super::hosts::ServiceHost;
 use super::object::ObjectRef;
 use crate::purpose::{KnownPurpose, Purpose, Sign};
 
@@ -20,7 +20,7 @@ pub(crate) struct ProxiedClient {
 }
 
 /// A Service that leads to the Redis server, directly or through a proxy.
-struct Entrance {
+struct RouteToServer {
     namespace: String,
     service: String,
     /// The proxy workload behind the Service; `None` for the Redis server's own Service.
@@ -28,7 +28,7 @@ struct Entrance {
 }
 
 impl ProxiedClient {
-    pub(crate) fn to_purpose(&self) -> KnownPurpose {
+    pub(crate) fn to_known_purpose(&self) -> KnownPurpose {
         self.sign.to_purpose(&format!("{}, through {}", self.name, self.proxy))
     }
 }
@@ -42,23 +42,27 @@ pub(crate) fn find_proxied_clients<'a>(
 ) -> Vec<ProxiedClient> {
     let mut pending = Vec::new();
     for service in services {
-        pending.push(Entrance { namespace: namespace.to_owned(), service: service.as_ref().to_owned(), proxy: None });
+        pending.push(RouteToServer {
+            namespace: namespace.to_owned(),
+            service: service.as_ref().to_owned(),
+            proxy: None,
+        });
     }
     let mut followed = BTreeSet::new();
     let mut proxied_clients = Vec::new();
     while let Some(route) = pending.pop() {
         for summary in list_clients(&route.namespace, &route.service) {
-            let named_client = NamedClient::read(summary);
-            proxied_clients.extend(route.read_client(&named_client));
+            let named_client = NamedClient::from_workload_or_summary(summary);
+            proxied_clients.extend(route.detect_proxied_client(&named_client));
             let Some(proxy) = named_client.client.proxy else { continue };
-            if !proxy.upstreams.iter().any(|host| route.is_named_by(host)) {
+            if !proxy.upstreams.iter().any(|host| route.matches_host(host)) {
                 continue;
             }
             for service in proxy.services {
                 let namespace = named_client.name.namespace.clone();
                 // Each Service is followed only once, because proxies may refer to each other in a cycle.
                 if followed.insert((namespace.clone(), service.clone())) {
-                    pending.push(Entrance { namespace, service, proxy: Some(named_client.name.clone()) });
+                    pending.push(RouteToServer { namespace, service, proxy: Some(named_client.name.clone()) });
                 }
             }
         }
@@ -66,16 +70,16 @@ pub(crate) fn find_proxied_clients<'a>(
     proxied_clients
 }
 
-impl Entrance {
-    fn is_named_by(&self, host: &Host) -> bool {
+impl RouteToServer {
+    fn matches_host(&self, host: &ServiceHost) -> bool {
         host.namespace == self.namespace && host.service == self.service
     }
 
-    fn read_client(&self, named_client: &NamedClient) -> Option<ProxiedClient> {
+    fn detect_proxied_client(&self, named_client: &NamedClient) -> Option<ProxiedClient> {
         let proxy = self.proxy.as_ref()?;
         let mut signs = Vec::new();
         for mention in &named_client.client.mentions {
-            if self.is_named_by(&mention.host) && matches!(mention.role, ClientRole::Application | ClientRole::Gateway)
+            if self.matches_host(&mention.host) && matches!(mention.role, ClientRole::Application | ClientRole::Gateway)
             {
                 signs.extend(named_client.client.signs.sign_for(&mention.usage));
             }

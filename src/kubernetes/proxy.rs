@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::fields::{list, said, text};
-use super::hosts::{Host, find_upstreams};
+use super::fields::{array_at, iter_strings_at, text_at};
+use super::hosts::{ServiceHost, find_proxy_upstreams};
 use super::json;
 
 /// Substrings of an image, command or workload name that indicate a proxy.
@@ -19,18 +19,18 @@ pub(crate) struct Proxy {
     /// The Services that select the proxy's Pods. The code that reads the whole namespace fills them in later.
     pub(crate) services: Vec<String>,
     /// The hosts that the proxy's configuration names.
-    pub(crate) upstreams: BTreeSet<Host>,
+    pub(crate) upstreams: BTreeSet<ServiceHost>,
 }
 
 impl Proxy {
     /// Recognises a proxy by the first container of a Pod template without Redis. Sidecars are ignored, because they
     /// serve only their own Pod.
-    pub(super) fn recognise(workload: &Value, template: &Value) -> Option<Self> {
-        let container = list(template, "/spec/containers").first()?;
-        let is_named = names_proxy(text(workload, "/metadata/name"))
-            || names_proxy(image_name(text(container, "/image")))
-            || said(container, "/command").next().is_some_and(|program| names_proxy(&program));
-        let has_redis_port = list(container, "/ports").iter().any(|port| port["containerPort"] == 6379);
+    pub(super) fn detect_in_workload(workload: &Value, template: &Value) -> Option<Self> {
+        let container = array_at(template, "/spec/containers").first()?;
+        let is_named = contains_proxy_keyword(text_at(workload, "/metadata/name"))
+            || contains_proxy_keyword(strip_image_registry(text_at(container, "/image")))
+            || iter_strings_at(container, "/command").next().is_some_and(|program| contains_proxy_keyword(&program));
+        let has_redis_port = array_at(container, "/ports").iter().any(|port| port["containerPort"] == 6379);
         if !is_named && !has_redis_port {
             return None;
         }
@@ -40,17 +40,17 @@ impl Proxy {
         Some(Self { pod_labels, ..Self::default() })
     }
 
-    pub(super) fn add_line(&mut self, line: &str, namespace: &str) {
-        self.upstreams.extend(find_upstreams(line, namespace));
+    pub(super) fn add_upstreams_from_line(&mut self, line: &str, namespace: &str) {
+        self.upstreams.extend(find_proxy_upstreams(line, namespace));
     }
 }
 
-fn names_proxy(name: &str) -> bool {
+fn contains_proxy_keyword(name: &str) -> bool {
     PROXY_WORDS.iter().any(|word| name.contains(word))
 }
 
 /// Strips the registry and path from an image, because a registry's name often contains `proxy`.
-fn image_name(image: &str) -> &str {
+fn strip_image_registry(image: &str) -> &str {
     image.rsplit('/').next().unwrap_or_default()
 }
 
@@ -73,7 +73,7 @@ mod tests {
         ] {
             let template = json!({"metadata": {"labels": {"app": name}}, "spec": {"containers": containers}});
             assert_eq!(
-                Proxy::recognise(&json!({"metadata": {"name": name}}), &template).is_some(),
+                Proxy::detect_in_workload(&json!({"metadata": {"name": name}}), &template).is_some(),
                 is_proxy,
                 "{template}"
             );

@@ -20,7 +20,7 @@ pub struct BadQuantity;
 const NANO: i128 = 1_000_000_000;
 /// A number with more digits than this saturates to the largest quantity.
 const MAX_DIGITS: usize = 30;
-const MAX_BYTES: usize = 128;
+const MAX_TEXT_BYTES: usize = 128;
 
 impl Quantity {
     /// Parses a quantity. Fractions below 10^-9 are rounded away from zero, as Go does.
@@ -28,7 +28,7 @@ impl Quantity {
     /// # Errors
     /// Fails on an unknown suffix, spaces, separators, two signs, or a text over 128 bytes, which no API server stores.
     pub fn parse(text: &str) -> Result<Self, BadQuantity> {
-        if text.len() > MAX_BYTES {
+        if text.len() > MAX_TEXT_BYTES {
             return Err(BadQuantity);
         }
         let (negative, rest) = match text.as_bytes().first() {
@@ -43,11 +43,11 @@ impl Quantity {
             Some(rest) => rest.split_at_checked(digits(rest)).ok_or(BadQuantity)?,
             None => ("", rest),
         };
-        let scale = parse_scale(suffix)?;
-        let magnitude = scale.apply(whole.trim_start_matches('0'), fraction);
+        let scale = parse_unit_suffix(suffix)?;
+        let magnitude = scale.scale_to_nanos(whole.trim_start_matches('0'), fraction);
         // Go caps quantities with a binary suffix at 2^63-1.
         let cap = i128::from(i64::MAX) * NANO;
-        let magnitude = if matches!(scale, Scale::Binary(_)) { magnitude.min(cap) } else { magnitude };
+        let magnitude = if matches!(scale, UnitScale::Binary(_)) { magnitude.min(cap) } else { magnitude };
         Ok(Self { nanos: if negative { -magnitude } else { magnitude } })
     }
 
@@ -65,7 +65,7 @@ impl Quantity {
 
     /// Multiplies the quantity by `factor`, saturating on overflow.
     #[must_use]
-    pub(crate) fn times(self, factor: u64) -> Self {
+    pub(crate) fn saturating_mul(self, factor: u64) -> Self {
         Self { nanos: self.nanos.saturating_mul(i128::from(factor)) }
     }
 
@@ -78,32 +78,32 @@ impl Quantity {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Scale {
+enum UnitScale {
     /// A power of 1024.
     Binary(u32),
     /// A power of ten.
     Decimal(i32),
 }
 
-fn parse_scale(suffix: &str) -> Result<Scale, BadQuantity> {
+fn parse_unit_suffix(suffix: &str) -> Result<UnitScale, BadQuantity> {
     Ok(match suffix {
-        "Ki" => Scale::Binary(1),
-        "Mi" => Scale::Binary(2),
-        "Gi" => Scale::Binary(3),
-        "Ti" => Scale::Binary(4),
-        "Pi" => Scale::Binary(5),
-        "Ei" => Scale::Binary(6),
-        "n" => Scale::Decimal(-9),
-        "u" => Scale::Decimal(-6),
-        "m" => Scale::Decimal(-3),
-        "" => Scale::Decimal(0),
-        "k" => Scale::Decimal(3),
-        "M" => Scale::Decimal(6),
-        "G" => Scale::Decimal(9),
-        "T" => Scale::Decimal(12),
-        "P" => Scale::Decimal(15),
-        "E" => Scale::Decimal(18),
-        _ => Scale::Decimal(parse_exponent(suffix)?),
+        "Ki" => UnitScale::Binary(1),
+        "Mi" => UnitScale::Binary(2),
+        "Gi" => UnitScale::Binary(3),
+        "Ti" => UnitScale::Binary(4),
+        "Pi" => UnitScale::Binary(5),
+        "Ei" => UnitScale::Binary(6),
+        "n" => UnitScale::Decimal(-9),
+        "u" => UnitScale::Decimal(-6),
+        "m" => UnitScale::Decimal(-3),
+        "" => UnitScale::Decimal(0),
+        "k" => UnitScale::Decimal(3),
+        "M" => UnitScale::Decimal(6),
+        "G" => UnitScale::Decimal(9),
+        "T" => UnitScale::Decimal(12),
+        "P" => UnitScale::Decimal(15),
+        "E" => UnitScale::Decimal(18),
+        _ => UnitScale::Decimal(parse_exponent(suffix)?),
     })
 }
 
@@ -118,9 +118,9 @@ fn parse_exponent(suffix: &str) -> Result<i32, BadQuantity> {
     Ok(if number.starts_with('-') { -size } else { size })
 }
 
-impl Scale {
+impl UnitScale {
     /// Converts the number `whole.fraction` with this suffix to units of 10^-9, saturating on overflow.
-    fn apply(self, whole: &str, fraction: &str) -> i128 {
+    fn scale_to_nanos(self, whole: &str, fraction: &str) -> i128 {
         match self {
             Self::Binary(power) => {
                 let factor = 1i128 << (10 * power);
@@ -135,21 +135,22 @@ impl Scale {
                 let kept: String = fraction.chars().take(27).collect();
                 let numerator = kept.parse::<i128>().unwrap_or(0);
                 let denominator = 10i128.pow(u32::try_from(kept.len()).unwrap_or(0));
-                units.saturating_add(fraction_nanos(numerator, factor, denominator))
+                units.saturating_add(scale_fraction_to_nanos(numerator, factor, denominator))
             }
-            Self::Decimal(power) => {
-                scale_digits(&format!("{whole}{fraction}"), i64::from(power) + 9 - fraction_length(fraction))
-            }
+            Self::Decimal(power) => multiply_by_power_of_ten(
+                &format!("{whole}{fraction}"),
+                i64::from(power) + 9 - count_fraction_digits(fraction),
+            ),
         }
     }
 }
 
-fn fraction_length(fraction: &str) -> i64 {
+fn count_fraction_digits(fraction: &str) -> i64 {
     i64::try_from(fraction.len()).unwrap_or(i64::MAX)
 }
 
 /// Returns `numerator / denominator * factor` in units of 10^-9, rounded up, without intermediate overflow.
-fn fraction_nanos(numerator: i128, factor: i128, denominator: i128) -> i128 {
+fn scale_fraction_to_nanos(numerator: i128, factor: i128, denominator: i128) -> i128 {
     // `factor` is at most 2^60 and `numerator` is below 10^27, so the quotient and the remainder are multiplied
     // separately.
     let scaled_whole = numerator / denominator;
@@ -174,7 +175,7 @@ fn fraction_nanos(numerator: i128, factor: i128, denominator: i128) -> i128 {
 }
 
 /// Returns `digits * 10^power`, rounded up and saturating on overflow.
-fn scale_digits(digits: &str, power: i64) -> i128 {
+fn multiply_by_power_of_ten(digits: &str, power: i64) -> i128 {
     let digits = digits.trim_start_matches('0');
     if digits.is_empty() {
         return 0;
@@ -255,9 +256,9 @@ mod tests {
             }
             let exact = fields.next().unwrap().strip_prefix("dec=").unwrap();
             let quantity = parsed.unwrap_or_else(|_| panic!("{line}"));
-            let expected = scale_digits(
+            let expected = multiply_by_power_of_ten(
                 exact.replace(['.', '-'], "").as_str(),
-                9 - exact.split_once('.').map_or(0, |(_, part)| fraction_length(part)),
+                9 - exact.split_once('.').map_or(0, |(_, part)| count_fraction_digits(part)),
             );
             let expected = if exact.starts_with('-') { -expected } else { expected };
             assert_eq!(quantity.nanos, expected, "{line}");

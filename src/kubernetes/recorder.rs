@@ -13,59 +13,59 @@ use super::object::ObjectRef;
 use crate::budget::Budget;
 
 /// A wrapper around an inventory that records every look-up. One is created for each model that is parsed.
-pub(crate) struct Recorder<'a> {
+pub(crate) struct LookupRecorder<'a> {
     inventory: &'a dyn Inventory,
-    recording: RefCell<Recording>,
+    recording: RefCell<RecordedLookups>,
 }
 
 /// The look-ups made while parsing a model, with their results: all that the model depends on besides its own object.
 #[derive(Debug, Default)]
-pub(crate) struct Recording(BTreeMap<Lookup, Recorded>);
+pub(crate) struct RecordedLookups(BTreeMap<Lookup, RecordedResult>);
 
 #[derive(Debug)]
-struct Recorded {
+struct RecordedResult {
     seen: Seen<Vec<Arc<Value>>>,
     /// True if the look-up is worth a request to the API server; false if it was only
     /// [peeked](LookupRecorder::peek_object) at.
     is_needed: bool,
 }
 
-impl<'a> Recorder<'a> {
+impl<'a> LookupRecorder<'a> {
     pub(crate) fn new(inventory: &'a dyn Inventory) -> Self {
         Self { inventory, recording: RefCell::default() }
     }
 
     /// Returns an object only if the inventory already has it. The look-up is recorded as optional, so no door fetches
     /// it.
-    pub(crate) fn peek(&self, object: ObjectRef) -> Option<&'a Value> {
+    pub(crate) fn peek_object(&self, object: ObjectRef) -> Option<&'a Value> {
         let lookup = Lookup::Object(object);
-        self.record(&lookup, false);
+        self.record_lookup(&lookup, false);
         self.inventory.first(&lookup).found()
     }
 
     /// Lists the look-ups that were needed so far, sorted and without duplicates.
-    pub(crate) fn references(&self) -> Vec<Lookup> {
+    pub(crate) fn list_needed_lookups(&self) -> Vec<Lookup> {
         let recording = self.recording.borrow();
         recording.0.iter().filter(|(_, recorded)| recorded.is_needed).map(|(lookup, _)| lookup.clone()).collect()
     }
 
-    pub(crate) fn into_recording(self) -> Recording {
+    pub(crate) fn into_recording(self) -> RecordedLookups {
         self.recording.into_inner()
     }
 
-    fn record(&self, lookup: &Lookup, is_needed: bool) {
+    fn record_lookup(&self, lookup: &Lookup, is_needed: bool) {
         let mut recording = self.recording.borrow_mut();
         if let Some(recorded) = recording.0.get_mut(lookup) {
             recorded.is_needed |= is_needed;
         } else {
-            recording.0.insert(lookup.clone(), Recorded { seen: self.inventory.answer(lookup), is_needed });
+            recording.0.insert(lookup.clone(), RecordedResult { seen: self.inventory.answer(lookup), is_needed });
         }
     }
 }
 
-impl Inventory for Recorder<'_> {
+impl Inventory for LookupRecorder<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        self.record(lookup, true);
+        self.record_lookup(lookup, true);
         self.inventory.look(lookup)
     }
 
@@ -74,17 +74,18 @@ impl Inventory for Recorder<'_> {
     }
 }
 
-impl Recording {
+impl RecordedLookups {
     /// Yields the recorded look-ups whose result in `inventory` differs from the recorded result.
-    pub(crate) fn find_changes(&self, inventory: &dyn Inventory) -> impl Iterator<Item = &Lookup> {
-        let changed = self.0.iter().filter(|(lookup, recorded)| !recorded.equals(inventory.look(lookup)));
+    pub(crate) fn find_changed_lookups(&self, inventory: &dyn Inventory) -> impl Iterator<Item = &Lookup> {
+        let changed =
+            self.0.iter().filter(|(lookup, recorded)| !recorded.equals_current_result(inventory.look(lookup)));
         changed.map(|(lookup, _)| lookup)
     }
 
     /// Subtracts the estimated size of this recording from `budget_bytes`; `None` if the recording is larger than that.
-    pub(crate) fn left_after(&self, mut budget_bytes: usize) -> Option<usize> {
+    pub(crate) fn subtract_size_from_budget(&self, mut budget_bytes: usize) -> Option<usize> {
         for (lookup, recorded) in &self.0 {
-            budget_bytes = budget_bytes.checked_sub(lookup.size())?;
+            budget_bytes = budget_bytes.checked_sub(lookup.estimate_memory_bytes())?;
             if let Seen::Found(objects) = &recorded.seen {
                 budget_bytes = objects
                     .iter()
@@ -95,8 +96,8 @@ impl Recording {
     }
 }
 
-impl Recorded {
-    fn equals(&self, current: Seen<&[Arc<Value>]>) -> bool {
+impl RecordedResult {
+    fn equals_current_result(&self, current: Seen<&[Arc<Value>]>) -> bool {
         match (current, &self.seen) {
             (Seen::Found(current), Seen::Found(recorded)) => {
                 current.len() == recorded.len()
@@ -121,13 +122,13 @@ mod tests {
     #[test]
     fn a_peek_is_not_fetched_but_detects_a_change() {
         let mut snapshot = Snapshot::new();
-        let recorder = Recorder::new(&snapshot);
+        let recorder = LookupRecorder::new(&snapshot);
         for (asked, peeked) in [("b", "a"), ("a", "c"), ("b", "b")] {
-            let _ = (recorder.object(&config_map(asked)), recorder.peek(config_map(peeked)));
+            let _ = (recorder.object(&config_map(asked)), recorder.peek_object(config_map(peeked)));
         }
-        assert_eq!(recorder.references(), ["a", "b"].map(config_map).map(Lookup::Object));
+        assert_eq!(recorder.list_needed_lookups(), ["a", "b"].map(config_map).map(Lookup::Object));
         let (recording, peeked) = (recorder.into_recording(), Lookup::Object(config_map("c")));
         snapshot.insert(peeked.clone(), Seen::Absent);
-        assert_eq!(recording.find_changes(&snapshot).collect::<Vec<_>>(), [&peeked]);
+        assert_eq!(recording.find_changed_lookups(&snapshot).collect::<Vec<_>>(), [&peeked]);
     }
 }

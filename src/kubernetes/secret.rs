@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::fields::plain;
+use super::fields::scalar_to_string;
 use super::object::Pointer;
 
 /// A key of a Secret whose value is added, removed or changed.
@@ -17,9 +17,9 @@ pub(crate) struct ChangedKey {
 
 /// Lists the keys that differ between two manifests of a Secret. Moving a value between `data` and `stringData` is no
 /// change.
-pub(crate) fn list_changed_keys(old: &Value, new: &Value) -> Vec<ChangedKey> {
-    let old_values = encode_values(old);
-    let new_values = encode_values(new);
+pub(crate) fn list_changed_secret_keys(old: &Value, new: &Value) -> Vec<ChangedKey> {
+    let old_values = collect_base64_values(old);
+    let new_values = collect_base64_values(new);
     let removed = old_values.keys().filter(|name| !new_values.contains_key(*name));
     let mut changed = Vec::new();
     for name in new_values.keys().chain(removed) {
@@ -31,13 +31,13 @@ pub(crate) fn list_changed_keys(old: &Value, new: &Value) -> Vec<ChangedKey> {
     changed
 }
 
-fn encode_values(secret: &Value) -> BTreeMap<String, String> {
+fn collect_base64_values(secret: &Value) -> BTreeMap<String, String> {
     let mut values = BTreeMap::new();
     for (name, value) in secret["data"].as_object().into_iter().flatten() {
-        values.insert(name.clone(), plain(value).split_whitespace().collect());
+        values.insert(name.clone(), scalar_to_string(value).split_whitespace().collect());
     }
     for (name, value) in secret["stringData"].as_object().into_iter().flatten() {
-        values.insert(name.clone(), STANDARD.encode(plain(value)));
+        values.insert(name.clone(), STANDARD.encode(scalar_to_string(value)));
     }
     values
 }
@@ -46,13 +46,14 @@ fn encode_values(secret: &Value) -> BTreeMap<String, String> {
 mod tests {
     use serde_json::json;
 
-    use super::list_changed_keys;
+    use super::list_changed_secret_keys;
 
     #[test]
     fn compares_values_in_their_base64_form() {
         let old = json!({"data": {"same": "YQ==\n", "other": "YQ==", "gone": "YQ=="}});
         let new = json!({"data": {"other": "YQ=="}, "stringData": {"same": "a", "other": "b"}});
-        let places: Vec<String> = list_changed_keys(&old, &new).iter().map(|key| key.at.as_str().to_owned()).collect();
+        let places: Vec<String> =
+            list_changed_secret_keys(&old, &new).iter().map(|key| key.at.as_str().to_owned()).collect();
         assert_eq!(places, ["/stringData/other", "/data/gone"]);
     }
 }

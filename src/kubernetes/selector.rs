@@ -4,12 +4,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::fields::{list, text};
+use super::fields::{array_at, text_at};
 use super::json;
 
 /// What has to hold of a label.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-pub(crate) enum Operator {
+pub(crate) enum SelectorOperator {
     /// It has one of the values.
     In,
     /// It has none of the values, or is not there.
@@ -20,9 +20,9 @@ pub(crate) enum Operator {
     DoesNotExist,
 }
 
-impl Operator {
+impl SelectorOperator {
     /// Returns true if a label meets the requirement; `label_value` is `None` for a label that is not set.
-    pub(crate) fn holds(self, label_value: Option<&str>, values: &[impl PartialEq<str>]) -> bool {
+    pub(crate) fn matches_label(self, label_value: Option<&str>, values: &[impl PartialEq<str>]) -> bool {
         let is_listed = label_value.is_some_and(|label_value| values.iter().any(|listed| listed == label_value));
         match self {
             Self::In => is_listed,
@@ -34,7 +34,7 @@ impl Operator {
 }
 
 /// Returns true if a label selector matches `labels`. An empty selector matches everything, and a missing one nothing.
-pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Value>>) -> bool {
+pub(crate) fn selector_matches_labels(selector: Option<&Value>, labels: Option<&Map<String, Value>>) -> bool {
     let Some(selector) = selector.filter(|selector| selector.is_object()) else { return false };
     let value_of = |key: &str| labels.and_then(|labels| labels.get(key)).and_then(Value::as_str);
     for (key, wanted) in selector.get("matchLabels").and_then(Value::as_object).into_iter().flatten() {
@@ -42,15 +42,15 @@ pub(crate) fn selects(selector: Option<&Value>, labels: Option<&Map<String, Valu
             return false;
         }
     }
-    list(selector, "/matchExpressions").iter().all(|expression| {
-        let value = value_of(text(expression, "/key"));
-        Operator::deserialize(&expression["operator"])
-            .is_ok_and(|operator| operator.holds(value, list(expression, "/values")))
+    array_at(selector, "/matchExpressions").iter().all(|expression| {
+        let value = value_of(text_at(expression, "/key"));
+        SelectorOperator::deserialize(&expression["operator"])
+            .is_ok_and(|operator| operator.matches_label(value, array_at(expression, "/values")))
     })
 }
 
 /// Returns true if a Service selects Pods with these labels. A Service without a selector selects no Pods.
-pub(crate) fn service_selects(service: &Value, labels: Option<&Map<String, Value>>) -> bool {
+pub(crate) fn service_selects_labels(service: &Value, labels: Option<&Map<String, Value>>) -> bool {
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     let (Some(selector), Some(labels)) = (selector, labels) else { return false };
     !selector.is_empty() && selector.iter().all(|(key, value)| json::get(labels, key) == Some(value))
@@ -77,7 +77,7 @@ mod tests {
             (json!({"matchExpressions": [{"key": "tier", "operator": "DoesNotExist"}]}), false),
             (json!({"matchExpressions": [{"key": "tier", "operator": "Like"}]}), false),
         ] {
-            assert_eq!(selects(Some(&selector), labels.as_object()), expected, "{selector}");
+            assert_eq!(selector_matches_labels(Some(&selector), labels.as_object()), expected, "{selector}");
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::fields::text;
+use super::fields::text_at;
 use super::inventory::{Inventory, Seen};
 use super::kinds::Kind;
 use super::lookup::Lookup;
@@ -35,7 +35,7 @@ impl Snapshot {
         let mut seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>> = HashMap::new();
         for object in objects {
             let name = ObjectRef::of(object);
-            for list in Lookup::lists_with(&name) {
+            for list in Lookup::list_lookups_containing(&name) {
                 if let Seen::Found(listed) = seen.entry(list).or_insert_with(|| Seen::Found(Vec::new())) {
                     listed.push(Arc::clone(object));
                 }
@@ -48,7 +48,7 @@ impl Snapshot {
             if let (Lookup::All(kind, _), Seen::Found(listed)) = (lookup, listed)
                 && **kind == Kind::REDIS_CANDIDATES
             {
-                listed.sort_by(|first, second| text(first, "/metadata/name").cmp(text(second, "/metadata/name")));
+                listed.sort_by(|first, second| text_at(first, "/metadata/name").cmp(text_at(second, "/metadata/name")));
             }
         }
         Self { seen, is_complete: true, budget: None }
@@ -96,7 +96,7 @@ impl Snapshot {
     }
 
     /// Removes the result of one look-up.
-    pub(crate) fn forget(&mut self, lookup: &Lookup) {
+    pub(crate) fn remove_result(&mut self, lookup: &Lookup) {
         self.seen.remove(lookup);
     }
 

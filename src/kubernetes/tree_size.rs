@@ -5,7 +5,7 @@ use memchr::memchr2;
 use serde_json::Value;
 
 /// A `Vec` starts with capacity for four elements, and then doubles.
-const FIRST_ROOM: usize = 4;
+const INITIAL_CAPACITY: usize = 4;
 /// The bytes of one map entry: the value, the key, the key's hash and a slot in the index, which is at most half full.
 const ENTRY_BYTES: usize = size_of::<Value>() + size_of::<String>() + 4 * size_of::<usize>();
 /// The minimum size of a heap allocation, and the most that the allocator rounds a size up by.
@@ -13,16 +13,16 @@ const ALLOCATION_BYTES: usize = 16;
 
 /// Returns an upper estimate of the bytes that a JSON text takes once parsed. The result is meaningless for invalid
 /// JSON.
-pub(crate) fn tree_bytes(json: &str) -> usize {
+pub(crate) fn estimate_parsed_json_bytes(json: &str) -> usize {
     let mut bytes = size_of::<Value>();
     let mut rest = json.as_bytes();
     while let Some((first, tail)) = rest.split_first() {
         rest = tail;
         match first {
-            b'[' | b'{' => bytes += FIRST_ROOM * ENTRY_BYTES + ALLOCATION_BYTES,
+            b'[' | b'{' => bytes += INITIAL_CAPACITY * ENTRY_BYTES + ALLOCATION_BYTES,
             b',' => bytes += 2 * ENTRY_BYTES,
             b'"' => {
-                let length = string_length(rest);
+                let length = length_until_closing_quote(rest);
                 bytes += length + length / 8 + ALLOCATION_BYTES;
                 rest = rest.get(length + 1..).unwrap_or_default();
             }
@@ -33,7 +33,7 @@ pub(crate) fn tree_bytes(json: &str) -> usize {
 }
 
 /// Returns the number of bytes before the closing quote of a JSON string, given the text after the opening quote.
-fn string_length(text: &[u8]) -> usize {
+fn length_until_closing_quote(text: &[u8]) -> usize {
     let mut length = 0;
     while let Some(offset) = text.get(length..).and_then(|rest| memchr2(b'"', b'\\', rest)) {
         length += offset;
@@ -89,21 +89,21 @@ mod tests {
         fn never_underestimates_the_parsed_tree(value in any_json()) {
             let text = value.to_string();
             let parsed: Value = serde_json::from_str(&text).unwrap();
-            prop_assert!(tree_bytes(&text) >= least_bytes(&parsed), "{text}");
+            prop_assert!(estimate_parsed_json_bytes(&text) >= least_bytes(&parsed), "{text}");
         }
 
         #[test]
         fn any_text_has_a_size(text in ".*") {
-            prop_assert!(tree_bytes(&text) > 0);
+            prop_assert!(estimate_parsed_json_bytes(&text) > 0);
         }
     }
 
     #[test]
     fn small_values_cost_many_times_their_text() {
-        assert!(tree_bytes(&format!("[{}0]", "0,".repeat(1000))) > 2000 * 50);
+        assert!(estimate_parsed_json_bytes(&format!("[{}0]", "0,".repeat(1000))) > 2000 * 50);
         let long = format!("[\"{}\"]", "x".repeat(100_000));
-        assert!(tree_bytes(&long) < 120_000);
+        assert!(estimate_parsed_json_bytes(&long) < 120_000);
         let escaped = format!("[\"{}\"]", "\\\",".repeat(1000));
-        assert!(tree_bytes(&escaped) < 10_000, "commas in strings are no values");
+        assert!(estimate_parsed_json_bytes(&escaped) < 10_000, "commas in strings are no values");
     }
 }

@@ -76,7 +76,7 @@ fn list_deciding_directives(session: &Session<'_>, answers: &Answers) -> Vec<Str
     if !session.has_logged_in && answers.info.number("rejected_connections") > Some(0) {
         names.extend(["protected-mode", "bind"]);
     }
-    if answers.is_link_down() && answers.info.number("cluster_enabled") == Some(1) {
+    if answers.is_master_link_down() && answers.info.number("cluster_enabled") == Some(1) {
         names.push("cluster-node-timeout");
     }
     names.into_iter().filter(|name| answers.config.text(name).is_none()).map(str::to_owned).collect()

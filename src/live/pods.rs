@@ -8,7 +8,10 @@ use super::query::WorkloadQuery;
 use super::secrets::{OwnLogin, SecretKey, find_password_keys};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
 use crate::diagnosis::MemberPod;
-use crate::kubernetes::{Kind, ObjectRef, Quantity, controller, list, owning_workloads, plain, text};
+use crate::kubernetes::{
+    Kind, ObjectRef, Quantity, array_at, find_controller_owner, list_possible_owning_workloads, scalar_to_string,
+    text_at,
+};
 
 /// The details of a running Pod that are needed to query its servers.
 pub(super) struct RunningPod {
@@ -83,10 +86,11 @@ fn read_running(
     query_indexes: &BTreeMap<ObjectRef, usize>,
     queries: &[WorkloadQuery],
 ) -> Option<(usize, RunningPod)> {
-    if text(pod, "/status/phase") != "Running" || !text(pod, "/metadata/deletionTimestamp").is_empty() {
+    if text_at(pod, "/status/phase") != "Running" || !text_at(pod, "/metadata/deletionTimestamp").is_empty() {
         return None;
     }
-    let workloads = controller(pod).map_or_else(|| vec![ObjectRef::of(pod)], |owner| owning_workloads(&owner));
+    let workloads = find_controller_owner(pod)
+        .map_or_else(|| vec![ObjectRef::of(pod)], |owner| list_possible_owning_workloads(&owner));
     let index = *workloads.iter().find_map(|workload| query_indexes.get(workload))?;
     let mut running = RunningPod::read(pod);
     for container in queries.get(index).iter().flat_map(|query| &query.containers) {
@@ -108,22 +112,24 @@ impl RunningPod {
         let mut limits = BTreeMap::new();
         // The limit in the status overrides the limit in the spec, since an in-place resize may be pending.
         for at in ["/spec/containers", "/status/containerStatuses"] {
-            for container in list(pod, at) {
-                let limit = container.pointer("/resources/limits/memory").map(plain);
+            for container in array_at(pod, at) {
+                let limit = container.pointer("/resources/limits/memory").map(scalar_to_string);
                 if let Some(bytes) = limit.and_then(|limit| Quantity::parse(&limit).ok()?.bytes()) {
-                    limits.insert(text(container, "/name").to_owned(), bytes);
+                    limits.insert(text_at(container, "/name").to_owned(), bytes);
                 }
             }
         }
         let mut restarts = BTreeMap::new();
-        for status in list(pod, "/status/containerStatuses").iter().chain(list(pod, "/status/initContainerStatuses")) {
-            restarts.insert(text(status, "/name").to_owned(), Restarts::read(status));
+        for status in
+            array_at(pod, "/status/containerStatuses").iter().chain(array_at(pod, "/status/initContainerStatuses"))
+        {
+            restarts.insert(text_at(status, "/name").to_owned(), Restarts::read(status));
         }
         let member = MemberPod {
             object: ObjectRef::of(pod),
-            ip: text(pod, "/status/podIP").to_owned(),
+            ip: text_at(pod, "/status/podIP").to_owned(),
             labels: pod["metadata"]["labels"].as_object().cloned().unwrap_or_default(),
-            is_ready: !list(pod, "/status/conditions")
+            is_ready: !array_at(pod, "/status/conditions")
                 .iter()
                 .any(|condition| condition["type"] == "Ready" && condition["status"] == "False"),
         };
@@ -166,7 +172,7 @@ impl Restarts {
         Self {
             count: status["restartCount"].as_u64().unwrap_or(0),
             is_down: ["/state/waiting", "/state/terminated"].iter().any(|at| status.pointer(at).is_some()),
-            was_oom_killed: ended.is_some_and(|ended| text(ended, "/reason") == "OOMKilled"),
+            was_oom_killed: ended.is_some_and(|ended| text_at(ended, "/reason") == "OOMKilled"),
         }
     }
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::secrets::OwnLogin;
 use crate::diagnosis::{Console, Shape, Target};
-use crate::kubernetes::{Inventory, ObjectRef, list, referencing_rollout, text};
+use crate::kubernetes::{Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment, text_at};
 use crate::redis::{has_one_plain_value, has_placeholder};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
@@ -72,7 +72,7 @@ impl WorkloadQuery {
             shape: Arc::new(Shape::read(&scene, inventory)),
             uid: String::new(),
             is_first: true,
-            rollout: referencing_rollout(object, inventory).map(ObjectRef::of),
+            rollout: find_argo_rollout_of_deployment(object, inventory).map(ObjectRef::of),
             expects_pods: workload.replicas.value() != Some(&0),
             containers: workload.redis_containers().map(|container| ContainerQuery::new(&scene, container)).collect(),
             addresses: Vec::new(),
@@ -186,7 +186,7 @@ fn configured_path(container: &Container, directive: &str) -> Option<String> {
 /// configuration can't be read.
 fn declared_port(container: &Value, default_port: u16) -> u16 {
     let names = ["redis", "tcp-redis", "valkey", "sentinel", "redis-sentinel"];
-    let named = list(container, "/ports").iter().find(|port| names.contains(&text(port, "/name")));
+    let named = array_at(container, "/ports").iter().find(|port| names.contains(&text_at(port, "/name")));
     named.and_then(|port| u16::try_from(port.get("containerPort")?.as_u64()?).ok()).unwrap_or(default_port)
 }
 

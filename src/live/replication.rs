@@ -27,7 +27,7 @@ const SYNC_POLL: Duration = Duration::from_millis(60);
 pub(super) async fn confirm(session: &mut Session<'_>, answers: &mut Answers) -> Result<(), Refusal> {
     let began = Instant::now();
     confirm_sync(session, answers).await?;
-    while answers.has_never_synced() && !answers.is_fresh() && began.elapsed() < MAX_WAIT {
+    while answers.has_never_synced() && !answers.has_just_started() && began.elapsed() < MAX_WAIT {
         sleep(POLL).await;
         answers.info = read_info(&session.ask(Command::Info).await?);
         confirm_sync(session, answers).await?;
@@ -55,12 +55,13 @@ async fn confirm_sync(session: &mut Session<'_>, answers: &mut Answers) -> Resul
 }
 
 fn is_waiting_for_replica(answers: &Answers) -> bool {
-    !answers.is_fresh() && answers.lagging_replicas().iter().any(|replica| !replica.is_silent())
+    !answers.has_just_started()
+        && answers.list_lagging_replicas().iter().any(|replica| !replica.has_stopped_acknowledging())
 }
 
 /// Combines the master's earlier offset with the replicas' later acknowledgements.
 fn with_replicas_of(earlier_info: &Fields, later_info: &Fields) -> Fields {
-    let master_fields = earlier_info.iter().filter(|(name, _)| !Answers::is_replica_field(name));
-    let replicas = later_info.iter().filter(|(name, _)| Answers::is_replica_field(name));
+    let master_fields = earlier_info.iter().filter(|(name, _)| !Answers::is_replica_info_field(name));
+    let replicas = later_info.iter().filter(|(name, _)| Answers::is_replica_info_field(name));
     master_fields.chain(replicas).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }

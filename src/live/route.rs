@@ -79,7 +79,7 @@ impl Asker {
         match result {
             Ok(examination) => examination,
             Err(error @ Refusal::OutOfConnections) => {
-                Examination { answers: Answers::out_of_connections(), refusals: vec![error], ..failed }
+                Examination { answers: Answers::for_maxclients_refusal(), refusals: vec![error], ..failed }
             }
             Err(Refusal::Closed) if self.access.tls.is_some() => {
                 Examination { refusals: vec![Refusal::ClosedTls], ..failed }

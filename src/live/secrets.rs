@@ -6,7 +6,7 @@ use super::access::{Login, Password};
 use super::refusal::Refusal;
 use crate::cluster::{ClusterReader, ReadError};
 use crate::diagnosis::PasswordSource;
-use crate::kubernetes::{list, text, words};
+use crate::kubernetes::{array_at, strings_at, text_at};
 
 /// The variables in which images, charts and operators keep a server's password, the likeliest first.
 const VARIABLES: [&str; 8] = [
@@ -62,7 +62,7 @@ pub(super) struct OwnLogin {
 impl OwnLogin {
     pub(super) fn find(pod: &Value, container_name: &str, is_sentinel: bool) -> Self {
         let Some(container) =
-            list(pod, "/spec/containers").iter().find(|container| text(container, "/name") == container_name)
+            array_at(pod, "/spec/containers").iter().find(|container| text_at(container, "/name") == container_name)
         else {
             return Self::default();
         };
@@ -70,7 +70,7 @@ impl OwnLogin {
             let file = find_variable(container, &format!("{variable}_FILE"));
             let password = match (find_variable(container, &variable), file) {
                 (Some(_), _) => PasswordSource::Variable(variable),
-                (None, Some(file)) => PasswordSource::File(text(file, "/value").to_owned()),
+                (None, Some(file)) => PasswordSource::File(text_at(file, "/value").to_owned()),
                 (None, None) => continue,
             };
             return Self { user: find_user(container), password: Some(password) };
@@ -89,17 +89,17 @@ fn list_variables(container: &Value, is_sentinel: bool) -> Vec<String> {
 }
 
 fn find_user(container: &Value) -> Option<String> {
-    let user = text(USER_VARIABLES.iter().find_map(|name| find_variable(container, name))?, "/value");
+    let user = text_at(USER_VARIABLES.iter().find_map(|name| find_variable(container, name))?, "/value");
     // A password that follows `requirepass` belongs to the user `default`, so no other user is returned for it.
     (!user.is_empty() && find_password_variables(container).is_empty()).then(|| user.to_owned())
 }
 
 /// Lists the Secret keys that may contain the password of a container's server, the likeliest first.
 pub(super) fn find_password_keys(pod: &Value, container_name: &str, is_sentinel: bool) -> Vec<SecretKey> {
-    let mut containers: Vec<&Value> = list(pod, "/spec/containers").iter().collect();
-    containers.extend(list(pod, "/spec/initContainers"));
+    let mut containers: Vec<&Value> = array_at(pod, "/spec/containers").iter().collect();
+    containers.extend(array_at(pod, "/spec/initContainers"));
     // Search the server's container first, then the others: an init container or an exporter may have the password too.
-    containers.sort_by_key(|container| text(container, "/name") != container_name);
+    containers.sort_by_key(|container| text_at(container, "/name") != container_name);
     let mut keys = Vec::new();
     // The valkey-helm chart's password files come first, since the chart's exporter may log in as another user.
     for path in CHART_FILES {
@@ -111,14 +111,14 @@ pub(super) fn find_password_keys(pod: &Value, container_name: &str, is_sentinel:
         for variable in &list_variables(container, is_sentinel) {
             keys.extend(key_of_variable(container, variable));
             let file = find_variable(container, &format!("{variable}_FILE"));
-            keys.extend(file.and_then(|file| key_of_file(pod, container, text(file, "/value"))));
+            keys.extend(file.and_then(|file| key_of_file(pod, container, text_at(file, "/value"))));
             possible.extend(keys_of_env_from(container, variable));
         }
         keys.extend(possible);
         for key in keys.iter_mut().skip(first) {
             key.user = find_user(container);
             // A Sentinel's container also references its master's password, so a key found there is only a guess.
-            key.is_own = !is_sentinel && text(container, "/name") == container_name;
+            key.is_own = !is_sentinel && text_at(container, "/name") == container_name;
         }
     }
     for container in &containers {
@@ -135,7 +135,7 @@ pub(super) async fn read_login(
     keys: &[SecretKey],
 ) -> Result<SecretLogin, Refusal> {
     for SecretKey { secret, key, is_file, user, is_own } in keys {
-        let value = match cluster.secret_value(namespace, secret, key).await {
+        let value = match cluster.read_secret_value(namespace, secret, key).await {
             Ok(value) => value,
             Err(ReadError::NotFound) => continue,
             Err(ReadError::Forbidden) => return Err(Refusal::NoSecret(format!("Secret {secret} is forbidden"))),
@@ -152,8 +152,8 @@ pub(super) async fn read_login(
 
 /// Lists the variables that follow `requirepass` in a command line, a script or a variable of flags.
 fn find_password_variables(container: &Value) -> Vec<String> {
-    let mut line = [words(container, "/command"), words(container, "/args")].concat();
-    line.extend(list(container, "/env").iter().map(|entry| text(entry, "/value").to_owned()));
+    let mut line = [strings_at(container, "/command"), strings_at(container, "/args")].concat();
+    line.extend(array_at(container, "/env").iter().map(|entry| text_at(entry, "/value").to_owned()));
     let mut variables = Vec::new();
     for rest in line.join(" ").split("requirepass").skip(1) {
         let Some(name) = rest.trim_start_matches([' ', '\\', '\n', '"', '\'']).strip_prefix('$') else { continue };
@@ -165,37 +165,37 @@ fn find_password_variables(container: &Value) -> Vec<String> {
 
 /// Lists the paths in `requirepass $(cat PATH)`, followed by the usual password file names in each volume mount.
 fn find_password_files(container: &Value) -> Vec<String> {
-    let line = [words(container, "/command"), words(container, "/args")].concat().join(" ");
+    let line = [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ");
     let mut paths = Vec::new();
     for rest in line.split("requirepass").skip(1) {
         let command = rest.trim_start_matches([' ', '\\', '\n', '"', '$', '(', '`']);
         let Some(path) = command.strip_prefix("cat ").or(command.strip_prefix('<')) else { continue };
         paths.extend(path.split([' ', '"', '\'', ')', '`']).find(|word| !word.is_empty()).map(str::to_owned));
     }
-    for mount in list(container, "/volumeMounts").iter().filter(|mount| text(mount, "/subPath").is_empty()) {
-        let folder = text(mount, "/mountPath").trim_end_matches('/');
+    for mount in array_at(container, "/volumeMounts").iter().filter(|mount| text_at(mount, "/subPath").is_empty()) {
+        let folder = text_at(mount, "/mountPath").trim_end_matches('/');
         paths.extend(FILE_NAMES.map(|name| format!("{folder}/{name}")));
     }
     paths
 }
 
 fn find_variable<'a>(container: &'a Value, variable_name: &str) -> Option<&'a Value> {
-    list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable_name)
+    array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == variable_name)
 }
 
 fn key_of_variable(container: &Value, variable_name: &str) -> Option<SecretKey> {
     let reference = find_variable(container, variable_name)?.pointer("/valueFrom/secretKeyRef")?;
-    let [secret, key] = ["/name", "/key"].map(|at| text(reference, at).to_owned());
+    let [secret, key] = ["/name", "/key"].map(|at| text_at(reference, at).to_owned());
     Some(SecretKey { secret, key, is_file: false, ..SecretKey::default() })
 }
 
 fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
     let mut keys = Vec::new();
     // A later `envFrom` source overrides an earlier source, so the list is searched backwards.
-    for source in list(container, "/envFrom").iter().rev() {
-        let secret = text(source, "/secretRef/name");
+    for source in array_at(container, "/envFrom").iter().rev() {
+        let secret = text_at(source, "/secretRef/name");
         if !secret.is_empty()
-            && let Some(key) = variable_name.strip_prefix(text(source, "/prefix"))
+            && let Some(key) = variable_name.strip_prefix(text_at(source, "/prefix"))
         {
             keys.push(SecretKey {
                 secret: secret.to_owned(),
@@ -211,19 +211,19 @@ fn keys_of_env_from(container: &Value, variable_name: &str) -> Vec<SecretKey> {
 /// Finds the Secret key that is mounted at `path` in the container.
 fn key_of_file(pod: &Value, container: &Value, path: &str) -> Option<SecretKey> {
     let mut mounts = Vec::new();
-    for mount in list(container, "/volumeMounts") {
-        let rest = path.strip_prefix(text(mount, "/mountPath").trim_end_matches('/'));
+    for mount in array_at(container, "/volumeMounts") {
+        let rest = path.strip_prefix(text_at(mount, "/mountPath").trim_end_matches('/'));
         mounts.extend(rest.filter(|rest| rest.is_empty() || rest.starts_with('/')).map(|rest| (mount, rest)));
     }
     let (mount, rest) = mounts.into_iter().min_by_key(|(_, rest)| rest.len())?;
-    let file = format!("{}{rest}", text(mount, "/subPath"));
+    let file = format!("{}{rest}", text_at(mount, "/subPath"));
     let file = file.trim_start_matches('/');
-    let volume = list(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"])?;
-    let sources = list(volume, "/projected/sources").iter().chain([volume]);
+    let volume = array_at(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"])?;
+    let sources = array_at(volume, "/projected/sources").iter().chain([volume]);
     for source in sources.filter_map(|source| source.get("secret")) {
-        let key = match list(source, "/items") {
+        let key = match array_at(source, "/items") {
             [] => Some(file),
-            items => items.iter().find(|item| text(item, "/path") == file).map(|item| text(item, "/key")),
+            items => items.iter().find(|item| text_at(item, "/path") == file).map(|item| text_at(item, "/key")),
         };
         if let Some(key) = key {
             let secret = source.get("secretName").or(source.get("name"))?.as_str()?;

@@ -71,7 +71,7 @@ impl ManifestSet {
             namespaces.iter().filter(|(namespace, _)| with_sentinels.contains(*namespace))
         {
             for workload in self.workloads_of(batch, policies) {
-                for host in workload.workload.peer().watched_hosts() {
+                for host in workload.workload.peer().monitored_master_hosts() {
                     if host.parse::<IpAddr>().is_ok() {
                         linked.insert(sentinel_namespace.clone());
                     }

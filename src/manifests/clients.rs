@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::document::{Document, hash_labels};
-use crate::kubernetes::{NamedClient, service_selects};
+use crate::kubernetes::{NamedClient, service_selects_labels};
 
 pub(super) fn read_client<'a>(workload: &Document, services: impl Iterator<Item = &'a Document>) -> NamedClient {
     let mut named = workload.read_client();
@@ -14,7 +14,7 @@ pub(super) fn read_client<'a>(workload: &Document, services: impl Iterator<Item 
         // Compare the label hashes first, so that most Services need not be parsed again.
         if service.name.namespace == workload.name.namespace
             && service.selector.iter().all(|label| labels.contains(label))
-            && service_selects(&service.peek(), Some(&proxy.pod_labels))
+            && service_selects_labels(&service.peek(), Some(&proxy.pod_labels))
         {
             proxy.services.push(service.name.name.clone());
         }

@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use serde_json::{Map, Value};
 
 use super::read_bounded::{read_file, read_range};
-use crate::kubernetes::{Client, Kind, NamedClient, ObjectRef, json, parse_object};
+use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json, parse_object};
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, ItemRange, Part, Path, Position, Span, decode, read_part};
 
@@ -39,7 +39,7 @@ pub(crate) struct Document {
     /// The hashes of a Service's selector labels, set only if the parsed Service was not kept in memory.
     pub(super) selector: Box<[u64]>,
     /// A workload's connections as a client, set only if the parsed workload was not kept in memory.
-    pub(super) client: Option<Box<Client>>,
+    pub(super) client: Option<Box<ClientFacts>>,
     /// The file or text from which the object was read.
     pub(super) source: Arc<Source>,
     /// The byte range of the object's YAML document within `source`.
@@ -170,8 +170,8 @@ impl Document {
     /// Reads the connections that a workload or CronJob makes as a client.
     pub(super) fn read_client(&self) -> NamedClient {
         match &self.client {
-            Some(client) => NamedClient { name: self.name.clone(), client: Client::clone(client) },
-            None => NamedClient::read(&self.peek()),
+            Some(client) => NamedClient { name: self.name.clone(), client: ClientFacts::clone(client) },
+            None => NamedClient::from_workload_or_summary(&self.peek()),
         }
     }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::boundary::Boundary;
 use super::excludes::{Excludes, GitIgnores};
-use crate::kubernetes::may_concern_redis;
+use crate::kubernetes::has_redis_keyword;
 use crate::yaml::Diagnostic;
 
 /// The extensions of the files that are read when a folder is searched.
@@ -166,7 +166,7 @@ impl Walk<'_> {
             let link = Diagnostic::of_file(&path.display().to_string(), "this link leads out of the repository");
             let link = link.with_help("name its target on the command line too, or exclude it");
             let names = [entry.file_name(), target.unwrap_or_default().into_os_string()];
-            let may_be_redis = !is_folder || names.iter().any(|name| may_concern_redis(name.as_encoded_bytes()));
+            let may_be_redis = !is_folder || names.iter().any(|name| has_redis_keyword(name.as_encoded_bytes()));
             return if may_be_redis { self.listing.links_out.push(link) } else { self.listing.errors.push(link) };
         }
         match kind {

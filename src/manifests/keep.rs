@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::document::{Document, hash_labels};
 use super::read::Keep;
 use super::render::describes_release;
-use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text};
+use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text_at};
 use crate::policy;
 use crate::workload::Reading;
 
@@ -50,7 +50,7 @@ pub(super) fn may_be_redis(object: &Value) -> bool {
 /// its cluster IP, or by a label that the StatefulSet controller adds.
 fn is_found_by_labels(service: &Value) -> bool {
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
-    matches!(text(service, "/spec/clusterIP"), "" | "None")
+    matches!(text_at(service, "/spec/clusterIP"), "" | "None")
         && selector.is_some_and(|selector| !selector.is_empty() && !selector.keys().any(|key| key.contains("/pod-")))
 }
 

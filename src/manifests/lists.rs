@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use super::document::Document;
-use crate::kubernetes::{Kind, Lookup, Seen, text};
+use crate::kubernetes::{Kind, Lookup, Seen, text_at};
 
 /// The objects of one Kubernetes kind, grouped by namespace.
 pub(super) struct Lists {
@@ -27,8 +27,8 @@ impl Lists {
     }
 
     /// Adds a document to each namespace's list that it belongs to. `document_index` is its index in the manifest set.
-    pub(super) fn add(&mut self, document_index: usize, document: &Document) {
-        for lookup in Lookup::lists_with(&document.name) {
+    pub(super) fn add_document(&mut self, document_index: usize, document: &Document) {
+        for lookup in Lookup::list_lookups_containing(&document.name) {
             if let Lookup::All(kind, namespace) = lookup
                 && kind == self.kind
             {
@@ -59,7 +59,7 @@ impl Lists {
         }
         if *self.kind == Kind::REDIS_CANDIDATES {
             // Rules search this list by name.
-            objects.sort_by(|first, second| text(first, "/metadata/name").cmp(text(second, "/metadata/name")));
+            objects.sort_by(|first, second| text_at(first, "/metadata/name").cmp(text_at(second, "/metadata/name")));
         }
         objects
     }

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::workload::{ManifestWorkload, locate_in_manifests};
-use crate::kubernetes::{Place, Pointer, list, text};
+use crate::kubernetes::{Place, Pointer, array_at, text_at};
 use crate::yaml::Diagnostic;
 
 /// The valid fields of `resources` in a container or Pod (`ResourceRequirements` in the Kubernetes API reference).
@@ -52,7 +52,7 @@ fn find_in_template(object: &Value, template: &Pointer) -> Vec<Misplaced> {
     let mut misplaced = misplaced_in(object, &spec);
     for field in ["containers", "initContainers"] {
         let at = spec.key(field);
-        for index in 0..list(object, at.as_str()).len() {
+        for index in 0..array_at(object, at.as_str()).len() {
             misplaced.extend(misplaced_in(object, &at.key(index)));
         }
     }
@@ -61,7 +61,7 @@ fn find_in_template(object: &Value, template: &Pointer) -> Vec<Misplaced> {
 
 /// Finds the misplaced CPU and memory settings of one container, or of the Pod spec itself.
 fn misplaced_in(object: &Value, owner_pointer: &Pointer) -> Vec<Misplaced> {
-    let owner = match text(object, &format!("{owner_pointer}/name")) {
+    let owner = match text_at(object, &format!("{owner_pointer}/name")) {
         "" => "the Pod".to_owned(),
         name => format!("container {name}"),
     };

@@ -97,7 +97,7 @@ fn find_namespace<'a>(group: &[&'a Document], scope: Scope) -> Option<&'a str> {
     for document in group {
         let name = &document.name;
         match (Kind::of(name), document.value.get()) {
-            (Some(kind), Some(object)) if kind.is_judged() => workloads.push((name.namespace.as_str(), object)),
+            (Some(kind), Some(object)) if kind.can_have_findings() => workloads.push((name.namespace.as_str(), object)),
             (Some(kind), _)
                 if kind.namespaced && matches!(kind.role, KindRole::Configuration | KindRole::Neighbour) =>
             {

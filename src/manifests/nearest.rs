@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::document::{Document, hash_labels};
 use super::set::{ManifestSet, folder};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, text};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, text_at};
 
 /// An inventory for one document. If several objects share a name, a look-up returns the one nearest to the document's
 /// file.
@@ -39,8 +39,9 @@ impl<'a> NearestFirst<'a> {
         let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
         !self.is_of_cluster()
             && beside.take(2).count() == 1
-            && !makers
-                .any(|maker| maker.name.name == secret.name || text(maker.value(), "/spec/target/name") == secret.name)
+            && !makers.any(|maker| {
+                maker.name.name == secret.name || text_at(maker.value(), "/spec/target/name") == secret.name
+            })
     }
 
     /// Finds a Secret in the document's namespace, or else the `SealedSecret` or `ExternalSecret` that creates the
@@ -53,7 +54,7 @@ impl<'a> NearestFirst<'a> {
         let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
         let maker = makers.find(|maker| {
             maker.name.namespace == *namespace
-                && (maker.name.name == secret_name || text(maker.value(), "/spec/target/name") == secret_name)
+                && (maker.name.name == secret_name || text_at(maker.value(), "/spec/target/name") == secret_name)
         })?;
         self.find(&maker.name)
     }

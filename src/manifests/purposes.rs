@@ -13,9 +13,9 @@ use super::nearest::NearestFirst;
 use super::parallel::map_in_parallel;
 use super::set::ManifestSet;
 use crate::kubernetes::{
-    Client, Kind, NamedClient, ObjectRef, ProxiedClient, find_proxied_clients, index_clients, text,
+    ClientFacts, Kind, NamedClient, ObjectRef, ProxiedClient, find_proxied_clients, index_clients_by_service, text_at,
 };
-use crate::policy::{Declaration, RepositoryPurposes, ServiceAddress};
+use crate::policy::{PurposeDeclaration, RepositoryPurposes, ServiceAddress};
 use crate::purpose::{KnownPurpose, PurposeSource, RepositoryEvidence};
 
 const RELEASE_KINDS: [&str; 4] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet"];
@@ -26,11 +26,11 @@ pub(crate) fn add_clients(repository: &mut RepositoryPurposes, set: &ManifestSet
     let documents: Vec<&Document> = kinds.flat_map(|kind| set.documents_of_kind(kind)).collect();
     let indexes = map_in_parallel(&documents, |document| {
         let client = if RELEASE_KINDS.contains(&document.name.kind.as_str()) {
-            NamedClient { name: document.name.clone(), client: Client::of_release(&document.peek()) }
+            NamedClient { name: document.name.clone(), client: ClientFacts::from_helm_release(&document.peek()) }
         } else {
             read_client(document, set.documents_of_kind("Service"))
         };
-        index_clients(std::iter::once(client), &NearestFirst::new(set, document))
+        index_clients_by_service(std::iter::once(client), &NearestFirst::new(set, document))
     });
     for (document, index) in documents.iter().zip(indexes) {
         for (service, summaries) in index {
@@ -77,7 +77,7 @@ pub(super) fn gather_evidence(
             .unwrap_or_default(),
         declared: KnownPurpose::strictest(declared),
         clients,
-        through_proxies: proxied.iter().map(ProxiedClient::to_purpose).collect(),
+        through_proxies: proxied.iter().map(ProxiedClient::to_known_purpose).collect(),
     }
 }
 
@@ -92,8 +92,9 @@ fn list_policies_beside(
     let folder_of = |file: &Path| Some(fs::canonicalize(file).ok()?.parent()?.to_owned());
     let namespace = workload.name.namespace.as_str();
     // A values file does not name its target namespace, so an empty or default namespace matches every policy.
-    let may_share_namespace =
-        |policy: &&Arc<Value>| matches!(namespace, "" | "default") || text(policy, "/metadata/namespace") == namespace;
+    let may_share_namespace = |policy: &&Arc<Value>| {
+        matches!(namespace, "" | "default") || text_at(policy, "/metadata/namespace") == namespace
+    };
     let mut nearby = Vec::new();
     for (file, policies) in &repository.network_policies {
         let mut matching = policies.iter().filter(may_share_namespace).peekable();
@@ -133,12 +134,12 @@ fn list_clients_anywhere<'a>(
 }
 
 /// Returns true if a purpose declaration applies to any workload in `set` that may run Redis.
-pub(crate) fn is_declared_in(declaration: &Declaration, set: &ManifestSet) -> bool {
+pub(crate) fn is_declared_in(declaration: &PurposeDeclaration, set: &ManifestSet) -> bool {
     set.candidates().any(|workload| is_declared_for(declaration, set, workload))
 }
 
 /// Returns true if a purpose declaration matches both the workload's name and its file, overlay, base or release.
-fn is_declared_for(declaration: &Declaration, set: &ManifestSet, workload: &Document) -> bool {
+fn is_declared_for(declaration: &PurposeDeclaration, set: &ManifestSet, workload: &Document) -> bool {
     let ObjectRef { namespace, name, .. } = &workload.name;
     let is_named = |written: &String| written == name || written.split_once('/') == Some((namespace, name));
     if !declaration.workloads.is_empty() && !declaration.workloads.iter().any(is_named) {

@@ -17,7 +17,7 @@ use super::signs;
 use super::slips::{Located, Slips, find_lost_object};
 use super::typos::{self, Effect};
 use super::unjudged::{Reason, Unjudged};
-use crate::kubernetes::{Client, Kind, ObjectRef, json, may_concern_redis, may_concern_server};
+use crate::kubernetes::{ClientFacts, Kind, ObjectRef, has_redis_keyword, has_redis_or_dragonfly_keyword, json};
 use crate::yaml::{
     self, DecodeError, Diagnostic, Part, Position, ScannedList, Span, decode, find_helm_namespace, find_replaced_bytes,
     read_part, skim_object, split_parts,
@@ -269,7 +269,7 @@ fn read_lists(
     let mut manifests = Manifests::default();
     manifests.documents.reserve(lists.iter().map(|list| list.items.len()).sum());
     for list in lists {
-        let mentions_redis = list.items.iter().any(|range| may_concern_redis(&whole.read_item(*range)));
+        let mentions_redis = list.items.iter().any(|range| has_redis_keyword(&whole.read_item(*range)));
         let read_list_item = |&index: &usize| {
             let item =
                 ListItem { whole: Arc::clone(whole), range: *list.items.get(index)?, list_line: list.line, index };
@@ -336,7 +336,7 @@ impl<'a> Reader<'a> {
             first_line: list.first_line,
             is_alone: true,
             mentions_redis,
-            is_related: may_concern_server(self.bytes),
+            is_related: has_redis_or_dragonfly_keyword(self.bytes),
             mentions_us: memchr::memmem::find(self.bytes, b"plimsol").is_some(),
             chosen: None,
         };
@@ -374,7 +374,7 @@ impl<'a> Reader<'a> {
         if let Some(error) = read.errors.into_iter().next() {
             return self.broken.push((error, text));
         }
-        let mentions_redis = may_concern_redis(text.as_bytes());
+        let mentions_redis = has_redis_keyword(text.as_bytes());
         let facts = PartFacts {
             part,
             first_line: part.first_line(self.bytes),
@@ -460,7 +460,7 @@ impl<'a> Reader<'a> {
         };
         let mut client = None;
         if keep == Keep::Name && facts.is_alone && Kind::of(&name).is_some_and(Kind::runs_pods) {
-            client = Some(Box::new(Client::read(&name, &object)));
+            client = Some(Box::new(ClientFacts::from_workload(&name, &object)));
         }
         let (value, selector) = match keep {
             Keep::Nothing => return,
@@ -513,7 +513,7 @@ impl<'a> Reader<'a> {
         }
         if signs::is_chart_template(&file, std::str::from_utf8(bytes).unwrap_or_default()) {
             let errors = broken.into_iter().map(|(error, _)| error).chain(std::mem::take(&mut manifests.diagnostics));
-            let remarks = if may_concern_redis(bytes) { &mut manifests.notes } else { &mut manifests.skipped };
+            let remarks = if has_redis_keyword(bytes) { &mut manifests.notes } else { &mut manifests.skipped };
             remarks.extend(errors.take(1));
             return Manifests { unread_redis: 0, ..manifests };
         }

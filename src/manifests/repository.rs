@@ -7,7 +7,7 @@ use super::boundary::Boundary;
 use super::purposes::add_clients;
 use super::render::add_deployed_purposes;
 use super::set::ManifestSet;
-use crate::policy::{Declaration, Policies, RepositoryPurposes};
+use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
 use crate::rules::ruleset;
 use crate::yaml::Diagnostic;
 
@@ -16,14 +16,15 @@ use crate::yaml::Diagnostic;
 pub(crate) fn complete_policies<'a>(
     policies: Policies,
     sets: impl IntoIterator<Item = &'a ManifestSet>,
-    declared_purposes: &[Declaration],
+    declared_purposes: &[PurposeDeclaration],
     boundary: &Boundary,
 ) -> (Policies, Vec<Diagnostic>) {
     let mut repository =
         RepositoryPurposes { declarations: declared_purposes.to_vec(), ..RepositoryPurposes::default() };
     let mut namespaces = BTreeMap::new();
     let mut mistakes = Vec::new();
-    let infers_purposes = policies.any(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
+    let infers_purposes =
+        policies.any_policy(|policy| ruleset::should_infer_and_respect_server_purpose(policy.ruleset));
     for set in sets {
         namespaces.extend(set.namespaces());
         mistakes.extend(add_deployed_purposes(&mut repository.declarations, set, boundary));
@@ -37,5 +38,5 @@ pub(crate) fn complete_policies<'a>(
             add_clients(&mut repository, set);
         }
     }
-    (policies.with_namespaces(namespaces).with_repository(repository), mistakes)
+    (policies.with_namespaces(namespaces).with_repository_purposes(repository), mistakes)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::nearest::NearestFirst;
-use crate::kubernetes::{Inventory, ObjectRef, Seen, controller};
+use crate::kubernetes::{Inventory, ObjectRef, Seen, find_controller_owner};
 use crate::operators::{self, Component, WithMade};
 use crate::workload::{Surroundings, Workload};
 
@@ -37,6 +37,7 @@ pub(super) fn read_parts<'a>(
 /// then judged instead of `object`.
 pub(crate) fn has_resource(object: &Value, inventory: &dyn Inventory) -> bool {
     let Some(resource) = operators::resource_of(object) else { return false };
-    let as_owner = controller(object).map(|owner| ObjectRef { api_version: owner.api_version, ..resource.clone() });
+    let as_owner =
+        find_controller_owner(object).map(|owner| ObjectRef { api_version: owner.api_version, ..resource.clone() });
     std::iter::once(resource).chain(as_owner).any(|name| matches!(inventory.object(&name), Seen::Found(_)))
 }

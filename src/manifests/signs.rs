@@ -1,6 +1,6 @@
 //! Classifies YAML or JSON text without parsing it, for documents that fail to parse or are too large to parse.
 
-use crate::kubernetes::may_concern_redis;
+use crate::kubernetes::has_redis_keyword;
 
 /// For each key in `MANIFEST_KEYS`, true if the key occurs at the top level of a document.
 #[derive(Debug, Default, Clone, Copy)]
@@ -29,7 +29,7 @@ pub(super) fn is_workload_fragment(text: &str) -> bool {
 
 /// Returns true if a manifest mentions Redis, or is a workload that is cut off before its image.
 pub(super) fn may_hold_redis(text: &str) -> bool {
-    may_concern_redis(text.as_bytes()) || (!text.contains("image") && text.lines().any(names_workload_kind))
+    has_redis_keyword(text.as_bytes()) || (!text.contains("image") && text.lines().any(names_workload_kind))
 }
 
 /// Returns true for an object of a common kind that does not mention Redis, and mounts no script that could start
@@ -41,7 +41,7 @@ pub(super) fn is_unrelated(text: &str) -> bool {
         Some("Deployment" | "StatefulSet" | "DaemonSet") => !text.contains("volumeMounts") && !text.contains("$("),
         _ => false,
     };
-    is_plain && !may_concern_redis(text.to_ascii_lowercase().as_bytes())
+    is_plain && !has_redis_keyword(text.to_ascii_lowercase().as_bytes())
 }
 
 fn names_workload_kind(line: &str) -> bool {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::typos::{Effect, Typo};
-use crate::kubernetes::may_concern_redis;
+use crate::kubernetes::has_redis_keyword;
 use crate::yaml::{Diagnostic, Inside, Part, Path, Wanted, find_spans};
 
 /// The typos of a document whose locations in the file are not yet known.
@@ -28,7 +28,7 @@ impl Slips {
     /// Adds the typos of `object`, which is at `path` in its document.
     pub(super) fn add(&mut self, typos: Vec<Typo>, path: &Path, object: &Value) {
         let is_hidden = typos.iter().any(|typo| typo.effect == Effect::Hidden);
-        let is_redis = is_hidden && may_concern_redis(object.to_string().as_bytes());
+        let is_redis = is_hidden && has_redis_keyword(object.to_string().as_bytes());
         for typo in typos {
             let mut keys = path.keys();
             keys.extend(typo.at.segments());

@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use crate::engine::IGNORE;
-use crate::kubernetes::{Kind, ObjectRef, Pointer, json, list, text};
+use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
 use crate::yaml::{find_invisible, find_misspelt};
 
 const POD_FIELDS: &str = "containers initContainers ephemeralContainers volumes affinity tolerations nodeSelector \
@@ -43,17 +43,17 @@ impl Typo {
 
 /// Returns true if a value has an `apiVersion` and a `kind`.
 pub(super) fn is_object(value: &Value) -> bool {
-    !text(value, "/apiVersion").is_empty() && !text(value, "/kind").is_empty()
+    !text_at(value, "/apiVersion").is_empty() && !text_at(value, "/kind").is_empty()
 }
 
 /// Returns the typo in `apiVersion`, `kind` or `items` that keeps a value from being a Kubernetes object; `None` for a
 /// valid object and for other data, such as chart values.
 pub(super) fn find_header_typo(value: &Value, mentions_redis: bool) -> Option<Typo> {
-    let contains_objects = list(value, "/items").iter().any(is_object);
+    let contains_objects = array_at(value, "/items").iter().any(is_object);
     if !is_object(value) {
         return find_missing_header(value, contains_objects);
     }
-    let (version, kind) = (text(value, "/apiVersion"), text(value, "/kind"));
+    let (version, kind) = (text_at(value, "/apiVersion"), text_at(value, "/kind"));
     let group = version.split_once('/').map_or("", |(group, _)| group);
     if Kind::find(group, kind).is_some() || Kind::successor(version, kind).is_some() {
         return None;
@@ -93,7 +93,7 @@ fn find_missing_header(value: &Value, contains_objects: bool) -> Option<Typo> {
     if !contains_objects && !value.get("metadata").is_some_and(Value::is_object) {
         return None;
     }
-    let (has, lacks) = match (text(value, "/apiVersion"), text(value, "/kind")) {
+    let (has, lacks) = match (text_at(value, "/apiVersion"), text_at(value, "/kind")) {
         ("", "") => (None, "apiVersion"),
         ("", _) => (Some("kind"), "apiVersion"),
         _ => (Some("apiVersion"), "kind"),
@@ -133,10 +133,10 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
     }
     find_misspelt_fields(&mut typos, object, &pod, POD_FIELDS);
     for containers in [pod.key("containers"), pod.key("initContainers")] {
-        for (index, container) in list(object, containers.as_str()).iter().enumerate() {
+        for (index, container) in array_at(object, containers.as_str()).iter().enumerate() {
             let at = containers.key(index);
             find_misspelt_fields(&mut typos, object, &at, CONTAINER_FIELDS);
-            for port in 0..list(container, "/ports").len() {
+            for port in 0..array_at(container, "/ports").len() {
                 typos.extend(find_quoted_number(object, at.key("ports").key(port).key("containerPort")));
             }
         }
@@ -146,7 +146,7 @@ pub(super) fn find_typos(object: &Value, kind: &Kind) -> Vec<Typo> {
 
 /// Returns the typo that explains why an object has an image but no containers at the pointer `containers`.
 fn find_hidden_containers(object: &Value, containers: &Pointer) -> Option<Typo> {
-    if !list(object, containers.as_str()).is_empty() {
+    if !array_at(object, containers.as_str()).is_empty() {
         return None;
     }
     let image = find_image(object, &Pointer::root())?;
@@ -252,7 +252,7 @@ pub(super) fn wrong_type(value: &Value) -> Option<&'static str> {
 
 fn find_quoted_number(object: &Value, at: Pointer) -> Option<Typo> {
     // Other strings may be placeholders.
-    text(object, at.as_str()).parse::<u32>().ok()?;
+    text_at(object, at.as_str()).parse::<u32>().ok()?;
     let message = format!("the API server refuses a string where a number belongs ({at}); remove the quotes");
     Some(Typo::new(at, message, Effect::Refused))
 }
@@ -265,11 +265,11 @@ pub(super) fn find_misplaced_ignores(object: &Value, name: &ObjectRef, kind: &Ki
         find_ignores(&mut places, object, &Pointer::root());
     }
     let annotations = Pointer::new("/metadata/annotations");
-    let counted = annotations.key(IGNORE).find(object).filter(|_| kind.is_judged());
+    let counted = annotations.key(IGNORE).find(object).filter(|_| kind.can_have_findings());
     let mut typos = Vec::new();
     for at in places.into_iter().filter(|at| at.find(object) != counted) {
         let (key, parent) = (at.segments().last().unwrap_or_default(), at.parent().unwrap_or_else(Pointer::root));
-        let message = if !kind.is_judged() {
+        let message = if !kind.can_have_findings() {
             format!("{key} has no effect on a {}; it belongs in metadata.annotations of the workload", name.kind)
         } else if parent == annotations {
             format!("annotation {} has no effect; did you mean `{IGNORE}`?", quote(&key))

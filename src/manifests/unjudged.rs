@@ -7,10 +7,10 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 
 use super::document::CLUSTER;
-use crate::kubernetes::{Kind, ObjectRef, Snapshot, json, list, text};
+use crate::kubernetes::{Kind, ObjectRef, Snapshot, array_at, json, text_at};
 use crate::operators::resource_of;
 use crate::rules::Ruleset;
-use crate::workload::{Reading, is_enterprise_server, is_operators, is_to_be_filled_in};
+use crate::workload::{Reading, is_operators, is_redis_enterprise_server, is_template_placeholder};
 use crate::yaml::{Diagnostic, Position, Span};
 
 const SERVERS: [&str; 3] = ["redis", "valkey", "keydb"];
@@ -52,7 +52,8 @@ impl Reason {
             return runs_redis(object).then_some(Self::Former(version));
         }
         if let Some(template) = Kind::of(name).and_then(|kind| kind.template) {
-            let containers = json::at(object, template).map_or(&[] as &[Value], |pod| list(pod, "/spec/containers"));
+            let containers =
+                json::at(object, template).map_or(&[] as &[Value], |pod| array_at(pod, "/spec/containers"));
             let is_hidden = containers.iter().any(may_hide_server)
                 && matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis);
             return is_hidden.then_some(Self::Placeholder);
@@ -68,7 +69,7 @@ impl Reason {
         if is_operators(name, object) {
             return Some(Self::Operator(Ruleset::FIRST));
         }
-        if is_enterprise_server(name) {
+        if is_redis_enterprise_server(name) {
             return Some(Self::Operator(Ruleset::V0_3));
         }
         if name.group() == "batch" {
@@ -78,7 +79,7 @@ impl Reason {
             return workload.filter(|workload| workload.servers().next().is_some()).map(|_| Self::Job);
         }
         // An OpenShift Template has a list of objects under `objects`.
-        let is_unknown = runs_redis(object) || list(object, "/objects").iter().any(runs_redis);
+        let is_unknown = runs_redis(object) || array_at(object, "/objects").iter().any(runs_redis);
         is_unknown.then_some(Self::UnknownKind)
     }
 }
@@ -86,15 +87,15 @@ impl Reason {
 /// Returns true if a container's image name is a placeholder, and the placeholder or the container's name suggests a
 /// Redis server.
 fn may_hide_server(container: &Value) -> bool {
-    let image = text(container, "/image");
+    let image = text_at(container, "/image");
     // A placeholder for only the registry or the tag still leaves the program recognisable.
     let name = image.rsplit('/').next().and_then(|last| last.split(':').next()).unwrap_or_default();
-    if !is_to_be_filled_in(name) && !name.ends_with(['}', '>']) {
+    if !is_template_placeholder(name) && !name.ends_with(['}', '>']) {
         return false;
     }
-    let names = format!("{} {image}", text(container, "/name")).to_ascii_lowercase().replace("image", " ");
+    let names = format!("{} {image}", text_at(container, "/name")).to_ascii_lowercase().replace("image", " ");
     let words: Vec<&str> = names.split(|letter: char| !letter.is_ascii_alphabetic()).collect();
-    let runs_client = ["/command/0", "/args/0"].iter().any(|first| text(container, first).ends_with("-cli"));
+    let runs_client = ["/command/0", "/args/0"].iter().any(|first| text_at(container, first).ends_with("-cli"));
     words.iter().any(|word| SERVERS.contains(word))
         && !words.iter().any(|word| COMPANIONS.contains(word))
         && !runs_client
@@ -134,11 +135,15 @@ impl Unjudged {
 pub(super) fn find_unjudged_owners(objects: impl Iterator<Item = Arc<Value>>) -> Vec<Unjudged> {
     let mut owners = BTreeSet::new();
     for object in objects.filter(|object| resource_of(object).is_none()) {
-        let namespace = text(&object, "/metadata/namespace");
-        for owner in list(&object, "/metadata/ownerReferences") {
-            let name =
-                ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name"));
-            if Kind::of(&name).is_none() && (is_enterprise_server(&name) || is_operators(&name, &Value::Null)) {
+        let namespace = text_at(&object, "/metadata/namespace");
+        for owner in array_at(&object, "/metadata/ownerReferences") {
+            let name = ObjectRef::new(
+                text_at(owner, "/apiVersion"),
+                text_at(owner, "/kind"),
+                namespace,
+                text_at(owner, "/name"),
+            );
+            if Kind::of(&name).is_none() && (is_redis_enterprise_server(&name) || is_operators(&name, &Value::Null)) {
                 owners.insert(name);
             }
         }

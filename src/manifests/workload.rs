@@ -24,7 +24,7 @@ use crate::engine::{
 };
 use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
 use crate::operators::{Component, Note};
-use crate::policy::{Ignored, Policies, labels_of};
+use crate::policy::{IgnoredRule, Policies, labels_of};
 use crate::purpose::KnownPurpose;
 use crate::workload::{Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
@@ -119,7 +119,7 @@ impl<'a> ManifestWorkload<'a> {
     fn read(set: &'a ManifestSet, document: &'a Document, policies: Option<&Policies>) -> Vec<Self> {
         let (object, inventory) = (document.value(), NearestFirst::new(set, document));
         let aliases = policies.and_then(Policies::image_aliases);
-        let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_aliases(aliases);
+        let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_image_aliases(aliases);
         let new = |workload, part| Self {
             workload: Box::new(workload),
             standing: OwnerRelation::NoOwner,
@@ -320,7 +320,7 @@ impl<'a> ManifestWorkload<'a> {
         for DetailedFinding { judged, .. } in &mut decisions {
             if judged.suppressed_by.is_none() {
                 let ignored = self.find_ignored_at(policies, &judged.finding.rule, &judged.finding.at);
-                judged.suppressed_by = ignored.map(|ignored| ignored.by.clone());
+                judged.suppressed_by = ignored.map(|ignored| ignored.origin_and_reason.clone());
             }
         }
         decisions
@@ -363,7 +363,7 @@ impl<'a> ManifestWorkload<'a> {
         RenderedChart { assuming: self.assuming(), ..chart }
     }
 
-    fn provenance<'b>(&'b self, ignored: &'b [&'b Ignored], chart: &'b RenderedChart) -> Provenance<'b> {
+    fn provenance<'b>(&'b self, ignored: &'b [&'b IgnoredRule], chart: &'b RenderedChart) -> Provenance<'b> {
         Provenance {
             needed_version: if self.document.is_served { None } else { Some(&self.document.name.api_version) },
             assuming: chart.assuming.as_deref(),
@@ -392,19 +392,24 @@ impl<'a> ManifestWorkload<'a> {
         if !repository.clients.is_empty() {
             services = engine::list_all_service_names(&self.workload, self.object(), self.inventory());
         }
-        Cow::Owned(policies.with_evidence(gather_evidence(repository, &self.inventory, self.document, &services)))
+        Cow::Owned(policies.with_purpose_evidence(gather_evidence(
+            repository,
+            &self.inventory,
+            self.document,
+            &services,
+        )))
     }
 
     /// Lists the rules that the workload's release or the repository's settings switch off for this workload.
-    fn list_ignored<'b>(&'b self, policies: &'b Policies) -> Vec<&'b Ignored> {
+    fn list_ignored<'b>(&'b self, policies: &'b Policies) -> Vec<&'b IgnoredRule> {
         let origin = self.inventory.set().origin();
-        let mut ignored_rules: Vec<&Ignored> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
+        let mut ignored_rules: Vec<&IgnoredRule> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
         let file = origin.map_or(&*self.document.file, |origin| &*origin.anchor().file);
         let has_paths = policies.ignored.iter().any(|ignored| !ignored.paths.is_empty());
         let canonical_file = if has_paths { fs::canonicalize(file).unwrap_or_default() } else { PathBuf::new() };
         for ignored in policies.ignored.iter() {
             let mut names = origin.into_iter().flat_map(|origin| &origin.other_names).chain([&canonical_file]);
-            if ignored.paths.is_empty() || names.any(|name| ignored.lists(name)) {
+            if ignored.paths.is_empty() || names.any(|name| ignored.has_path_containing(name)) {
                 ignored_rules.push(ignored);
             }
         }
@@ -412,9 +417,10 @@ impl<'a> ManifestWorkload<'a> {
     }
 
     /// Finds the setting that switches `rule_id` off for the file in which `place` is written.
-    fn find_ignored_at<'p>(&self, policies: &'p Policies, rule_id: &str, place: &Place) -> Option<&'p Ignored> {
-        let is_of_rule =
-            |ignored: &&Ignored| ignored.matches_findings && engine::ignore_item_matches_rule(&ignored.rule, rule_id);
+    fn find_ignored_at<'p>(&self, policies: &'p Policies, rule_id: &str, place: &Place) -> Option<&'p IgnoredRule> {
+        let is_of_rule = |ignored: &&IgnoredRule| {
+            ignored.matches_finding_files && engine::ignore_item_matches_rule(&ignored.rule, rule_id)
+        };
         let mut candidates = policies.ignored.iter().filter(is_of_rule).peekable();
         candidates.peek()?;
         let document = self.inventory.find(&place.object)?;
@@ -426,7 +432,7 @@ impl<'a> ManifestWorkload<'a> {
             None => Arc::clone(&document.file),
         };
         let file = fs::canonicalize(&*file).ok()?;
-        candidates.find(|ignored| ignored.lists(&file))
+        candidates.find(|ignored| ignored.has_path_containing(&file))
     }
 
     /// Lists the findings with their fixes and suggestions that have at least `minimum_trust`. The first component of a

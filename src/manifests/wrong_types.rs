@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::typos::wrong_type;
 use super::workload::{ManifestWorkload, locate_in_manifests};
-use crate::kubernetes::{Lookup, Place, Pointer, Seen, json, list};
+use crate::kubernetes::{Lookup, Place, Pointer, Seen, array_at, json};
 use crate::yaml::Diagnostic;
 
 /// A field that must be a string but has another type.
@@ -63,14 +63,14 @@ fn in_template(object: &Value, template: &Pointer) -> Vec<WrongType> {
     let mut found = Vec::new();
     for field in ["containers", "initContainers"] {
         let containers = template.join("spec").key(field);
-        for (index, container) in list(object, containers.as_str()).iter().enumerate() {
+        for (index, container) in array_at(object, containers.as_str()).iter().enumerate() {
             let at = containers.key(index);
             for words in ["command", "args"] {
-                for (index, word) in list(container, &format!("/{words}")).iter().enumerate() {
+                for (index, word) in array_at(container, &format!("/{words}")).iter().enumerate() {
                     found.extend(wrong_type(word).map(|found| WrongType { at: at.key(words).key(index), found }));
                 }
             }
-            for (index, variable) in list(container, "/env").iter().enumerate() {
+            for (index, variable) in array_at(container, "/env").iter().enumerate() {
                 for field in ["name", "value"] {
                     let wrong = json::at(variable, &format!("/{field}")).and_then(wrong_type);
                     found.extend(wrong.map(|found| WrongType { at: at.key("env").key(index).key(field), found }));

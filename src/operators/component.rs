@@ -8,7 +8,7 @@ use super::field_map::FieldMap;
 use super::made::{MadeInventory, WithMade};
 use super::note::Note;
 use super::switch::Switch;
-use crate::kubernetes::{Inventory, Kind, ObjectRef, Place, Pointer, text};
+use crate::kubernetes::{Inventory, Kind, ObjectRef, Place, Pointer, text_at};
 use crate::redis::EMPTY_WORD;
 use crate::workload::{Fact, FactName, Needs, Surroundings, Topology, Workload};
 
@@ -112,7 +112,7 @@ impl Component {
         }
         let Some(config) = workload.containers.first_mut().and_then(|server| server.config.as_mut()) else { return };
         for (name, value, field) in &self.facts.set_later {
-            config.assume(name, Some(value), &Place::new(self.resource.clone(), field.clone()));
+            config.override_directive(name, Some(value), &Place::new(self.resource.clone(), field.clone()));
             workload.unknown.retain(|unknown| Some(unknown.fact) != fact_of(name));
         }
         let Some(needs) = &self.facts.open else { return };
@@ -167,7 +167,7 @@ impl Component {
 
     /// Returns the name of the server or Sentinel container.
     pub(crate) fn container_name(&self) -> &str {
-        text(&self.object, &format!("{CONTAINER}/name"))
+        text_at(&self.object, &format!("{CONTAINER}/name"))
     }
 
     /// Returns true if `place` is the whole block of the resource that configures this component.
@@ -178,12 +178,12 @@ impl Component {
 
     /// Renames a model after the resource, and translates the origins of the model's values to the resource's fields.
     pub(crate) fn present(&self, workload: &mut Workload) {
-        workload.put_under(self.resource.clone(), &|place| self.locate(place));
+        workload.attribute_to_operator_resource(self.resource.clone(), &|place| self.locate(place));
     }
 
     /// Lists the objects of `kind` that the operator generates together with the workload.
     pub(crate) fn made_of(&self, kind: &'static Kind) -> impl Iterator<Item = &Value> {
-        self.made.iter().map(|made| &**made).filter(move |made| text(made, "/kind") == kind.name)
+        self.made.iter().map(|made| &**made).filter(move |made| text_at(made, "/kind") == kind.name)
     }
 
     /// Returns true if the operator generates `object` together with the workload.

@@ -8,7 +8,7 @@ use super::component::{CONTAINER, Component, Facts};
 use super::field_map::FieldMap;
 use super::resource::Resource;
 use super::switch::{Feature, Switch};
-use crate::kubernetes::{ObjectRef, Pointer, json, list};
+use crate::kubernetes::{ObjectRef, Pointer, array_at, json};
 
 /// The JSON pointer to the Pod spec in every component.
 pub(super) const POD: &str = "/spec/template/spec";
@@ -90,7 +90,7 @@ impl<'a> Draft<'a> {
 
     /// Appends a hardcoded value to the list at `workload_pointer`, and returns the JSON pointer of the new item.
     pub(super) fn push(&mut self, workload_pointer: &str, value: impl Into<Value>) -> String {
-        let index = list(&self.object, workload_pointer).len();
+        let index = array_at(&self.object, workload_pointer).len();
         match reach(&mut self.object, workload_pointer) {
             Some(Value::Array(items)) => items.push(value.into()),
             Some(other) => *other = Value::Array(vec![value.into()]),

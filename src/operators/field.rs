@@ -2,8 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::kubernetes::{Pointer, plain, text};
-use crate::redis::{is_buffer_limit, split_directive, to_arguments};
+use crate::kubernetes::{Pointer, scalar_to_string, text_at};
+use crate::redis::{directive_to_arguments, is_buffer_limit_with_client_class, split_directive_name_and_value};
 
 /// The paths of the memory request and the memory limit within a container.
 const AMOUNTS: [&str; 2] = ["resources.requests.memory", "resources.limits.memory"];
@@ -165,9 +165,9 @@ impl Field {
             *place = json!([]);
         }
         let Some(list) = place.as_array_mut() else { return false };
-        let (name, value) = (&self.name, plain(value));
+        let (name, value) = (&self.name, scalar_to_string(value));
         let items = match self.form {
-            Form::Options => to_arguments(name, &value).into_iter().map(Value::from).collect(),
+            Form::Options => directive_to_arguments(name, &value).into_iter().map(Value::from).collect(),
             _ => vec![json!(format!("{name} {value}"))],
         };
         let end = list.len();
@@ -208,7 +208,7 @@ impl Field {
     fn width(&self) -> usize {
         match self.form {
             // A buffer limit has five items: the option, the client class, two sizes and the seconds.
-            Form::Options if is_buffer_limit(&self.name) => 5,
+            Form::Options if is_buffer_limit_with_client_class(&self.name) => 5,
             Form::Options => 2,
             _ => 1,
         }
@@ -218,15 +218,15 @@ impl Field {
     fn find_all(&self, list: &[Value]) -> Vec<(usize, Value)> {
         let mut occurrences = Vec::new();
         for (index, items) in list.windows(self.width()).enumerate() {
-            let line = items.iter().map(plain).collect::<Vec<_>>().join(" ");
+            let line = items.iter().map(scalar_to_string).collect::<Vec<_>>().join(" ");
             let pair = match self.form {
                 // Plimsoll can't replace an option whose name and value share one list item, so such an option is
                 // skipped.
                 Form::Options if items.first().and_then(Value::as_str).is_none_or(|option| option.contains(' ')) => {
                     None
                 }
-                Form::Options => line.strip_prefix("--").and_then(split_directive),
-                _ => split_directive(&line),
+                Form::Options => line.strip_prefix("--").and_then(split_directive_name_and_value),
+                _ => split_directive_name_and_value(&line),
             };
             if let Some((_, value)) = pair.filter(|(name, _)| name.eq_ignore_ascii_case(&self.name)) {
                 occurrences.push((index, Value::from(value)));
@@ -239,7 +239,7 @@ impl Field {
 /// Finds an entry of a list by its index or its name.
 fn position(list: &[Value], segment: &str) -> Option<usize> {
     let index = segment.parse().ok().filter(|index| *index < list.len());
-    index.or_else(|| list.iter().position(|entry| text(entry, "/name") == segment))
+    index.or_else(|| list.iter().position(|entry| text_at(entry, "/name") == segment))
 }
 
 fn step_into<'a>(value: &'a Value, segment: &str) -> Option<&'a Value> {

@@ -5,8 +5,11 @@ use serde_json::Value;
 
 use super::component::CONTAINER;
 use super::draft::Draft;
-use crate::kubernetes::{Pointer, plain};
-use crate::redis::{HIDDEN, Server, SetAnswer, config_set, directive_name, is_secret_directive, split_buffer_limits};
+use crate::kubernetes::{Pointer, scalar_to_string};
+use crate::redis::{
+    ConfigSetReply, HIDDEN, Server, directive_name, is_secret_directive, predict_config_set,
+    split_buffer_limits_by_client_class,
+};
 
 /// The maximum number of lines that are read from one list of directives. No real resource has that many.
 pub(super) const MAX_LINES: usize = 512;
@@ -28,19 +31,19 @@ pub(super) struct Refusal {
 /// Applies `lines` to the draft's server, and returns the first line that the server refuses. A line is skipped if its
 /// acceptance depends on the server version.
 pub(super) fn apply(draft: &mut Draft, lines: &[LiveLine]) -> Option<Refusal> {
-    let server = Server::of_image(&draft.get(&format!("{CONTAINER}/image")).map(plain).unwrap_or_default());
+    let server = Server::of_image(&draft.get(&format!("{CONTAINER}/image")).map(scalar_to_string).unwrap_or_default());
     let takes_options = takes_options(draft);
     for line in lines {
-        let words = match config_set(&server, &line.name, &line.value) {
-            SetAnswer::Accepted(words) => words,
-            SetAnswer::Unsure => continue,
-            SetAnswer::Refused(reason) => return Some(Refusal { field: line.field.clone(), reason }),
+        let words = match predict_config_set(&server, &line.name, &line.value) {
+            ConfigSetReply::Accepted(words) => words,
+            ConfigSetReply::Unsure => continue,
+            ConfigSetReply::Refused(reason) => return Some(Refusal { field: line.field.clone(), reason }),
         };
         let name = line.name.to_ascii_lowercase();
         if !takes_options {
             let name = directive_name(&name).to_owned();
             let value = if is_secret_directive(&name) { HIDDEN.to_owned() } else { words.join(" ") };
-            for (name, value) in split_buffer_limits(&name, &words) {
+            for (name, value) in split_buffer_limits_by_client_class(&name, &words) {
                 draft.facts.set_later.push((name.to_owned(), value, Pointer::new(&line.field)));
             }
             draft.facts.set_later.push((name, value, Pointer::new(&line.field)));

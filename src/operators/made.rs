@@ -10,7 +10,7 @@ use crate::workload::Surroundings;
 
 /// An inventory that adds the operator's generated objects to the objects of a base inventory.
 pub(crate) struct WithMade<B> {
-    below: B,
+    base: B,
     made: Vec<Made>,
 }
 
@@ -31,7 +31,7 @@ impl<B> WithMade<B> {
         for object in generated_objects {
             made.push(Made { name: ObjectRef::of(object), object: Arc::clone(object), list: OnceLock::new() });
         }
-        Self { below, generated: made }
+        Self { base, generated: made }
     }
 
     fn list(&self, lookup: &Lookup, base_objects: &[Arc<Value>]) -> Vec<Arc<Value>> {
@@ -45,10 +45,10 @@ impl<B> WithMade<B> {
 impl<B: Inventory> Inventory for WithMade<B> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         let Some(made) = self.made.iter().find(|made| lookup.means(&made.name, &made.object)) else {
-            return self.below.look(lookup);
+            return self.base.look(lookup);
         };
         let Lookup::All(kind, _) = lookup else { return Seen::Found(std::slice::from_ref(&made.object)) };
-        let others = match self.below.look(lookup) {
+        let others = match self.base.look(lookup) {
             Seen::Found(others) => others,
             // One generated PodDisruptionBudget for the Pods is enough for the rules. For other kinds, an incomplete
             // list stays unknown.
@@ -59,6 +59,6 @@ impl<B: Inventory> Inventory for WithMade<B> {
     }
 
     fn budget(&self) -> Option<&Budget> {
-        self.below.budget()
+        self.base.budget()
     }
 }

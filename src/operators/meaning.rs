@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Quantity, plain};
+use crate::kubernetes::{Quantity, scalar_to_string};
 
 /// Returns true if two values are equivalent. Quantities are compared by value, and unset, empty, zero and false are
 /// equal.
@@ -22,7 +22,7 @@ pub(crate) fn same_meaning(first: &Value, second: &Value) -> bool {
 }
 
 fn read_amount(value: &Value) -> Option<Quantity> {
-    Quantity::parse(&plain(value)).ok()
+    Quantity::parse(&scalar_to_string(value)).ok()
 }
 
 fn is_empty(value: &Value) -> bool {

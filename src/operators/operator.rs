@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::expansion::Expansion;
 use super::field::Field;
 use super::resource::Resource;
-use crate::kubernetes::{ObjectRef, controller};
+use crate::kubernetes::{ObjectRef, find_controller_owner};
 
 /// The highest maxmemory that an operator accepts in a field.
 pub(crate) struct Ceiling {
@@ -26,7 +26,7 @@ pub(crate) trait Operator: Sync {
 
     /// Returns the custom resource that `child` was made from; `None` if this operator did not make `child`.
     fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
-        controller(child).filter(|owner| owner.group() == self.group())
+        find_controller_owner(child).filter(|owner| owner.group() == self.group())
     }
 
     /// Lists the resource fields that set `container_path`, such as `resources.requests.memory`, in a component's Redis

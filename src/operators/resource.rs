@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, ObjectRef, controller, json, list, text};
+use crate::kubernetes::{Inventory, ObjectRef, array_at, find_controller_owner, json, text_at};
 
 /// An operator's custom resource, with the inventory of the other known objects.
 pub(crate) struct Resource<'a> {
@@ -34,8 +34,8 @@ impl<'a> Resource<'a> {
         self.get(json_pointer).is_some_and(has_content)
     }
 
-    pub(super) fn text(&self, json_pointer: &str) -> &'a str {
-        text(self.object, json_pointer)
+    pub(super) fn text_at(&self, json_pointer: &str) -> &'a str {
+        text_at(self.object, json_pointer)
     }
 
     /// Returns the string at `json_pointer`, or `default` if that string is missing or empty.
@@ -43,11 +43,11 @@ impl<'a> Resource<'a> {
     where
         'a: 'd,
     {
-        Some(self.text(json_pointer)).filter(|text| !text.is_empty()).unwrap_or(default)
+        Some(self.text_at(json_pointer)).filter(|text| !text.is_empty()).unwrap_or(default)
     }
 
     pub(super) fn list(&self, json_pointer: &str) -> &'a [Value] {
-        list(self.object, json_pointer)
+        array_at(self.object, json_pointer)
     }
 
     pub(super) fn is_true(&self, json_pointer: &str) -> bool {
@@ -62,7 +62,7 @@ impl<'a> Resource<'a> {
     pub(super) fn child(&self, name: &str) -> Option<&'a Value> {
         let name = ObjectRef::new("apps/v1", "StatefulSet", &self.name.namespace, name);
         let child = self.inventory.object(&name).found()?;
-        let owner = controller(child)?;
+        let owner = find_controller_owner(child)?;
         (owner.kind == self.name.kind && owner.name == self.name.name).then_some(child)
     }
 }

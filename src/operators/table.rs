@@ -9,7 +9,7 @@ use super::opstree::OpsTree;
 use super::resource::{Resource, Twins};
 use super::spotahome::Spotahome;
 use super::valkey::Valkey;
-use crate::kubernetes::{Inventory, Kind, ObjectRef, Recorder};
+use crate::kubernetes::{Inventory, Kind, LookupRecorder, ObjectRef};
 
 const OPERATORS: [&dyn Operator; 4] = [&OpsTree, &Spotahome, &Valkey, &Dragonfly];
 
@@ -35,9 +35,9 @@ pub(crate) fn expand_with_twins(object: &Value, inventory: &dyn Inventory) -> Op
 fn expand_for(object: &Value, inventory: &dyn Inventory, twins: Twins) -> Option<Expansion> {
     let name = ObjectRef::of(object);
     let operator = operator_of(&name)?;
-    let recorder = Recorder::new(inventory);
+    let recorder = LookupRecorder::new(inventory);
     let mut expansion = operator.expand(&Resource { name, object, inventory: &recorder, twins });
-    expansion.references = recorder.references();
+    expansion.references = recorder.list_needed_lookups();
     Some(expansion)
 }
 

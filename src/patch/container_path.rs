@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use super::ownership::mark::Key;
-use crate::kubernetes::{Pointer, json, list, member, text};
+use crate::kubernetes::{Pointer, array_at, json, json_member, text_at};
 
 /// Returns the pointer to an object's Pod template: `/spec/template`, or the root for a Pod.
 #[must_use]
 pub(crate) fn pod_template_pointer(object: &Value) -> Pointer {
-    if text(object, "/kind") == "Pod" { Pointer::root() } else { Pointer::new("/spec/template") }
+    if text_at(object, "/kind") == "Pod" { Pointer::root() } else { Pointer::new("/spec/template") }
 }
 
 /// Returns the pointer to the container `wanted_container_name`. Init containers are searched too, because they include native sidecars.
@@ -17,7 +17,8 @@ pub(crate) fn find_container_pointer(object: &Value, wanted_container_name: &str
     let template = pod_template_pointer(object);
     let pod = template.find(object)?;
     for field in ["/spec/containers", "/spec/initContainers"] {
-        let mut names = list(pod, field).iter().map(|container| member(container, "name").and_then(Value::as_str));
+        let mut names =
+            array_at(pod, field).iter().map(|container| json_member(container, "name").and_then(Value::as_str));
         if let Some(index) = names.position(|container_name| container_name == Some(wanted_container_name)) {
             return Some(template.join(field).key(index));
         }

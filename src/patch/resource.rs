@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::edit;
 use super::ownership::mark::{ANNOTATION, Entry, Key, Mark, are_equal_values_or_quantities};
 use super::ownership::{MEMORY_REQUEST_PATH, MarkedObject, OverwrittenRequest, WithoutResubmitted};
-use crate::kubernetes::{ObjectRef, Pointer, field as annotation, list, plain};
+use crate::kubernetes::{ObjectRef, Pointer, array_at, scalar_to_string, string_in_map as annotation};
 use crate::operators::{Field, Operator, operator_of};
 use crate::rules::Derived;
 
@@ -126,8 +126,8 @@ pub(crate) fn list_user_requests_overwritten_by_patch(
         {
             overwritten.push(OverwrittenRequest {
                 place: field.path(),
-                requested: plain(was),
-                owned: plain(&entry.set),
+                requested: scalar_to_string(was),
+                owned: scalar_to_string(&entry.set),
             });
         }
     }
@@ -145,7 +145,7 @@ pub(crate) fn read_annotation_if_copied_to_pods<'a>(
     resource: &'a Value,
     name: &str,
 ) -> Option<&'a str> {
-    let ignored = list(resource, operator.ignored_annotations()?);
+    let ignored = array_at(resource, operator.ignored_annotations()?);
     annotation(resource, "/metadata/annotations", name).filter(|_| !ignored.iter().any(|listed| listed == name))
 }
 
@@ -269,7 +269,7 @@ pub(crate) fn exclude_mark_from_pod_templates(operator: &dyn Operator, resource:
 /// manifest stores the same spec.
 pub(crate) fn restore_order_of_excluded_annotations(operator: &dyn Operator, stored: &Value, resource: &mut Value) {
     let Some(at) = operator.ignored_annotations() else { return };
-    let (old, new) = (list(stored, at), list(resource, at));
+    let (old, new) = (array_at(stored, at), array_at(resource, at));
     if old != new && sorted_names(old) == sorted_names(new) {
         let _ = edit::set(resource, &Pointer::new(at), Value::Array(old.to_vec())); // The list exists.
     }
@@ -285,7 +285,7 @@ fn sorted_names(names: &[Value]) -> Vec<Option<&str>> {
 pub(crate) fn exclude_annotation_from_pod_templates(operator: &dyn Operator, resource: &mut Value, name: &str) {
     let is_copied = read_annotation_if_copied_to_pods(operator, resource, name).is_some();
     let Some(at) = operator.ignored_annotations().filter(|_| is_copied) else { return };
-    let mut ignored = list(resource, at).to_vec();
+    let mut ignored = array_at(resource, at).to_vec();
     ignored.push(json!(name));
     // This fails only for a malformed spec, which the API server refuses anyway.
     let _ = edit::set(resource, &Pointer::new(at), Value::Array(ignored));

@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 
 use super::edit;
 use super::resource::{FieldMark, ResourceDraft};
-use crate::kubernetes::{ObjectRef, plain};
+use crate::kubernetes::{ObjectRef, scalar_to_string};
 use crate::operators::{Field, operator_of};
-use crate::redis::holds_no_secret;
+use crate::redis::contains_no_password;
 
 /// Returns a partial manifest with the resource's `apiVersion`, `kind`, name and owned fields; `None` if no value is
 /// owned, or if the object is not an operator's resource. Lists in which the user may have written a password are
@@ -44,7 +44,7 @@ pub(crate) fn list_values_omitted_for_passwords(resource: &Value) -> Vec<Omitted
         .sort_by_cached_key(|(field, _)| find_last_option_offset(field.list()?.find(resource)?, field.name()));
     for (field, entry) in sensitive_fields {
         let dashes = if field.is_live() { "" } else { "--" };
-        let words = format!("{dashes}{} {}", field.name(), plain(&entry.set));
+        let words = format!("{dashes}{} {}", field.name(), scalar_to_string(&entry.set));
         let advice =
             format!("append `{words}` to {} by hand: the list may hold a password, so it is not shown", field.path());
         omitted_values.push(OmittedValue { name: field.name().to_owned(), advice });
@@ -68,5 +68,5 @@ fn read_resource_without_owned_values(resource: &Value) -> Option<Value> {
 }
 
 fn may_contain_password(field: &Field, users_resource: &Value) -> bool {
-    field.list().is_some_and(|at| at.find(users_resource).is_some_and(|list| !holds_no_secret(list)))
+    field.list().is_some_and(|at| at.find(users_resource).is_some_and(|list| !contains_no_password(list)))
 }

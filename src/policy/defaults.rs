@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use serde_json::{Value, json};
 
 use super::api::images::ImageAlias;
-use super::api::schema::WriteTo;
+use super::api::schema::FixDestination;
 use super::memory_size::MemorySize;
 use crate::rules::ruleset::{Ruleset, should_policies_inherit_install_defaults};
 use crate::yaml::{Diagnostic, Path};
@@ -16,58 +16,58 @@ const CACHE: &str = "cache";
 
 /// The installation's settings, which apply to workloads that no policy matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Defaults {
+pub(crate) struct InstallationDefaults {
     pub(crate) profile: String,
     pub(crate) ruleset: Option<Ruleset>,
-    pub(crate) write_to: WriteTo,
+    pub(crate) write_to: FixDestination,
     /// The aliases of private images, which apply under every policy.
     pub(crate) images: Vec<ImageAlias>,
     /// The namespace whose exceptions every policy honours.
-    pub(crate) exceptions_in: Option<String>,
+    pub(crate) exceptions_namespace: Option<String>,
     /// The memory limit for a new server that sets no memory. It applies under every policy.
     pub(crate) default_memory: Option<MemorySize>,
 }
 
-impl Default for Defaults {
+impl Default for InstallationDefaults {
     fn default() -> Self {
         Self {
             profile: BASELINE.to_owned(),
             ruleset: None,
-            write_to: WriteTo::Workload,
+            write_to: FixDestination::Workload,
             images: Vec::new(),
-            exceptions_in: None,
+            exceptions_namespace: None,
             default_memory: None,
         }
     }
 }
 
 /// A field in which a policy is less strict than the installation's defaults.
-struct Lowered {
+struct LoweredField {
     field: &'static str,
     /// The installation's value, as YAML.
-    installed: String,
+    installation_value: String,
     /// The policy's value, formatted for a warning.
-    instead: String,
+    policy_value: String,
 }
 
-impl Defaults {
+impl InstallationDefaults {
     /// Formats these settings as command-line flags, such as `--profile baseline`.
-    pub(crate) fn to_options(&self) -> String {
+    pub(crate) fn format_as_cli_flags(&self) -> String {
         let mut options = vec![format!("--profile {}", self.profile)];
         if let Some(ruleset) = self.ruleset {
             options.push(format!("--ruleset {ruleset}"));
         }
-        if self.write_to == WriteTo::Pods {
+        if self.write_to == FixDestination::Pods {
             options.push("--write-to pods".to_owned());
         }
         options.extend(self.default_memory.map(|size| format!("--default-memory {size}")));
-        options.extend(self.images.iter().map(ImageAlias::to_option));
-        options.extend(self.exceptions_in.iter().map(|namespace| format!("--exceptions-in {namespace}")));
+        options.extend(self.images.iter().map(ImageAlias::format_as_cli_option));
+        options.extend(self.exceptions_namespace.iter().map(|namespace| format!("--exceptions-in {namespace}")));
         options.join(" ")
     }
 
     /// Returns the `RedisPolicy` with unset `extends`, `ruleset` and `writeTo` inherited from these defaults.
-    pub(super) fn complete<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
+    pub(super) fn fill_inherited_fields<'a>(&self, policy: &'a Value) -> Cow<'a, Value> {
         // A `spec` that is not a mapping is left as it is, so that loading reports it.
         if !should_policies_inherit_install_defaults(self.ruleset) || !policy["spec"].is_object() {
             return Cow::Borrowed(policy);
@@ -80,7 +80,7 @@ impl Defaults {
         if is_unset(spec, "ruleset") {
             spec["ruleset"] = json!(self.ruleset);
         }
-        if is_unset(spec, "writeTo") && self.write_to == WriteTo::Pods && !writes_config_maps(spec) {
+        if is_unset(spec, "writeTo") && self.write_to == FixDestination::Pods && !uses_config_map_delivery(spec) {
             spec["writeTo"] = json!("pods");
         }
         Cow::Owned(policy)
@@ -88,45 +88,62 @@ impl Defaults {
 
     /// Returns a warning for each field in which a `RedisPolicy` is less strict than these defaults. An explicit value
     /// in a policy with a `match` is taken as intended.
-    pub(crate) fn warn_of_lowering(&self, policy: &Value) -> Vec<Diagnostic> {
+    pub(crate) fn warn_if_policy_is_less_strict(&self, policy: &Value) -> Vec<Diagnostic> {
         let declared_spec = &policy["spec"];
         let mut warnings = Vec::new();
-        for Lowered { field, installed, policy_value: instead } in self.find_lowered(&self.complete(policy)["spec"]) {
+        for LoweredField { field, installation_value: installed, policy_value: instead } in
+            self.list_less_strict_fields(&self.fill_inherited_fields(policy)["spec"])
+        {
             let effect = format!("{instead} instead of the installation's {installed}");
             let message = if is_unset(declared_spec, field) {
                 format!("is left out, so its workloads get {effect}; to keep that, write `{field}: {installed}`")
-            } else if is_blank(&declared_spec["match"]) {
+            } else if is_deeply_empty(&declared_spec["match"]) {
                 format!("gives every workload {effect}, since the policy has no `match`")
             } else {
                 continue;
             };
             warnings.push(Diagnostic::new(Path::root("spec").key(field), message));
         }
-        if self.write_to == WriteTo::Pods && writes_config_maps(declared_spec) && is_unset(declared_spec, "writeTo") {
+        if self.write_to == FixDestination::Pods
+            && uses_config_map_delivery(declared_spec)
+            && is_unset(declared_spec, "writeTo")
+        {
             let message = "`configmap` gives its workloads `writeTo: workload` instead of the installation's pods";
             warnings.push(Diagnostic::new(Path::root("spec").key("delivery"), message.to_owned()));
         }
         warnings
     }
 
-    fn find_lowered(&self, spec: &Value) -> Vec<Lowered> {
+    fn list_less_strict_fields(&self, spec: &Value) -> Vec<LoweredField> {
         let mut lowered = Vec::new();
         let profile = spec["extends"].as_str().unwrap_or(BASELINE);
-        if strictness(profile) < strictness(&self.profile) {
+        if rank_profile_by_strictness(profile) < rank_profile_by_strictness(&self.profile) {
             let instead = format!("the profile {profile}");
-            lowered.push(Lowered { field: "extends", installed: self.profile.clone(), instead });
+            lowered.push(LoweredField {
+                field: "extends",
+                installation_value: self.profile.clone(),
+                policy_value: instead,
+            });
         }
         let ruleset = spec["ruleset"].as_str().and_then(|text| text.parse().ok()).unwrap_or(Ruleset::FIRST);
         if let Some(installed) = self.ruleset
             && ruleset < installed
         {
             let instead = format!("the rules of {ruleset}");
-            lowered.push(Lowered { field: "ruleset", installed: format!("\"{installed}\""), instead });
+            lowered.push(LoweredField {
+                field: "ruleset",
+                installation_value: format!("\"{installed}\""),
+                policy_value: instead,
+            });
         }
-        let is_implied = writes_config_maps(spec) && is_unset(spec, "writeTo");
-        if self.write_to == WriteTo::Pods && spec["writeTo"] != "pods" && !is_implied {
+        let is_implied = uses_config_map_delivery(spec) && is_unset(spec, "writeTo");
+        if self.write_to == FixDestination::Pods && spec["writeTo"] != "pods" && !is_implied {
             let instead = "`workload`, which drifts from Git,".to_owned();
-            lowered.push(Lowered { field: "writeTo", installed: "pods".to_owned(), instead });
+            lowered.push(LoweredField {
+                field: "writeTo",
+                installation_value: "pods".to_owned(),
+                policy_value: instead,
+            });
         }
         lowered
     }
@@ -134,10 +151,10 @@ impl Defaults {
 
 /// Returns a warning if a `RedisPolicy` matches every workload and omits `extends` or `ruleset`. Such a policy may be
 /// less strict than an installation whose defaults are unknown.
-pub(super) fn warn_of_possible_lowering(policy: &Value) -> Option<Diagnostic> {
+pub(super) fn warn_if_policy_may_be_less_strict(policy: &Value) -> Option<Diagnostic> {
     let spec = &policy["spec"];
     let unset: Vec<&str> = ["extends", "ruleset"].into_iter().filter(|field| is_unset(spec, field)).collect();
-    if unset.is_empty() || !is_blank(&spec["match"]) {
+    if unset.is_empty() || !is_deeply_empty(&spec["match"]) {
         return None;
     }
     let message = format!(
@@ -155,7 +172,7 @@ pub(super) fn warn_of_unknown_ruleset(policy: &Value) -> Option<Diagnostic> {
 }
 
 /// Returns the rank of a shipped profile, from 0 for the least strict; `None` for an unknown name.
-fn strictness(profile: &str) -> Option<usize> {
+fn rank_profile_by_strictness(profile: &str) -> Option<usize> {
     [BASELINE, CACHE, "bounded", "production", "resilient"].iter().position(|name| *name == profile)
 }
 
@@ -163,14 +180,14 @@ fn is_unset(spec: &Value, field: &str) -> bool {
     spec[field].is_null()
 }
 
-fn writes_config_maps(spec: &Value) -> bool {
+fn uses_config_map_delivery(spec: &Value) -> bool {
     spec["delivery"] == "configmap"
 }
 
 /// Returns true if a policy's `match` is null, or contains only empty lists and selectors.
-fn is_blank(value: &Value) -> bool {
+fn is_deeply_empty(value: &Value) -> bool {
     match value {
-        Value::Object(fields) => fields.values().all(is_blank),
+        Value::Object(fields) => fields.values().all(is_deeply_empty),
         Value::Array(items) => items.is_empty(),
         _ => value.is_null(),
     }

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::api::matching::{Labels, is_label_value};
-use crate::kubernetes::is_subdomain;
+use super::api::matching::{Labels, is_valid_label_value};
+use crate::kubernetes::is_dns_subdomain;
 
 /// The namespace label that switches the webhook off when it has the value [`OFF`].
 pub(crate) const MODE_LABEL: &str = "plimsoll.dev/mode";
@@ -27,13 +27,16 @@ pub(crate) enum EnforceLabelError {
 }
 
 impl EnforceLabel {
-    pub(crate) fn is_among(&self, labels: &Labels) -> bool {
+    pub(crate) fn is_set_in(&self, labels: &Labels) -> bool {
         labels.get(&self.key) == Some(&self.value)
     }
 }
 
 /// Returns a message if a namespace's [`MODE_LABEL`] has no effect; `None` if the label works or is not set.
-pub(crate) fn explain_idle_label(namespace_labels: &Labels, enforce_label: Option<&EnforceLabel>) -> Option<String> {
+pub(crate) fn explain_ineffective_mode_label(
+    namespace_labels: &Labels,
+    enforce_label: Option<&EnforceLabel>,
+) -> Option<String> {
     let value = namespace_labels.get(MODE_LABEL).filter(|value| *value != OFF)?;
     let reason = match enforce_label {
         Some(label) if label.key == MODE_LABEL && label.value == *value => return None,
@@ -49,10 +52,10 @@ impl FromStr for EnforceLabel {
     fn from_str(text: &str) -> Result<Self, EnforceLabelError> {
         let (key, value) = text.split_once('=').ok_or(EnforceLabelError::Malformed)?;
         let is_key = match key.split_once('/') {
-            Some((prefix, name)) => is_subdomain(prefix) && is_name(name),
-            None => is_name(key),
+            Some((prefix, name)) => is_dns_subdomain(prefix) && is_valid_label_name(name),
+            None => is_valid_label_name(key),
         };
-        if !is_key || !is_name(value) {
+        if !is_key || !is_valid_label_name(value) {
             return Err(EnforceLabelError::Malformed);
         }
         if key == MODE_LABEL && value != "enforce" {
@@ -62,9 +65,9 @@ impl FromStr for EnforceLabel {
     }
 }
 
-fn is_name(text: &str) -> bool {
+fn is_valid_label_name(text: &str) -> bool {
     let is_alphanumeric = |character: char| character.is_ascii_alphanumeric();
-    is_label_value(text) && text.starts_with(is_alphanumeric) && text.ends_with(is_alphanumeric)
+    is_valid_label_value(text) && text.starts_with(is_alphanumeric) && text.ends_with(is_alphanumeric)
 }
 
 impl fmt::Display for EnforceLabel {

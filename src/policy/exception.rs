@@ -7,7 +7,7 @@ use jiff::tz::Offset;
 use jiff::{SignedDuration, Timestamp};
 
 use super::api::schema::{API_VERSION, EXCEPTION};
-use crate::kubernetes::{ObjectRef, is_named_after};
+use crate::kubernetes::{ObjectRef, has_name_generated_by_workload};
 use crate::rules::Finding;
 
 const DAY: i64 = 24 * 60 * 60;
@@ -35,42 +35,43 @@ impl Exception {
     /// Returns the exception's name for reports, such as `RedisPolicyException platform/ledger-until-q3`.
     #[must_use]
     pub fn title(&self) -> String {
-        self.object().to_string()
+        self.to_object_ref().to_string()
     }
 
-    pub(crate) fn object(&self) -> ObjectRef {
+    pub(crate) fn to_object_ref(&self) -> ObjectRef {
         ObjectRef::new(API_VERSION, EXCEPTION, &self.namespace, &self.name)
     }
 
     /// Returns true if the exception names the finding's rule and workload. Expiry is not checked.
-    pub(crate) fn covers(&self, finding: &Finding) -> bool {
-        self.rules.iter().any(|rule| *rule == *finding.rule.as_str()) && self.is_for(&finding.workload)
+    pub(crate) fn covers_finding(&self, finding: &Finding) -> bool {
+        self.rules.iter().any(|rule| *rule == *finding.rule.as_str()) && self.covers_workload(&finding.workload)
     }
 
     /// Returns true if the exception names `workload`, or the workload that owns this Pod or ReplicaSet.
-    pub(crate) fn is_for(&self, workload: &ObjectRef) -> bool {
-        key(&self.workload) == key(workload) || is_named_after(workload, &self.workload)
+    pub(crate) fn covers_workload(&self, workload: &ObjectRef) -> bool {
+        identity_without_api_version(&self.workload) == identity_without_api_version(workload)
+            || has_name_generated_by_workload(workload, &self.workload)
     }
 
     /// Returns the earlier of `expires` and `max_days` after creation. An exception from a file counts as created
     /// `now`.
-    pub(crate) fn ends(&self, max_days: u16, now: Timestamp) -> Timestamp {
+    pub(crate) fn effective_expiry(&self, max_days: u16, now: Timestamp) -> Timestamp {
         let max_duration = SignedDuration::from_secs(i64::from(max_days) * DAY);
         let capped = self.created.unwrap_or(now).checked_add(max_duration).unwrap_or(Timestamp::MAX);
         self.expires.min(capped)
     }
 
     /// Formats `end` as a date, with the time of day unless the exception's `expires` is at midnight UTC.
-    pub(crate) fn format_end(&self, end: Timestamp) -> String {
+    pub(crate) fn format_expiry(&self, end: Timestamp) -> String {
         if self.expires.as_second() % DAY == 0 {
-            return date(end).to_string();
+            return to_utc_date(end).to_string();
         }
         end.strftime("%Y-%m-%d at %H:%M UTC").to_string()
     }
 }
 
 /// Parses a date such as `2027-03-01` as midnight UTC; `None` if `text` is not such a date.
-fn day(text: &str) -> Option<Timestamp> {
+fn parse_date_as_utc_midnight(text: &str) -> Option<Timestamp> {
     if text.len() != "2027-03-01".len() {
         return None;
     }
@@ -79,18 +80,19 @@ fn day(text: &str) -> Option<Timestamp> {
 }
 
 /// Parses an exception's `expires`: a date, or a time in UTC such as `2027-03-01T14:00:00Z`.
-pub(crate) fn parse_end(text: &str) -> Option<Timestamp> {
+pub(crate) fn parse_expiry(text: &str) -> Option<Timestamp> {
     // The CRD allows only this format of a time, and a file must not pass if the API server would reject it.
-    day(text).or_else(|| text.parse().ok().filter(|time: &Timestamp| format!("{time:.0}") == text))
+    parse_date_as_utc_midnight(text)
+        .or_else(|| text.parse().ok().filter(|time: &Timestamp| format!("{time:.0}") == text))
 }
 
 /// Returns the date of a timestamp in UTC.
-pub(crate) fn date(moment: Timestamp) -> Date {
+pub(crate) fn to_utc_date(moment: Timestamp) -> Date {
     Offset::UTC.to_datetime(moment).date()
 }
 
 /// Returns the API group, kind, namespace and name, which identify a workload regardless of its API version.
-pub(crate) fn key(object: &ObjectRef) -> (&str, &str, &str, &str) {
+pub(crate) fn identity_without_api_version(object: &ObjectRef) -> (&str, &str, &str, &str) {
     (object.group(), &object.kind, &object.namespace, &object.name)
 }
 
@@ -109,28 +111,28 @@ mod tests {
             workload: ObjectRef::new("apps/v1", "StatefulSet", "shop", "ledger"),
             rules: vec!["maxmemory-missing".to_owned()],
             reason: "a reason".to_owned(),
-            expires: day("2027-03-01").unwrap(),
+            expires: parse_date_as_utc_midnight("2027-03-01").unwrap(),
             created: created.map(parse_time),
         }
     }
 
     #[test]
     fn a_day_begins_at_midnight_in_utc() {
-        assert_eq!(day("2027-03-01"), Some(parse_time("2027-03-01T00:00:00Z")));
+        assert_eq!(parse_date_as_utc_midnight("2027-03-01"), Some(parse_time("2027-03-01T00:00:00Z")));
         for wrong in ["2027-02-30", "2027-3-1", "tomorrow", "2027-03-01T00", "01.03.2027", ""] {
-            assert_eq!(day(wrong), None, "{wrong}");
+            assert_eq!(parse_date_as_utc_midnight(wrong), None, "{wrong}");
         }
     }
 
     #[test]
     fn an_end_is_a_day_or_a_time_in_utc() {
-        assert_eq!(parse_end("2027-03-01"), Some(parse_time("2027-03-01T00:00:00Z")));
-        let expires = parse_end("2027-03-01T14:30:00Z").unwrap();
-        assert_eq!(Exception { expires, ..exception(None) }.format_end(expires), "2027-03-01 at 14:30 UTC");
+        assert_eq!(parse_expiry("2027-03-01"), Some(parse_time("2027-03-01T00:00:00Z")));
+        let expires = parse_expiry("2027-03-01T14:30:00Z").unwrap();
+        assert_eq!(Exception { expires, ..exception(None) }.format_expiry(expires), "2027-03-01 at 14:30 UTC");
         for wrong in
             ["2027-03-01T14:30:00", "2027-03-01T14:30:00+01:00", "2027-03-01T25:00:00Z", "2027-03-01T14:30:00.5Z"]
         {
-            assert_eq!(parse_end(wrong), None, "{wrong}");
+            assert_eq!(parse_expiry(wrong), None, "{wrong}");
         }
     }
 
@@ -138,8 +140,8 @@ mod tests {
     fn max_days_caps_the_expiry() {
         let now = parse_time("2027-01-10T00:00:00Z");
         let old = exception(Some("2027-01-01T12:00:00Z"));
-        assert_eq!(old.ends(90, now), parse_time("2027-03-01T00:00:00Z"));
-        assert_eq!(old.ends(14, now), parse_time("2027-01-15T12:00:00Z"));
-        assert_eq!(exception(None).ends(14, now), parse_time("2027-01-24T00:00:00Z"));
+        assert_eq!(old.effective_expiry(90, now), parse_time("2027-03-01T00:00:00Z"));
+        assert_eq!(old.effective_expiry(14, now), parse_time("2027-01-15T12:00:00Z"));
+        assert_eq!(exception(None).effective_expiry(14, now), parse_time("2027-01-24T00:00:00Z"));
     }
 }

@@ -4,50 +4,63 @@ use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::exception::{Exception, key};
+use super::exception::{Exception, identity_without_api_version};
 use super::set::Policies;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Finding, Identity, Severity};
 
 /// An exception is reported as expiring during this period before its end.
-const NOTICE: SignedDuration = SignedDuration::from_hours(7 * 24);
+const EXPIRY_NOTICE_PERIOD: SignedDuration = SignedDuration::from_hours(7 * 24);
 
 /// Lists findings for expired, expiring and unused exceptions. They are for reports, never for admission.
 ///
 /// `used_titles` names the exceptions that waived a finding. An exception outside `used_titles` counts as unused only
 /// if its workload is among `judged_workloads`.
 #[must_use]
-pub(crate) fn exception_findings<'a>(
+pub(crate) fn list_stale_exception_findings<'a>(
     policies: &Policies,
     judged_workloads: impl IntoIterator<Item = &'a ObjectRef>,
     used_titles: impl IntoIterator<Item = &'a str>,
 ) -> Vec<Finding> {
     let Some(now) = policies.now else { return Vec::new() };
-    let judged_keys: BTreeSet<_> = judged_workloads.into_iter().map(key).collect();
+    let judged_keys: BTreeSet<_> = judged_workloads.into_iter().map(identity_without_api_version).collect();
     let used_titles: BTreeSet<&str> = used_titles.into_iter().collect();
     let mut findings = Vec::new();
     for exception in policies.exceptions.iter() {
-        let is_unused =
-            judged_keys.contains(&key(&exception.workload)) && !used_titles.contains(exception.title().as_str());
-        findings.extend(exception_state(policies, exception, now, is_unused));
+        let is_unused = judged_keys.contains(&identity_without_api_version(&exception.workload))
+            && !used_titles.contains(exception.title().as_str());
+        findings.extend(report_if_expiring_or_unused(policies, exception, now, is_unused));
     }
     findings
 }
 
-fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, is_unused: bool) -> Option<Finding> {
+fn report_if_expiring_or_unused(
+    policies: &Policies,
+    exception: &Exception,
+    now: Timestamp,
+    is_unused: bool,
+) -> Option<Finding> {
     let title = exception.title();
     let Some(max_days) = policies.honoured_days(&exception.namespace) else {
         let namespace = &exception.namespace;
         let message =
             format!("{title} has no effect yet: list {namespace} under spec.exceptions.namespaces in a RedisPolicy");
-        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, "/metadata/namespace", message));
+        return Some(build_exception_finding(
+            exception,
+            EXCEPTION_UNUSED,
+            Severity::Low,
+            "/metadata/namespace",
+            message,
+        ));
     };
-    let ends = exception.ends(max_days, now);
+    let ends = exception.effective_expiry(max_days, now);
     let cap_note = if ends < exception.expires { format!(" (a policy allows {max_days} days)") } else { String::new() };
     if ends <= now {
-        let message =
-            format!("{title} ended on {}{cap_note}: its findings count again; delete it", exception.format_end(ends));
-        return Some(build_finding(exception, EXCEPTION_EXPIRED, Severity::Low, "/spec/expires", message));
+        let message = format!(
+            "{title} ended on {}{cap_note}: its findings count again; delete it",
+            exception.format_expiry(ends)
+        );
+        return Some(build_exception_finding(exception, EXCEPTION_EXPIRED, Severity::Low, "/spec/expires", message));
     }
     if is_unused {
         let (workload, namespace) = (&exception.workload, &exception.namespace);
@@ -55,17 +68,17 @@ fn exception_state(policies: &Policies, exception: &Exception, now: Timestamp, i
             "{title} lets nothing through: {workload} breaks none of its rules, or has a policy that honours no \
              exceptions of namespace {namespace}"
         );
-        return Some(build_finding(exception, EXCEPTION_UNUSED, Severity::Low, "/spec/rules", message));
+        return Some(build_exception_finding(exception, EXCEPTION_UNUSED, Severity::Low, "/spec/rules", message));
     }
-    if ends.duration_since(now) <= NOTICE {
+    if ends.duration_since(now) <= EXPIRY_NOTICE_PERIOD {
         let message =
-            format!("{title} ends on {}{cap_note}: then its findings count again", exception.format_end(ends));
-        return Some(build_finding(exception, EXCEPTION_EXPIRING, Severity::Info, "/spec/expires", message));
+            format!("{title} ends on {}{cap_note}: then its findings count again", exception.format_expiry(ends));
+        return Some(build_exception_finding(exception, EXCEPTION_EXPIRING, Severity::Info, "/spec/expires", message));
     }
     None
 }
 
-fn build_finding(
+fn build_exception_finding(
     exception: &Exception,
     rule: &'static str,
     severity: Severity,
@@ -74,5 +87,5 @@ fn build_finding(
 ) -> Finding {
     let subject = format!("{}/{}", exception.namespace, exception.name);
     let identity = Identity { rule: rule.into(), workload: exception.workload.clone(), subject };
-    Finding::new(identity, severity, Place::new(exception.object(), Pointer::new(pointer)), message)
+    Finding::new(identity, severity, Place::new(exception.to_object_ref(), Pointer::new(pointer)), message)
 }

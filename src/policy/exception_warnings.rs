@@ -2,11 +2,11 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::api::files::read_policies;
-use super::defaults::{Defaults, warn_of_possible_lowering, warn_of_unknown_ruleset};
-use super::exception::{Exception, date};
+use super::api::files::load_policy_files;
+use super::defaults::{InstallationDefaults, warn_if_policy_may_be_less_strict, warn_of_unknown_ruleset};
+use super::exception::{Exception, to_utc_date};
 use super::set::Policies;
-use super::shadowing::warn_of_lost_rules;
+use super::shadowing::warn_of_shadowed_custom_rules;
 use crate::kubernetes::{Kind, ObjectRef};
 use crate::yaml::{Diagnostic, Diagnostics, Path, Warning, hint};
 
@@ -17,33 +17,33 @@ impl Policies {
     /// # Errors
     /// Returns every error with its file and line, like [`Policies::parse`].
     pub fn check(files: &[(String, String)], now: Timestamp) -> Result<Vec<Warning>, Diagnostics> {
-        Self::check_for(Some(&Defaults::default()), files, now)
+        Self::check_files_for_installation(Some(&InstallationDefaults::default()), files, now)
     }
 
     /// Validates policy files like [`Self::check`], and warns about policies that are less strict than the
     /// installation. `installed_defaults` is `None` if the installation's settings are unknown.
-    pub(crate) fn check_for(
-        installed_defaults: Option<&Defaults>,
+    pub(crate) fn check_files_for_installation(
+        installed_defaults: Option<&InstallationDefaults>,
         files: &[(String, String)],
         now: Timestamp,
     ) -> Result<Vec<Warning>, Diagnostics> {
         let defaults = installed_defaults.cloned().unwrap_or_default();
-        let mut loaded = read_policies(&defaults, files)?;
-        for (policy, document) in loaded.policies.iter().zip(&loaded.policy_places) {
+        let mut loaded = load_policy_files(&defaults, files)?;
+        for (policy, document) in loaded.policies.iter().zip(&loaded.policy_documents) {
             let mut warnings = match installed_defaults {
-                Some(defaults) => defaults.warn_of_lowering(&document.value),
-                None => Vec::from_iter(warn_of_possible_lowering(&document.value)),
+                Some(defaults) => defaults.warn_if_policy_is_less_strict(&document.value),
+                None => Vec::from_iter(warn_if_policy_may_be_less_strict(&document.value)),
             };
             warnings.extend(warn_of_unknown_ruleset(&document.value));
-            warnings.extend(loaded.policies.iter().filter_map(|other| warn_of_lost_rules(policy, other)));
+            warnings.extend(loaded.policies.iter().filter_map(|other| warn_of_shadowed_custom_rules(policy, other)));
             loaded.notes.extend(document.with_spans(warnings));
         }
         let has_policies = !loaded.policies.is_empty();
-        let policies = Self::of_files(&defaults, loaded.policies, loaded.exceptions)?.at(now);
-        let warnings = policies.exceptions.iter().zip(&loaded.places).flat_map(|(exception, document)| {
-            let mut warnings = policies.limits_alone(exception);
+        let policies = Self::from_loaded_files(&defaults, loaded.policies, loaded.exceptions)?.at(now);
+        let warnings = policies.exceptions.iter().zip(&loaded.exception_documents).flat_map(|(exception, document)| {
+            let mut warnings = policies.list_policy_independent_exception_warnings(exception);
             if has_policies {
-                warnings.extend(policies.limits_by_policies(exception));
+                warnings.extend(policies.list_policy_dependent_exception_warnings(exception));
             }
             document.with_spans(warnings)
         });
@@ -51,15 +51,18 @@ impl Policies {
     }
 
     /// Lists all reasons why an exception has no effect, or ends early, under these policies.
-    pub(crate) fn limits(&self, exception: &Exception) -> Vec<Diagnostic> {
-        self.limits_alone(exception).into_iter().chain(self.limits_by_policies(exception)).collect()
+    pub(crate) fn list_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
+        self.list_policy_independent_exception_warnings(exception)
+            .into_iter()
+            .chain(self.list_policy_dependent_exception_warnings(exception))
+            .collect()
     }
 
     /// Lists the reasons why an exception has no effect under any policy: an unchecked kind, or a past expiry.
-    fn limits_alone(&self, exception: &Exception) -> Vec<Diagnostic> {
+    fn list_policy_independent_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
         let spec = Path::root("spec");
         let mut warnings = Vec::new();
-        if !Kind::of(&exception.workload).is_some_and(Kind::is_judged) {
+        if !Kind::of(&exception.workload).is_some_and(Kind::can_have_findings) {
             let ObjectRef { kind, api_version, .. } = &exception.workload;
             let message = format!("it lets nothing through: no {kind} of {api_version} is checked");
             warnings.push(Diagnostic::new(spec.key("workload").key("kind"), message));
@@ -71,7 +74,7 @@ impl Policies {
         warnings
     }
 
-    fn limits_by_policies(&self, exception: &Exception) -> Vec<Diagnostic> {
+    fn list_policy_dependent_exception_warnings(&self, exception: &Exception) -> Vec<Diagnostic> {
         let namespace = &exception.namespace;
         let spec = Path::root("spec");
         let mut warnings = Vec::new();
@@ -84,10 +87,13 @@ impl Policies {
             }
             Some(days) => {
                 let path = spec.key("expires");
-                warnings.extend(self.cut_short(exception, days).map(|message| Diagnostic::new(path, message)));
+                warnings.extend(
+                    self.warn_if_max_days_shortens_exception(exception, days)
+                        .map(|message| Diagnostic::new(path, message)),
+                );
             }
         }
-        let known: Vec<&str> = self.custom_rules().collect();
+        let known: Vec<&str> = self.list_custom_rule_ids().collect();
         for (index, rule) in exception.rules.iter().enumerate() {
             if rule.starts_with("custom/") && !known.contains(&rule.as_str()) {
                 let message = format!("no policy has the rule `{rule}`{}", hint(rule, &known));
@@ -98,12 +104,12 @@ impl Policies {
     }
 
     /// Returns a warning if `max_days` ends the exception more than a day before its `expires`.
-    fn cut_short(&self, exception: &Exception, max_days: u16) -> Option<String> {
+    fn warn_if_max_days_shortens_exception(&self, exception: &Exception, max_days: u16) -> Option<String> {
         let now = self.now.filter(|now| exception.expires > *now)?;
-        let ends = exception.ends(max_days, now);
+        let ends = exception.effective_expiry(max_days, now);
         // Tolerate 24 hours, because a day that has begun counts as a whole day.
         let is_cut = exception.expires.duration_since(ends) > SignedDuration::from_hours(24);
-        let ends = date(ends);
+        let ends = to_utc_date(ends);
         let message = format!(
             "it ends after {max_days} days, the most that a policy allows (spec.exceptions.maxDays): on {ends}"
         );

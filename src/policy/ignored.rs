@@ -4,20 +4,20 @@ use std::path::{Path, PathBuf};
 
 /// A rule whose findings are suppressed.
 #[derive(Debug, Clone)]
-pub(crate) struct Ignored {
+pub(crate) struct IgnoredRule {
     /// A rule's id, or `*` for all.
     pub(crate) rule: String,
     /// The file or release that switches the rule off, with the reason given there.
-    pub(crate) by: String,
+    pub(crate) origin_and_reason: String,
     /// The canonical paths of the files and folders in which the rule is ignored; empty for all.
     pub(crate) paths: Vec<PathBuf>,
     /// True if `paths` also match the file that a finding points at, and not only the file of the finding's workload.
-    pub(crate) matches_findings: bool,
+    pub(crate) matches_finding_files: bool,
 }
 
-impl Ignored {
+impl IgnoredRule {
     /// Returns true if `file`, a canonical path, is one of `paths` or lies below one.
-    pub(crate) fn lists(&self, file: &Path) -> bool {
+    pub(crate) fn has_path_containing(&self, file: &Path) -> bool {
         self.paths.iter().any(|path| file.starts_with(path))
     }
 }

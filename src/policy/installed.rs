@@ -5,86 +5,91 @@ use serde_json::Value;
 
 use super::action::Mode;
 use super::api::matching::Labels;
-use super::defaults::Defaults;
+use super::defaults::InstallationDefaults;
 use super::enforce_label::EnforceLabel;
 use super::profiles::ALL_PROFILE_NAMES;
-use super::reach::own_webhooks;
-use crate::kubernetes::{ObjectRef, is_label, list, text};
+use super::reach::list_plimsoll_webhooks;
+use crate::kubernetes::{ObjectRef, array_at, is_dns_label, text_at};
 
 /// The options of `plimsoll serve` that affect how the webhook treats a workload.
 #[derive(Debug, Clone)]
-pub(crate) struct Installed {
-    pub(crate) defaults: Defaults,
+pub(crate) struct InstalledWebhookSettings {
+    pub(crate) defaults: InstallationDefaults,
     mode: Mode,
     pub(crate) enforce_label: Option<EnforceLabel>,
 }
 
-impl Installed {
+impl InstalledWebhookSettings {
     /// Finds the webhook's Deployment through the Service in these `MutatingWebhookConfigurations`. Labels are not
     /// trusted: any user can label a Deployment as Plimsoll's, but only an administrator can register a webhook.
-    pub(crate) fn find_deployment<'a>(webhook_configurations: impl Iterator<Item = &'a Value>) -> Option<ObjectRef> {
-        let service = &own_webhooks(webhook_configurations).next()?["clientConfig"]["service"];
+    pub(crate) fn find_webhook_deployment<'a>(
+        webhook_configurations: impl Iterator<Item = &'a Value>,
+    ) -> Option<ObjectRef> {
+        let service = &list_plimsoll_webhooks(webhook_configurations).next()?["clientConfig"]["service"];
         let namespace = service["namespace"].as_str().unwrap_or("plimsoll-system");
         Some(ObjectRef::new("apps/v1", "Deployment", namespace, service["name"].as_str().unwrap_or("plimsoll")))
     }
 
     /// Reads the settings from the webhook's Deployment; `None` if a setting comes from a file or another object, or is
     /// unknown to this version.
-    pub(crate) fn read(deployment: &Value) -> Option<Self> {
-        let containers = list(deployment, "/spec/template/spec/containers");
-        let container = containers.iter().find(|container| words(container).any(|word| word == "serve"))?;
-        if option(container, "policy").is_some() || !list(container, "/envFrom").is_empty() {
+    pub(crate) fn read_from_deployment(deployment: &Value) -> Option<Self> {
+        let containers = array_at(deployment, "/spec/template/spec/containers");
+        let container =
+            containers.iter().find(|container| list_command_and_args(container).any(|word| word == "serve"))?;
+        if read_first_flag_value(container, "policy").is_some() || !array_at(container, "/envFrom").is_empty() {
             return None;
         }
-        let mut installed = Self { defaults: Defaults::default(), mode: Mode::Enforce, enforce_label: None };
-        if let Some(profile) = option(container, "profile") {
+        let mut installed =
+            Self { defaults: InstallationDefaults::default(), mode: Mode::Enforce, enforce_label: None };
+        if let Some(profile) = read_first_flag_value(container, "profile") {
             ALL_PROFILE_NAMES.into_iter().find(|name| *name == profile)?.clone_into(&mut installed.defaults.profile);
         }
-        if let Some(ruleset) = option(container, "ruleset") {
+        if let Some(ruleset) = read_first_flag_value(container, "ruleset") {
             installed.defaults.ruleset = Some(ruleset.parse().ok()?);
         }
-        if let Some(write_to) = option(container, "write-to") {
-            installed.defaults.write_to = parse_variant(write_to)?;
+        if let Some(write_to) = read_first_flag_value(container, "write-to") {
+            installed.defaults.write_to = parse_enum_variant(write_to)?;
         }
-        if let Some(size) = option(container, "default-memory") {
+        if let Some(size) = read_first_flag_value(container, "default-memory") {
             installed.defaults.default_memory = Some(size.parse().ok()?);
         }
-        for alias in options(container, "image-like").into_iter().flat_map(|aliases| aliases.split(',')) {
+        for alias in read_flag_or_env_values(container, "image-like").into_iter().flat_map(|aliases| aliases.split(','))
+        {
             installed.defaults.images.push(alias.parse().ok()?);
         }
-        installed.defaults.exceptions_in =
-            option(container, "exceptions-in").filter(|name| is_label(name)).map(str::to_owned);
-        if let Some(mode) = option(container, "mode") {
-            installed.mode = parse_variant(mode)?;
+        installed.defaults.exceptions_namespace =
+            read_first_flag_value(container, "exceptions-in").filter(|name| is_dns_label(name)).map(str::to_owned);
+        if let Some(mode) = read_first_flag_value(container, "mode") {
+            installed.mode = parse_enum_variant(mode)?;
         }
-        if let Some(label) = option(container, "enforce-label") {
+        if let Some(label) = read_first_flag_value(container, "enforce-label") {
             installed.enforce_label = Some(label.parse().ok()?);
         }
         Some(installed)
     }
 
     /// Returns the mode of a namespace; `None` if the mode depends on the namespace's labels and they are unknown.
-    pub(crate) fn mode_in(&self, namespace_labels: Option<&Labels>) -> Option<Mode> {
+    pub(crate) fn mode_for_namespace(&self, namespace_labels: Option<&Labels>) -> Option<Mode> {
         match &self.enforce_label {
-            Some(label) if label.is_among(namespace_labels?) => Some(Mode::Enforce),
+            Some(label) if label.is_set_in(namespace_labels?) => Some(Mode::Enforce),
             _ => Some(self.mode),
         }
     }
 }
 
-fn words(container: &Value) -> impl Iterator<Item = &str> {
-    list(container, "/command").iter().chain(list(container, "/args")).filter_map(Value::as_str)
+fn list_command_and_args(container: &Value) -> impl Iterator<Item = &str> {
+    array_at(container, "/command").iter().chain(array_at(container, "/args")).filter_map(Value::as_str)
 }
 
-fn option<'a>(container: &'a Value, flag_name: &str) -> Option<&'a str> {
-    options(container, flag_name).first().copied()
+fn read_first_flag_value<'a>(container: &'a Value, flag_name: &str) -> Option<&'a str> {
+    read_flag_or_env_values(container, flag_name).first().copied()
 }
 
 /// Lists the values of a flag of the container, or else the value of the flag's `PLIMSOLL_*` environment variable. A
 /// variable with `valueFrom` gives an empty string.
-fn options<'a>(container: &'a Value, flag_name: &str) -> Vec<&'a str> {
+fn read_flag_or_env_values<'a>(container: &'a Value, flag_name: &str) -> Vec<&'a str> {
     let flag = format!("--{flag_name}");
-    let (mut words, mut values) = (words(container), Vec::new());
+    let (mut words, mut values) = (list_command_and_args(container), Vec::new());
     while let Some(word) = words.next() {
         match word.split_once('=') {
             Some((key, value)) if key == flag => values.push(value),
@@ -93,13 +98,13 @@ fn options<'a>(container: &'a Value, flag_name: &str) -> Vec<&'a str> {
         }
     }
     let variable = format!("PLIMSOLL_{}", flag_name.to_uppercase().replace('-', "_"));
-    let entry = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == variable);
+    let entry = array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == variable);
     if values.is_empty() {
-        values.extend(entry.map(|entry| text(entry, "/value")));
+        values.extend(entry.map(|entry| text_at(entry, "/value")));
     }
     values
 }
 
-fn parse_variant<T: DeserializeOwned>(name: &str) -> Option<T> {
+fn parse_enum_variant<T: DeserializeOwned>(name: &str) -> Option<T> {
     serde_json::from_value(name.into()).ok()
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::action::{Action, Mode};
 use super::api::images::ImageAlias;
 use super::api::matching::RawMatch;
-use super::api::schema::{DeliveryMode, OnBudget, OnError, OnRecovery, RawExceptions, Replaces, WriteTo};
+use super::api::schema::{DeliveryMode, FixDestination, OnBudget, OnError, OnRecovery, RawExceptions, Replaces};
 use super::custom_rules::CustomRule;
 use super::memory_size::MemorySize;
 use crate::purpose::{Purpose, PurposeSource};
@@ -30,7 +30,7 @@ pub struct Policy {
     /// The expected writes during a Redis snapshot; set if the policy gives a write rate or derives maxmemory by
     /// headroom.
     pub(crate) writes: Option<Writes>,
-    pub(crate) write_to: WriteTo,
+    pub(crate) write_to: FixDestination,
     pub(crate) purpose: Option<Purpose>,
     pub(crate) replaces: Replaces,
     pub(crate) on_error: OnError,
@@ -55,27 +55,27 @@ pub struct Policy {
 pub(crate) struct RuleSetting {
     pub(crate) info: &'static RuleInfo,
     pub(crate) check: Arc<dyn ConfiguredRule>,
-    pub(super) response: Response,
-    pub(super) severities: BTreeMap<Severity, Response>,
+    pub(super) response: FindingActions,
+    pub(super) severities: BTreeMap<Severity, FindingActions>,
     /// True if the rule is off for any server but a cache.
     pub(crate) is_only_for_caches: bool,
 }
 
 /// The actions for a finding. `otherwise` applies if `action` is `mutate` and the finding can't be fixed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Response {
+pub(crate) struct FindingActions {
     pub(crate) action: Action,
     pub(crate) otherwise: Action,
 }
 
 impl RuleSetting {
     /// Returns the actions for a finding of this severity.
-    pub(crate) fn response(&self, severity: Severity) -> Response {
+    pub(crate) fn response(&self, severity: Severity) -> FindingActions {
         self.severities.get(&severity).copied().unwrap_or(self.response)
     }
 
     /// Returns true if the actions for at least one severity satisfy `predicate`.
-    pub(crate) fn may_respond(&self, predicate: impl Fn(Response) -> bool) -> bool {
+    pub(crate) fn any_severity_has_actions(&self, predicate: impl Fn(FindingActions) -> bool) -> bool {
         if self.severities.is_empty() {
             return predicate(self.response);
         }
@@ -84,22 +84,22 @@ impl RuleSetting {
 
     /// Returns true if the rule denies findings of some severity, at least when they can't be fixed.
     pub(crate) fn may_deny(&self) -> bool {
-        self.may_respond(|response| response.otherwise == Action::Deny)
+        self.any_severity_has_actions(|response| response.otherwise == Action::Deny)
     }
 
     /// Returns true if the rule may mutate, and its fix edits the workload and not an object of another kind.
-    pub(crate) fn fixes_workload(&self) -> bool {
-        self.may_respond(|response| response.action == Action::Mutate) && self.info.fixes_kind.is_none()
+    pub(crate) fn may_mutate_workload(&self) -> bool {
+        self.any_severity_has_actions(|response| response.action == Action::Mutate) && self.info.fixes_kind.is_none()
     }
 
     /// Returns true if the rule is set to `mutate` and its fix adds `directive`.
-    fn adds(&self, directive: &str) -> bool {
+    fn mutates_by_adding_directive(&self, directive: &str) -> bool {
         self.info.adds_directive == Some(directive) && self.response(self.info.severity).action == Action::Mutate
     }
 
     /// Returns true if the rule's fix limits a client output buffer. `derive: resilient` enables such fixes under any
     /// ruleset.
-    pub(super) fn sizes_buffer(&self) -> bool {
+    pub(super) fn fix_limits_output_buffer(&self) -> bool {
         self.info.adds_directive.and_then(OutputBufferClass::from_directive_name).is_some()
     }
 
@@ -124,9 +124,9 @@ impl Policy {
 
     /// Returns the action and the fallback action for a violation. A check that a newer ruleset added to an existing
     /// rule warns at most, even if the policy names the rule.
-    pub(crate) fn action_on(&self, violation: &Violation) -> (Action, Action) {
+    pub(crate) fn action_and_fallback_for(&self, violation: &Violation) -> (Action, Action) {
         let (action, otherwise) = self.action(&violation.rule, violation.severity);
-        if self.unnamed_widening(violation).is_some() {
+        if self.find_newer_ruleset_adding_violation(violation).is_some() {
             return (action.min(Action::Warn), otherwise.min(Action::Warn));
         }
         if violation.is_never_denied || violation.purpose_source.is_some_and(PurposeSource::is_inferred) {
@@ -138,32 +138,35 @@ impl Policy {
 
     /// Returns true if the violation is denied, at least when it can't be fixed.
     pub(crate) fn may_deny(&self, violation: &Violation) -> bool {
-        self.action_on(violation).1 == Action::Deny
+        self.action_and_fallback_for(violation).1 == Action::Deny
     }
 
     /// Returns the ruleset that extended an existing rule to report this violation; `None` if there is no such ruleset,
     /// or the policy names it or a later one.
-    pub(crate) fn unnamed_widening(&self, violation: &Violation) -> Option<Ruleset> {
+    pub(crate) fn find_newer_ruleset_adding_violation(&self, violation: &Violation) -> Option<Ruleset> {
         violation.since.filter(|since| self.ruleset < Some(*since))
     }
 
     /// Returns true if the policy adds this directive, when missing, to the mounted ConfigMap.
-    pub(crate) fn adds_to_config_map(&self, directive: &str) -> bool {
-        self.delivery == DeliveryMode::ConfigMap && self.rules.values().any(|setting| setting.adds(directive))
+    pub(crate) fn adds_directive_to_config_map(&self, directive: &str) -> bool {
+        self.delivery == DeliveryMode::ConfigMap
+            && self.rules.values().any(|setting| setting.mutates_by_adding_directive(directive))
     }
 
     /// Lists the rules that are not off and are checked at this door.
-    pub(crate) fn active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
+    pub(crate) fn list_rules_active_at(&self, door: Door) -> impl Iterator<Item = &RuleSetting> {
         self.rules.values().filter(move |setting| setting.info.doors.include(door) && !setting.is_off())
     }
 
     /// Lists the rules whose findings admission may fix in the workload itself.
-    pub(crate) fn fixing(&self) -> impl Iterator<Item = &RuleSetting> {
-        self.rules.values().filter(|setting| setting.fixes_workload() && setting.info.doors.include(Door::Admission))
+    pub(crate) fn list_rules_that_mutate_workloads(&self) -> impl Iterator<Item = &RuleSetting> {
+        self.rules
+            .values()
+            .filter(|setting| setting.may_mutate_workload() && setting.info.doors.include(Door::Admission))
     }
 
     /// Lists the rules that are not off and that `check --before` runs on a change.
-    pub(crate) fn active_on_changes(&self) -> impl Iterator<Item = &RuleSetting> {
+    pub(crate) fn list_active_rules_on_changes(&self) -> impl Iterator<Item = &RuleSetting> {
         let comparing = rules::entries().filter(|entry| entry.traits.change_harm.is_some());
         comparing.filter_map(|entry| self.rules.get(entry.info.id)).filter(|setting| !setting.is_off())
     }
@@ -179,12 +182,12 @@ impl Policy {
 
     /// Caps the actions of rules newer than `ruleset`, so that an upgrade of Plimsoll never starts to deny or patch.
     /// `named_rule_ids` are the rules that the policy configures explicitly.
-    pub(super) fn cap_new_rules(&mut self, ruleset: Option<Ruleset>, named_rule_ids: &[String]) {
+    pub(super) fn cap_actions_of_rules_newer_than(&mut self, ruleset: Option<Ruleset>, named_rule_ids: &[String]) {
         self.ruleset = ruleset;
-        self.drop_subscriber_limit(named_rule_ids);
-        self.turn_off_snapshots_of_caches(named_rule_ids);
+        self.disable_unrequested_pubsub_buffer_rule(named_rule_ids);
+        self.enable_no_snapshot_fix_for_caches(named_rule_ids);
         let is_resilient = self.derivation.is_resilient();
-        for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.sizes_buffer())) {
+        for setting in self.rules.values_mut().filter(|setting| !(is_resilient && setting.fix_limits_output_buffer())) {
             let is_named = named_rule_ids.iter().any(|id| id == setting.info.id);
             let cap = match ruleset {
                 Some(Ruleset(version)) if setting.info.since > version => Action::Audit,
@@ -204,37 +207,37 @@ impl Policy {
 
     /// Turns off the rule that limits Pub/Sub output buffers, unless the policy asks for it. Such a limit loses
     /// messages even on an empty server.
-    fn drop_subscriber_limit(&mut self, named_rule_ids: &[String]) {
+    fn disable_unrequested_pubsub_buffer_rule(&mut self, named_rule_ids: &[String]) {
         let is_derived = self.derivation.is_resilient() || self.derivation.headroom.is_some();
         if is_derived || !rules::ruleset::should_limit_pubsub_buffers_only_if_configured(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
-            if setting.adds(OutputBufferClass::Subscriber.directive_name())
+            if setting.mutates_by_adding_directive(OutputBufferClass::Subscriber.directive_name())
                 && !named_rule_ids.iter().any(|id| id == setting.info.id)
             {
-                setting.response = Response { action: Action::Off, otherwise: Action::Off };
+                setting.response = FindingActions { action: Action::Off, otherwise: Action::Off };
             }
         }
     }
 
     /// Enables the fix that writes `save ""`, for caches only. A cache then passes a profile that requires a volume.
-    fn turn_off_snapshots_of_caches(&mut self, named_rule_ids: &[String]) {
+    fn enable_no_snapshot_fix_for_caches(&mut self, named_rule_ids: &[String]) {
         if !rules::ruleset::should_exempt_caches_from_data_loss_denials(self.ruleset) {
             return;
         }
         for setting in self.rules.values_mut() {
             let is_named = named_rule_ids.iter().any(|id| id == setting.info.id);
             if setting.info.adds_directive == Some(rules::SAVE) && setting.is_off() && !is_named {
-                setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
+                setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
                 setting.is_only_for_caches = true;
             }
         }
     }
 
     /// Returns the newer ruleset under which this policy would take a stronger action on the violation, if any.
-    pub(crate) fn ruleset_to_raise(&self, violation: &Violation) -> Option<Ruleset> {
-        if let Some(ruleset) = self.unnamed_widening(violation) {
+    pub(crate) fn find_ruleset_with_stronger_action(&self, violation: &Violation) -> Option<Ruleset> {
+        if let Some(ruleset) = self.find_newer_ruleset_adding_violation(violation) {
             return Some(ruleset);
         }
         let uncapped = self.uncapped.get(violation.rule.as_str())?;
@@ -245,13 +248,15 @@ impl Policy {
 
     /// Returns the ruleset that the user has to name before the violation affects the exit code; `None` if it already
     /// does.
-    pub(crate) fn ruleset_to_count(&self, violation: &Violation) -> Option<Ruleset> {
+    pub(crate) fn find_ruleset_needed_to_affect_exit_code(&self, violation: &Violation) -> Option<Ruleset> {
         let rule_since = self.uncapped.get(violation.rule.as_str()).map(|uncapped| Ruleset(uncapped.info.since));
-        self.unnamed_widening(violation).or(rule_since).filter(|ruleset| *ruleset > Ruleset::NEWEST_COUNTED_BY_DEFAULT)
+        self.find_newer_ruleset_adding_violation(violation)
+            .or(rule_since)
+            .filter(|ruleset| *ruleset > Ruleset::NEWEST_COUNTED_BY_DEFAULT)
     }
 
     /// Returns a copy of this policy in which the rules up to `ruleset` have their uncapped actions.
-    pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
+    pub(crate) fn with_ruleset_raised_to(&self, ruleset: Ruleset) -> Self {
         let mut raised = self.clone();
         raised.ruleset = self.ruleset.max(Some(ruleset));
         for (id, uncapped) in &self.uncapped {
@@ -263,7 +268,7 @@ impl Policy {
     }
 
     /// Returns a copy of this policy whose fix gives a server without a memory limit a limit of `limit_bytes`.
-    pub(crate) fn with_first_limit(&self, limit_bytes: u64) -> Self {
+    pub(crate) fn with_fix_for_missing_memory_limit(&self, limit_bytes: u64) -> Self {
         let mut policy = self.clone();
         for entry in rules::entries() {
             if let Some(configure) = entry.traits.with_first_limit
@@ -275,7 +280,7 @@ impl Policy {
         policy
     }
 
-    pub(super) fn empty(name: &str) -> Self {
+    pub(super) fn new_without_rules(name: &str) -> Self {
         Self {
             name: name.to_owned(),
             delivery: DeliveryMode::Auto,
@@ -285,7 +290,7 @@ impl Policy {
             mode: Mode::Enforce,
             derivation: Derivation::default(),
             writes: None,
-            write_to: WriteTo::Workload,
+            write_to: FixDestination::Workload,
             purpose: None,
             replaces: Replaces::Mutate,
             on_error: OnError::Allow,

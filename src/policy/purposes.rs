@@ -10,7 +10,7 @@ use crate::purpose::KnownPurpose;
 
 /// A purpose that plimsoll.toml or a deploying object declares for some workloads.
 #[derive(Debug, Clone)]
-pub(crate) struct Declaration {
+pub(crate) struct PurposeDeclaration {
     pub(crate) purpose: KnownPurpose,
     /// The canonical paths of the files and folders to which the declaration applies; empty for all.
     pub(crate) paths: Vec<PathBuf>,
@@ -30,7 +30,7 @@ pub(crate) struct ServiceAddress {
 /// The purpose declarations and the Redis clients found in all files, Kustomize overlays and Helm releases of a run.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RepositoryPurposes {
-    pub(crate) declarations: Vec<Declaration>,
+    pub(crate) declarations: Vec<PurposeDeclaration>,
     /// The summaries of each Service's clients.
     pub(crate) clients: BTreeMap<ServiceAddress, Vec<Arc<Value>>>,
     /// The NetworkPolicies in plain manifest files, keyed by file.

@@ -7,7 +7,7 @@ use super::api::load;
 use super::api::schema::{EXCEPTION, POLICY};
 use super::defaults::warn_of_unknown_ruleset;
 use super::set::Policies;
-use super::shadowing::warn_of_lost_rules;
+use super::shadowing::warn_of_shadowed_custom_rules;
 use crate::kubernetes::ObjectRef;
 use crate::yaml::Diagnostic;
 
@@ -40,27 +40,30 @@ impl Policies {
     pub fn review(&self, object: &Value) -> Reviewed {
         match ObjectRef::of(object).kind.as_str() {
             POLICY => {
-                let defaults = self.defaults();
+                let defaults = self.installation_defaults();
                 let mut shadowing_warnings = Vec::new();
-                let diagnostics: Vec<Diagnostic> = match load::policy(&defaults.complete(object)) {
+                let diagnostics: Vec<Diagnostic> = match load::parse_policy(&defaults.fill_inherited_fields(object)) {
                     Ok(policy) => {
                         let others = self.ranked.iter().filter(|other| other.name != policy.name);
                         for other in others.clone() {
-                            shadowing_warnings
-                                .extend(warn_of_lost_rules(&policy, other).or(warn_of_lost_rules(other, &policy)));
+                            shadowing_warnings.extend(
+                                warn_of_shadowed_custom_rules(&policy, other)
+                                    .or(warn_of_shadowed_custom_rules(other, &policy)),
+                            );
                         }
-                        load::clash(others, &policy).into_iter().collect()
+                        load::find_name_or_priority_conflict(others, &policy).into_iter().collect()
                     }
                     Err(diagnostics) => diagnostics,
                 };
-                let mut warnings = if diagnostics.is_empty() { defaults.warn_of_lowering(object) } else { Vec::new() };
+                let mut warnings =
+                    if diagnostics.is_empty() { defaults.warn_if_policy_is_less_strict(object) } else { Vec::new() };
                 warnings.extend(warn_of_unknown_ruleset(object));
                 warnings.extend(shadowing_warnings);
                 Reviewed { diagnostics, warnings: warnings.iter().map(ToString::to_string).collect() }
             }
-            EXCEPTION => match exception_api::exception(object) {
+            EXCEPTION => match exception_api::parse_exception(object) {
                 Ok(exception) => {
-                    let warnings = self.limits(&exception).into_iter();
+                    let warnings = self.list_exception_warnings(&exception).into_iter();
                     Reviewed { diagnostics: Vec::new(), warnings: warnings.map(|warning| warning.message).collect() }
                 }
                 Err(diagnostics) => Reviewed { diagnostics, warnings: Vec::new() },
@@ -74,12 +77,14 @@ impl Policies {
     /// # Errors
     /// Returns the reason why the exception is inactive, for its status.
     pub fn is_active(&self, exception_object: &Value) -> Result<(), InactiveError> {
-        let Ok(exception) = exception_api::exception(exception_object) else { return Err(InactiveError::Invalid) };
+        let Ok(exception) = exception_api::parse_exception(exception_object) else {
+            return Err(InactiveError::Invalid);
+        };
         let namespace = &exception.namespace;
         let days = self.honoured_days(namespace);
         let Some(days) = days else { return Err(InactiveError::NotHonoured(namespace.clone())) };
         match self.now {
-            Some(now) if now < exception.ends(days, now) => Ok(()),
+            Some(now) if now < exception.effective_expiry(days, now) => Ok(()),
             _ => Err(InactiveError::Expired),
         }
     }

@@ -10,14 +10,14 @@ use super::action::Mode;
 use super::api::load;
 use super::api::matching::{Labels, Target, labels_of};
 use super::api::schema::{OnBudget, OnError};
-use super::defaults::Defaults;
+use super::defaults::InstallationDefaults;
 use super::enforce_label::EnforceLabel;
 use super::exception::Exception;
-use super::ignored::Ignored;
+use super::ignored::IgnoredRule;
 use super::model::Policy;
-use super::purposes::{Declaration, RepositoryPurposes};
+use super::purposes::{PurposeDeclaration, RepositoryPurposes};
 use super::ruleset_source::RulesetSource;
-use crate::kubernetes::{Inventory, ObjectRef, text};
+use crate::kubernetes::{Inventory, ObjectRef, text_at};
 use crate::purpose::RepositoryEvidence;
 use crate::rules::{self, Finding, Ruleset};
 use crate::workload::{ImageAliases, Surroundings, Workload};
@@ -32,7 +32,7 @@ pub struct Policies {
     fallback: Arc<Policy>,
     pub(super) fallback_source: RulesetSource,
     pub(crate) exceptions: Arc<[Exception]>,
-    pub(crate) ignored: Arc<[Ignored]>,
+    pub(crate) ignored: Arc<[IgnoredRule]>,
     pub(crate) repository: Option<Arc<RepositoryPurposes>>,
     /// The part of `repository` that is about the one workload that is being judged.
     pub(crate) evidence: Option<Arc<RepositoryEvidence>>,
@@ -59,13 +59,13 @@ pub(crate) enum ShownAdvice {
 
 impl Policies {
     /// Returns the settings for workloads that no policy matches.
-    pub(crate) fn defaults(&self) -> Defaults {
-        Defaults {
+    pub(crate) fn installation_defaults(&self) -> InstallationDefaults {
+        InstallationDefaults {
             profile: self.fallback.name.clone(),
             ruleset: self.fallback.ruleset,
             write_to: self.fallback.write_to,
             images: self.fallback.images.clone(),
-            exceptions_in: self.fallback.exceptions.namespaces.first().cloned(),
+            exceptions_namespace: self.fallback.exceptions.namespaces.first().cloned(),
             default_memory: self.fallback.default_memory,
         }
     }
@@ -78,42 +78,42 @@ impl Policies {
     }
 
     /// Adds rules that a repository switches off.
-    pub(crate) fn with_ignored(mut self, ignored: &[Ignored]) -> Self {
+    pub(crate) fn with_ignored_rules(mut self, ignored: &[IgnoredRule]) -> Self {
         self.ignored = self.ignored.iter().chain(ignored).cloned().collect();
         self
     }
 
     /// Adds the `[[ignore]]` entries of plimsoll.toml. The ruleset decides which files their paths are matched against.
-    pub(crate) fn with_ignore_entries(self, entries: &[Ignored]) -> Self {
+    pub(crate) fn with_ignored_rules_from_config(self, entries: &[IgnoredRule]) -> Self {
         let mut entries = entries.to_vec();
         for entry in &mut entries {
-            entry.matches_findings =
+            entry.matches_finding_files =
                 rules::ruleset::should_match_ignore_paths_against_finding_file(self.newest_ruleset());
         }
-        self.with_ignored(&entries)
+        self.with_ignored_rules(&entries)
     }
 
     /// Sets the repository's evidence about its servers' purposes.
-    pub(crate) fn with_repository(self, repository: RepositoryPurposes) -> Self {
+    pub(crate) fn with_repository_purposes(self, repository: RepositoryPurposes) -> Self {
         Self { repository: Some(Arc::new(repository)), ..self }
     }
 
     /// Returns a copy of these policies with the repository's purpose declarations replaced by `declarations`.
-    pub(crate) fn with_declarations(&self, declarations: Vec<Declaration>) -> Self {
+    pub(crate) fn with_purpose_declarations(&self, declarations: Vec<PurposeDeclaration>) -> Self {
         let repository = self.repository.as_deref().cloned().unwrap_or_default();
-        self.clone().with_repository(RepositoryPurposes { declarations, ..repository })
+        self.clone().with_repository_purposes(RepositoryPurposes { declarations, ..repository })
     }
 
     /// Returns a copy of these policies for judging the single workload that `evidence` describes.
-    pub(crate) fn with_evidence(&self, evidence: RepositoryEvidence) -> Self {
+    pub(crate) fn with_purpose_evidence(&self, evidence: RepositoryEvidence) -> Self {
         Self { evidence: Some(Arc::new(evidence)), ..self.clone() }
     }
 
-    pub(crate) fn showing(&self, shown_advice: ShownAdvice) -> Self {
+    pub(crate) fn with_shown_advice(&self, shown_advice: ShownAdvice) -> Self {
         Self { shown_advice, ..self.clone() }
     }
 
-    pub(super) fn over(fallback: Policy) -> Self {
+    pub(super) fn from_fallback_profile(fallback: Policy) -> Self {
         Self {
             ranked: Arc::default(),
             fallback: Arc::new(fallback),
@@ -131,7 +131,11 @@ impl Policies {
         }
     }
 
-    pub(super) fn with(mut self, mut policies: Vec<Policy>, exceptions: Vec<Exception>) -> Self {
+    pub(super) fn with_policies_and_exceptions(
+        mut self,
+        mut policies: Vec<Policy>,
+        exceptions: Vec<Exception>,
+    ) -> Self {
         policies.sort_by_key(|policy| std::cmp::Reverse(policy.priority));
         for policy in &mut policies {
             policy.exceptions.namespaces.extend_from_slice(&self.fallback.exceptions.namespaces);
@@ -143,44 +147,44 @@ impl Policies {
     }
 
     /// Returns a copy of these policies in which the rules up to `ruleset` have their uncapped actions.
-    pub(crate) fn with_ruleset(&self, ruleset: Ruleset) -> Self {
+    pub(crate) fn with_ruleset_raised_to(&self, ruleset: Ruleset) -> Self {
         Self {
-            ranked: self.ranked.iter().map(|policy| policy.with_ruleset(ruleset)).collect(),
-            fallback: Arc::new(self.fallback.with_ruleset(ruleset)),
+            ranked: self.ranked.iter().map(|policy| policy.with_ruleset_raised_to(ruleset)).collect(),
+            fallback: Arc::new(self.fallback.with_ruleset_raised_to(ruleset)),
             ..self.clone()
         }
     }
 
     /// Replaces the settings for workloads that no policy matches. `defaults` must name a shipped profile.
-    pub(crate) fn with_defaults(mut self, defaults: &Defaults) -> Self {
+    pub(crate) fn with_defaults(mut self, defaults: &InstallationDefaults) -> Self {
         let fallback = Arc::make_mut(&mut self.fallback);
         if (fallback.name != defaults.profile || fallback.ruleset != defaults.ruleset)
-            && let Ok(profile) = load::profile(&defaults.profile, defaults.ruleset)
+            && let Ok(profile) = load::load_profile(&defaults.profile, defaults.ruleset)
         {
             *fallback = profile;
         }
         fallback.write_to = defaults.write_to;
         fallback.images.clone_from(&defaults.images);
-        fallback.exceptions.namespaces = Vec::from_iter(defaults.exceptions_in.clone());
+        fallback.exceptions.namespaces = Vec::from_iter(defaults.exceptions_namespace.clone());
         fallback.default_memory = defaults.default_memory;
         self
     }
 
     /// Returns a copy of these policies whose fix gives a server without a memory limit a limit of `limit_bytes`.
-    pub(crate) fn with_first_limit(&self, limit_bytes: u64) -> Self {
+    pub(crate) fn with_fix_for_missing_memory_limit(&self, limit_bytes: u64) -> Self {
         Self {
-            ranked: self.ranked.iter().map(|policy| policy.with_first_limit(limit_bytes)).collect(),
-            fallback: Arc::new(self.fallback.with_first_limit(limit_bytes)),
+            ranked: self.ranked.iter().map(|policy| policy.with_fix_for_missing_memory_limit(limit_bytes)).collect(),
+            fallback: Arc::new(self.fallback.with_fix_for_missing_memory_limit(limit_bytes)),
             ..self.clone()
         }
     }
 
     /// Returns the newest ruleset that the profile or any policy names.
     pub(crate) fn newest_ruleset(&self) -> Option<Ruleset> {
-        self.named_rulesets().max()
+        self.list_rulesets_named_by_policies().max()
     }
 
-    pub(crate) fn named_rulesets(&self) -> impl Iterator<Item = Ruleset> {
+    pub(crate) fn list_rulesets_named_by_policies(&self) -> impl Iterator<Item = Ruleset> {
         self.ranked.iter().chain([&*self.fallback]).filter_map(|policy| policy.ruleset)
     }
 
@@ -198,13 +202,13 @@ impl Policies {
 
     /// Returns the policies for one namespace's requests. The global mode cap is lifted if the namespace has the
     /// enforce label.
-    pub(crate) fn for_namespace(self, namespace: &str) -> Self {
-        if self.is_labelled_to_enforce(namespace) { self.capped(Mode::Enforce) } else { self }
+    pub(crate) fn uncap_mode_if_namespace_enforces(self, namespace: &str) -> Self {
+        if self.has_enforce_label(namespace) { self.capped(Mode::Enforce) } else { self }
     }
 
-    fn is_labelled_to_enforce(&self, namespace: &str) -> bool {
+    fn has_enforce_label(&self, namespace: &str) -> bool {
         let Some(label) = &self.enforce_label else { return false };
-        self.namespaces.get(namespace).is_some_and(|labels| label.is_among(labels))
+        self.namespaces.get(namespace).is_some_and(|labels| label.is_set_in(labels))
     }
 
     /// Sets the current time, against which exceptions expire. Without a time, no exception is honoured.
@@ -234,14 +238,14 @@ impl Policies {
     /// Returns true if choosing the policy or the mode requires the labels of namespaces.
     #[must_use]
     pub fn needs_namespaces(&self) -> bool {
-        self.enforce_label.is_some() || self.ranked.iter().any(|policy| policy.matches.needs_namespaces())
+        self.enforce_label.is_some() || self.ranked.iter().any(|policy| policy.matches.depends_on_namespace_labels())
     }
 
     /// Returns the highest-priority policy that matches `target`, a workload or a namespace; else the fallback profile.
     #[must_use]
     pub fn of(&self, target: &Target) -> &Policy {
         let namespace = target.namespace_labels(&self.namespaces);
-        let matching = self.ranked.iter().find(|policy| policy.matches.matches(target, &namespace));
+        let matching = self.ranked.iter().find(|policy| policy.matches.matches_target(target, &namespace));
         matching.unwrap_or(&self.fallback)
     }
 
@@ -253,29 +257,29 @@ impl Policies {
 
     /// Reads a workload as [`Workload::read`] does, with the `images` of these policies.
     pub(crate) fn read_workload(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Option<Workload> {
-        let surroundings = Surroundings::from(inventory).with_aliases(self.image_aliases());
+        let surroundings = Surroundings::from(inventory).with_image_aliases(self.image_aliases());
         surroundings.read_workload(object).map(Arc::unwrap_or_clone)
     }
 
     /// Returns a higher-priority policy that might apply to `target`, but selects on namespace labels that are unknown.
     #[must_use]
     pub fn waits_for_labels(&self, target: &Target) -> Option<&Policy> {
-        if target.is_labelled(&self.namespaces) {
+        if target.has_known_namespace_labels(&self.namespaces) {
             return None;
         }
         let applied = self.of(target);
         let higher = self.ranked.iter().take_while(|policy| policy.name != applied.name);
-        let mut candidates = higher.filter(|policy| policy.matches.needs_namespaces());
-        candidates.find(|policy| policy.matches.matches_but_for_labels(target))
+        let mut candidates = higher.filter(|policy| policy.matches.depends_on_namespace_labels());
+        candidates.find(|policy| policy.matches.matches_ignoring_namespace_selector(target))
     }
 
     /// Returns true if any policy, or the fallback profile, satisfies `predicate`.
-    pub(crate) fn any(&self, predicate: impl Fn(&Policy) -> bool) -> bool {
+    pub(crate) fn any_policy(&self, predicate: impl Fn(&Policy) -> bool) -> bool {
         self.ranked.iter().chain(std::iter::once(&*self.fallback)).any(predicate)
     }
 
     /// Lists the ids of the custom rules of all policies and of the fallback profile.
-    pub(crate) fn custom_rules(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn list_custom_rule_ids(&self) -> impl Iterator<Item = &str> {
         let policies = self.ranked.iter().chain(std::iter::once(&*self.fallback));
         policies.flat_map(|policy| policy.custom.iter().map(|rule| rule.id().as_str()))
     }
@@ -285,7 +289,7 @@ impl Policies {
     pub fn unknown_rule(&self, rule_id: &str) -> Option<String> {
         let built_in = rules::entries().map(|entry| entry.info.id);
         let notices = rules::NOTICES.iter().map(|notice| notice.id);
-        let known: Vec<&str> = built_in.chain(notices).chain(self.custom_rules()).collect();
+        let known: Vec<&str> = built_in.chain(notices).chain(self.list_custom_rule_ids()).collect();
         let is_known = known.contains(&rule_id);
         (!is_known).then(|| {
             format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists the built-in ones)", hint(rule_id, &known))
@@ -317,11 +321,12 @@ impl Policies {
     }
 
     /// Returns these policies with every mode raised to `enforce`; `None` if that changes nothing in this namespace.
-    pub(crate) fn to_preview(&self, namespace: &str) -> Option<Self> {
+    pub(crate) fn to_enforce_preview(&self, namespace: &str) -> Option<Self> {
         let target = Target::namespace(namespace);
         let labels = target.namespace_labels(&self.namespaces);
-        let is_lower =
-            self.any(|policy| self.mode(policy) < Mode::Enforce && policy.matches.matches_namespace(&target, &labels));
+        let is_lower = self.any_policy(|policy| {
+            self.mode(policy) < Mode::Enforce && policy.matches.matches_namespace(&target, &labels)
+        });
         is_lower.then(|| Self { is_preview: true, ..self.clone() })
     }
 
@@ -335,28 +340,29 @@ impl Policies {
     pub fn mode_of(&self, policy_name: &str) -> Option<Mode> {
         let policy = self.ranked.iter().find(|policy| policy.name == policy_name)?;
         let is_uncapped = self.namespaces.iter().any(|(namespace, labels)| {
-            self.is_labelled_to_enforce(namespace)
-                && policy.matches.matches_namespace(&Target::namespace(namespace), labels)
+            self.has_enforce_label(namespace) && policy.matches.matches_namespace(&Target::namespace(namespace), labels)
         });
         Some(if is_uncapped { policy.mode } else { self.mode(policy) })
     }
 
     /// Returns the unexpired exception that waives `finding`, from a namespace that `policy` honours.
-    pub(crate) fn excepted(&self, policy: &Policy, finding: &Finding) -> Option<&Exception> {
+    pub(crate) fn find_active_exception(&self, policy: &Policy, finding: &Finding) -> Option<&Exception> {
         let now = self.now?;
         let honoured = &policy.exceptions;
         let mut exceptions =
             self.exceptions.iter().filter(|exception| honoured.namespaces.contains(&exception.namespace));
-        exceptions.find(|exception| exception.covers(finding) && now < exception.ends(honoured.max_days, now))
+        exceptions.find(|exception| {
+            exception.covers_finding(finding) && now < exception.effective_expiry(honoured.max_days, now)
+        })
     }
 
     /// Returns the earliest end among the exceptions that currently apply to `workload` under `policy`.
-    pub(crate) fn next_end(&self, policy: &Policy, workload: &ObjectRef) -> Option<Timestamp> {
+    pub(crate) fn find_next_exception_expiry(&self, policy: &Policy, workload: &ObjectRef) -> Option<Timestamp> {
         let now = self.now?;
         let honoured = &policy.exceptions;
-        let for_workload = self.exceptions.iter().filter(|exception| exception.is_for(workload));
+        let for_workload = self.exceptions.iter().filter(|exception| exception.covers_workload(workload));
         let applicable = for_workload.filter(|exception| honoured.namespaces.contains(&exception.namespace));
-        applicable.map(|exception| exception.ends(honoured.max_days, now)).filter(|end| now < *end).min()
+        applicable.map(|exception| exception.effective_expiry(honoured.max_days, now)).filter(|end| now < *end).min()
     }
 
     /// Returns the highest `maxDays` among the policies that honour exceptions from `namespace`; `None` if no policy
@@ -373,21 +379,21 @@ impl Policies {
 impl ImageAliases for Policies {
     /// Finds an image's alias in the policy that matches `object`. Flavour and topology depend on the image, so a
     /// policy that selects on them may not match in the end, and the next policy is tried too.
-    fn find_alias(&self, object: &Value, image: &str) -> Option<String> {
-        let target = Target::namespace(text(object, "/metadata/namespace"));
+    fn find_public_alias_for_image(&self, object: &Value, image: &str) -> Option<String> {
+        let target = Target::namespace(text_at(object, "/metadata/namespace"));
         let (namespace, labels) = (target.namespace_labels(&self.namespaces), labels_of(object));
         for policy in &*self.ranked {
-            if !policy.matches.matches_before_reading(&target, &namespace, &labels) {
+            if !policy.matches.matches_ignoring_flavour_and_topology(&target, &namespace, &labels) {
                 continue;
             }
-            let alias = policy.images.iter().find_map(|alias| alias.resolve(image));
+            let alias = policy.images.iter().find_map(|alias| alias.resolve_public_image(image));
             if alias.is_some() {
                 return alias;
             }
-            if !policy.matches.needs_model() {
+            if !policy.matches.depends_on_workload_model() {
                 break;
             }
         }
-        self.fallback.images.iter().find_map(|alias| alias.resolve(image))
+        self.fallback.images.iter().find_map(|alias| alias.resolve_public_image(image))
     }
 }

@@ -6,7 +6,7 @@ use super::model::Policy;
 use crate::yaml::{Diagnostic, Path};
 
 /// Returns a warning if `winner` takes precedence over `other` for some workloads, and lacks a custom rule of `other`.
-pub(super) fn warn_of_lost_rules(winner: &Policy, other: &Policy) -> Option<Diagnostic> {
+pub(super) fn warn_of_shadowed_custom_rules(winner: &Policy, other: &Policy) -> Option<Diagnostic> {
     if winner.priority <= other.priority || winner.name == other.name {
         return None;
     }
@@ -19,7 +19,7 @@ pub(super) fn warn_of_lost_rules(winner: &Policy, other: &Policy) -> Option<Diag
     if lost.is_empty() {
         return None;
     }
-    let namespaces = winner.matches.find_overlap(&other.matches)?;
+    let namespaces = winner.matches.find_overlapping_namespaces(&other.matches)?;
     let place = match namespaces.as_slice() {
         [] => "where both match".to_owned(),
         [name] => format!("in namespace {name}"),
@@ -46,8 +46,8 @@ mod tests {
         );
         let policies = Policies::parse(&[("both.yaml".to_owned(), text)]).unwrap();
         let [winner, other] = &*policies.ranked else { panic!("two policies") };
-        assert!(warn_of_lost_rules(other, winner).is_none());
-        warn_of_lost_rules(winner, other).map(|warning| warning.message).unwrap_or_default()
+        assert!(warn_of_shadowed_custom_rules(other, winner).is_none());
+        warn_of_shadowed_custom_rules(winner, other).map(|warning| warning.message).unwrap_or_default()
     }
 
     #[test]

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::api::exception as exception_api;
 use super::api::load;
 use super::api::schema::EXCEPTION;
-use super::defaults::Defaults;
+use super::defaults::InstallationDefaults;
 use super::exception::Exception;
 use super::model::Policy;
 use super::ruleset_source::RulesetSource;
@@ -29,12 +29,12 @@ impl Policies {
     /// # Errors
     /// Fails if no profile has that name. The message lists the valid names.
     pub fn profile(name: &str) -> Result<Self, Diagnostics> {
-        Self::pinned_profile(name, None)
+        Self::load_profile_with_ruleset(name, None)
     }
 
     /// Loads a shipped profile, pinned to a ruleset if one is given.
-    pub(crate) fn pinned_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Self, Diagnostics> {
-        Ok(Self::over(load::profile(name, ruleset)?))
+    pub(crate) fn load_profile_with_ruleset(name: &str, ruleset: Option<Ruleset>) -> Result<Self, Diagnostics> {
+        Ok(Self::from_fallback_profile(load::load_profile(name, ruleset)?))
     }
 
     /// Parses policies and exceptions from `files`, which are pairs of a file name and YAML text with any number of
@@ -43,30 +43,33 @@ impl Policies {
     /// # Errors
     /// Returns every error with its file and line. Two policies with the same priority are an error too.
     pub fn parse(files: &[(String, String)]) -> Result<Self, Diagnostics> {
-        Self::parse_over(&Defaults::default(), files)
+        Self::parse_files_with_defaults(&InstallationDefaults::default(), files)
     }
 
     /// Parses policy files like [`Self::parse`], for an installation with these defaults.
-    pub(crate) fn parse_over(defaults: &Defaults, files: &[(String, String)]) -> Result<Self, Diagnostics> {
-        let loaded = super::api::files::read_policies(defaults, files)?;
-        Self::of_files(defaults, loaded.policies, loaded.exceptions)
+    pub(crate) fn parse_files_with_defaults(
+        defaults: &InstallationDefaults,
+        files: &[(String, String)],
+    ) -> Result<Self, Diagnostics> {
+        let loaded = super::api::files::load_policy_files(defaults, files)?;
+        Self::from_loaded_files(defaults, loaded.policies, loaded.exceptions)
     }
 
-    pub(crate) fn of_files(
-        defaults: &Defaults,
+    pub(crate) fn from_loaded_files(
+        defaults: &InstallationDefaults,
         policies: Vec<Policy>,
         exceptions: Vec<Exception>,
     ) -> Result<Self, Diagnostics> {
-        let mut profile = Self::of_defaults(defaults)?;
+        let mut profile = Self::from_installation_defaults(defaults)?;
         if defaults.ruleset.is_none() {
             profile.fallback_source = RulesetSource::Unmatched;
         }
-        Ok(profile.with(policies, exceptions))
+        Ok(profile.with_policies_and_exceptions(policies, exceptions))
     }
 
     /// Loads the installation's profile, without any policies or exceptions.
-    pub(crate) fn of_defaults(defaults: &Defaults) -> Result<Self, Diagnostics> {
-        Ok(Self::pinned_profile(&defaults.profile, defaults.ruleset)?.with_defaults(defaults))
+    pub(crate) fn from_installation_defaults(defaults: &InstallationDefaults) -> Result<Self, Diagnostics> {
+        Ok(Self::load_profile_with_ruleset(&defaults.profile, defaults.ruleset)?.with_defaults(defaults))
     }
 
     /// Returns a copy of this set with its policies and exceptions replaced by a cluster's `objects`. Invalid objects
@@ -74,16 +77,16 @@ impl Policies {
     #[must_use]
     pub fn of_objects<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> (Self, Vec<Refused>) {
         let mut objects: Vec<&Value> = objects.into_iter().collect();
-        objects.sort_by_cached_key(|object| (read_creation(object), ObjectRef::of(object)));
+        objects.sort_by_cached_key(|object| (read_creation_timestamp(object), ObjectRef::of(object)));
         let (mut policies, mut exceptions, mut refused) = (Vec::new(), Vec::new(), Vec::new());
-        let defaults = self.defaults();
+        let defaults = self.installation_defaults();
         for object in objects {
             let name = ObjectRef::of(object);
             let diagnostics = if name.kind == EXCEPTION {
-                exception_api::exception(object).map(|exception| exceptions.push(exception)).err()
+                exception_api::parse_exception(object).map(|exception| exceptions.push(exception)).err()
             } else {
-                let usable = load::policy(&defaults.complete(object)).and_then(|policy| {
-                    match load::clash(policies.iter(), &policy) {
+                let usable = load::parse_policy(&defaults.fill_inherited_fields(object)).and_then(|policy| {
+                    match load::find_name_or_priority_conflict(policies.iter(), &policy) {
                         Some(diagnostic) => Err(vec![diagnostic]),
                         None => Ok(policy),
                     }
@@ -92,11 +95,11 @@ impl Policies {
             };
             refused.extend(diagnostics.map(|diagnostics| Refused { object: name, diagnostics }));
         }
-        (self.clone().with(policies, exceptions), refused)
+        (self.clone().with_policies_and_exceptions(policies, exceptions), refused)
     }
 }
 
 /// Returns an object's `creationTimestamp` as a string. The API server's format sorts chronologically.
-fn read_creation(object: &Value) -> Option<String> {
+fn read_creation_timestamp(object: &Value) -> Option<String> {
     object.pointer("/metadata/creationTimestamp").and_then(Value::as_str).map(str::to_owned)
 }

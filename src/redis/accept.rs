@@ -1,47 +1,47 @@
 //! Checks one directive against each release that a server may be. Some releases may accept it while others refuse it.
 
-use super::additions::Addition;
-use super::line::{Quotes, split_line_as};
+use super::additions::DirectiveAddition;
+use super::line::{QuoteSyntax, split_line_with_quote_syntax};
 use super::loaded::ProblemKind;
-use super::malformed::{is_keyword, is_malformed};
-use super::refused::Refused;
-use super::server::{Knowledge, ModuleDirective, Server};
+use super::malformed::{is_invalid_in_any_release, looks_like_keyword};
+use super::refused::DirectiveError;
+use super::server::{ModuleDirective, Server, VersionKnowledge};
 use super::value;
-use super::versions::{Directive, ModuleNames, Releases, directive_name, directives};
+use super::versions::{DirectiveSpec, ModuleDirectiveNames, ReleaseSet, directive_name, find_directive_specs};
 
 /// The server against which directives are checked.
 pub(crate) struct TargetServer<'a> {
     pub(crate) server: &'a Server,
     /// The subset of the server's possible releases that parse its command line identically.
-    pub(crate) among: Releases,
+    pub(crate) releases: ReleaseSet,
     pub(crate) is_sentinel: bool,
 }
 
 /// The combined result of checking one directive against all possible releases of a server.
 #[derive(Default)]
-pub(crate) struct Answer {
+pub(crate) struct DirectiveAnswer {
     /// The directive as the newest accepting release parses it; `None` if no release accepts it.
-    pub(crate) accepted: Option<Accepted>,
+    pub(crate) accepted: Option<AcceptedDirective>,
     /// The error to report if a release refuses the directive.
-    pub(crate) refused: Option<Refused>,
+    pub(crate) refused: Option<DirectiveError>,
     /// True if all releases in `versions.txt` refuse the directive, but a newer release may accept it.
     pub(crate) needs_newer_release: bool,
 }
 
 /// A directive that a release accepts, with the words of its value.
-pub(crate) enum Accepted {
+pub(crate) enum AcceptedDirective {
     /// A directive of the server itself, not of a module.
-    Own(&'static Directive, Vec<Vec<u8>>),
+    BuiltIn(&'static DirectiveSpec, Vec<Vec<u8>>),
     /// A directive of a Redis module.
     OfModule(Vec<Vec<u8>>),
     /// A directive that was added by a release that `versions.txt` lacks, under its canonical name.
     Added(&'static str, Vec<Vec<u8>>),
     /// A directive that the server accepts and ignores.
-    Nothing,
+    Ignored,
 }
 
-impl Answer {
-    fn allow_for_newer_release(&mut self) {
+impl DirectiveAnswer {
+    fn mark_refusal_uncertain(&mut self) {
         let Some(refused) = self.refused.as_mut().filter(|refused| refused.certain) else { return };
         refused.certain = false;
         refused.message = match refused.kind {
@@ -53,9 +53,9 @@ impl Answer {
 
     /// Accepts the directive if the server's version has `addition`. Otherwise the error lists the releases that have
     /// it.
-    fn allow_for_addition(&mut self, server: &Server, addition: &Addition, words: Vec<Vec<u8>>) {
-        if server.has(addition) {
-            self.accepted = Some(Accepted::Added(addition.name, words));
+    fn accept_if_server_has_addition(&mut self, server: &Server, addition: &DirectiveAddition, words: Vec<Vec<u8>>) {
+        if server.has_directive_addition(addition) {
+            self.accepted = Some(AcceptedDirective::Added(addition.name, words));
             self.refused = None;
         } else if let Some(refused) = &mut self.refused {
             refused.message = format!("this line is known only from {addition}");
@@ -65,98 +65,104 @@ impl Answer {
 
 impl TargetServer<'_> {
     /// Checks the directive `name`, which must be in lower case, with the value `words` against each possible release.
-    pub(crate) fn ask(&self, name: &str, words: Vec<Vec<u8>>) -> Answer {
-        let mut answers = Answers::default();
-        let mut known = Releases::NONE;
+    pub(crate) fn check_directive(&self, name: &str, words: Vec<Vec<u8>>) -> DirectiveAnswer {
+        let mut answers = ReleaseAnswers::default();
+        let mut known = ReleaseSet::NONE;
         let mut may_be_newer = false;
-        let non_splitting = Releases::which(|release| !release.splits);
-        let with_open_quotes = Releases::which(|release| release.quotes == Quotes::Open);
-        for directive in directives(name) {
-            let releases = directive.releases.and(self.among);
-            known = known.with(releases);
-            let with_closed_quotes = releases.without(non_splitting).without(with_open_quotes);
+        let non_splitting = ReleaseSet::matching(|release| !release.splits_single_argument);
+        let with_open_quotes = ReleaseSet::matching(|release| release.quotes == QuoteSyntax::Open);
+        for directive in find_directive_specs(name) {
+            let releases = directive.releases.intersection(self.releases);
+            known = known.union(releases);
+            let with_closed_quotes = releases.difference(non_splitting).difference(with_open_quotes);
             let groups = [
-                (with_closed_quotes, Some(Quotes::Closed)),
-                (releases.without(non_splitting).and(with_open_quotes), Some(Quotes::Open)),
-                (releases.and(non_splitting), None),
+                (with_closed_quotes, Some(QuoteSyntax::Closed)),
+                (releases.difference(non_splitting).intersection(with_open_quotes), Some(QuoteSyntax::Open)),
+                (releases.intersection(non_splitting), None),
             ];
             for (group, split_quotes) in groups {
                 if !group.is_empty() {
-                    let parsed = read_words(directive, &words, split_quotes);
-                    may_be_newer |= parsed.is_err() && !is_malformed(&directive.kind, &words);
-                    answers.add(group, parsed.map(|words| Accepted::Own(directive, words)));
+                    let parsed = parse_directive_value(directive, &words, split_quotes);
+                    may_be_newer |= parsed.is_err() && !is_invalid_in_any_release(&directive.kind, &words);
+                    answers.add_answer(group, parsed.map(|words| AcceptedDirective::BuiltIn(directive, words)));
                 }
             }
         }
-        may_be_newer |= known.is_empty() && !words.is_empty() && is_keyword(name.as_bytes());
-        let added = Addition::find(directive_name(name), &words).map(|addition| (addition, words.clone()));
-        let unknown = self.among.without(known);
+        may_be_newer |= known.is_empty() && !words.is_empty() && looks_like_keyword(name.as_bytes());
+        let added = DirectiveAddition::find_for_directive(directive_name(name), &words)
+            .map(|addition| (addition, words.clone()));
+        let unknown = self.releases.difference(known);
         if !unknown.is_empty() {
-            self.ask_those_that_know_no_such(name, words, unknown, &mut answers);
+            self.check_unknown_directive(name, words, unknown, &mut answers);
         }
-        let mut answer = answers.together(self.server);
+        let mut answer = answers.combine_for_server(self.server);
         if name.contains([':', '='])
             && let Some(refused) = &mut answer.refused
         {
             // No version has a directive with `:` or `=` in its name, so the error is certain.
             refused.certain = true;
         }
-        if may_be_newer && !self.server.has_tables {
-            answer.allow_for_newer_release();
+        if may_be_newer && !self.server.is_covered_by_table {
+            answer.mark_refusal_uncertain();
         }
         if let Some((addition, words)) = added {
-            answer.allow_for_addition(self.server, addition, words);
+            answer.accept_if_server_has_addition(self.server, addition, words);
         }
         answer
     }
 
-    fn ask_those_that_know_no_such(
+    fn check_unknown_directive(
         &self,
         name: &str,
         words: Vec<Vec<u8>>,
-        unaware_releases: Releases,
-        answers: &mut Answers,
+        unaware_releases: ReleaseSet,
+        answers: &mut ReleaseAnswers,
     ) {
         // A Sentinel loads no modules, and ignores a directive that may belong to a module.
-        let ignoring =
-            unaware_releases.and(Releases::which(|release| self.is_sentinel && release.modules == ModuleNames::Any));
-        let refusing = if words.is_empty() { unaware_releases } else { unaware_releases.without(ignoring) };
+        let ignoring = unaware_releases.intersection(ReleaseSet::matching(|release| {
+            self.is_sentinel && release.modules == ModuleDirectiveNames::Any
+        }));
+        let refusing = if words.is_empty() { unaware_releases } else { unaware_releases.difference(ignoring) };
         if refusing != unaware_releases {
-            answers.add(ignoring, Ok(Accepted::Nothing));
+            answers.add_answer(ignoring, Ok(AcceptedDirective::Ignored));
         }
         if refusing.is_empty() {
             return;
         }
-        let module = if words.is_empty() { None } else { self.server.module_directive(refusing, name) };
+        let module = if words.is_empty() { None } else { self.server.classify_module_directive(refusing, name) };
         let is_dotted = name.contains('.');
         let answer = match module {
-            Some(ModuleDirective::Bundled) => Ok(Accepted::OfModule(words)),
-            Some(ModuleDirective::Perhaps) if is_dotted => Ok(Accepted::OfModule(words)),
-            Some(ModuleDirective::Perhaps) => Err(self.not_a_directive("; a module may know it", false)),
-            None if name.contains('=') => Err(written_as_one_word()),
-            None => Err(self.not_a_directive("", true)),
+            Some(ModuleDirective::Bundled) => Ok(AcceptedDirective::OfModule(words)),
+            Some(ModuleDirective::Possible) if is_dotted => Ok(AcceptedDirective::OfModule(words)),
+            Some(ModuleDirective::Possible) => Err(self.unknown_directive_error("; a module may know it", false)),
+            None if name.contains('=') => Err(equals_sign_in_name_error()),
+            None => Err(self.unknown_directive_error("", true)),
         };
-        answers.add(refusing, answer);
+        answers.add_answer(refusing, answer);
     }
 
-    fn not_a_directive(&self, message_suffix: &str, certain: bool) -> Refused {
+    fn unknown_directive_error(&self, message_suffix: &str, certain: bool) -> DirectiveError {
         let message = format!("not a directive of {}{message_suffix}", self.server.display_name());
-        Refused { kind: ProblemKind::UnknownDirective, message, certain }
+        DirectiveError { kind: ProblemKind::UnknownDirective, message, certain }
     }
 }
 
 /// Returns the error for an option such as `--maxmemory=1gb`, which Redis reads as a single word.
-fn written_as_one_word() -> Refused {
+fn equals_sign_in_name_error() -> DirectiveError {
     let message = "write it and its value as two words, without `=`".to_owned();
-    Refused { kind: ProblemKind::UnknownDirective, message, certain: true }
+    DirectiveError { kind: ProblemKind::UnknownDirective, message, certain: true }
 }
 
 /// Validates the value `words` and returns its words. If the directive takes several words and gets only one, that word
 /// is split with `split_quotes`, unless that is `None`.
-fn read_words(directive: &Directive, words: &[Vec<u8>], split_quotes: Option<Quotes>) -> Result<Vec<Vec<u8>>, Refused> {
-    let is_multi = directive.kind.is_multi();
+fn parse_directive_value(
+    directive: &DirectiveSpec,
+    words: &[Vec<u8>],
+    split_quotes: Option<QuoteSyntax>,
+) -> Result<Vec<Vec<u8>>, DirectiveError> {
+    let is_multi = directive.kind.takes_multiple_words();
     if !is_multi && words.len() != 1 {
-        return Err(Refused::arity(why_not_one(words)));
+        return Err(DirectiveError::wrong_argument_count(explain_wrong_word_count(words)));
     }
     let mut words = words.to_vec();
     if is_multi
@@ -164,15 +170,17 @@ fn read_words(directive: &Directive, words: &[Vec<u8>], split_quotes: Option<Quo
         && let [word] = words.as_slice()
         && !word.is_empty()
     {
-        words = split_line_as(word, quotes).map_err(|_| Refused::arity("unbalanced quotes in its value"))?;
+        words = split_line_with_quote_syntax(word, quotes)
+            .map_err(|_| DirectiveError::wrong_argument_count("unbalanced quotes in its value"))?;
     }
-    value::check(&directive.kind, &words).map_err(|error| Refused::value(error.to_string()))?;
+    value::validate_directive_value(&directive.kind, &words)
+        .map_err(|error| DirectiveError::invalid_value(error.to_string()))?;
     Ok(words)
 }
 
 /// Returns the message for a directive that takes one word but got none or several. The message quotes no word, because
 /// a word may be a password.
-fn why_not_one(words: &[Vec<u8>]) -> &'static str {
+fn explain_wrong_word_count(words: &[Vec<u8>]) -> &'static str {
     let any_starts_with = |start: &[u8]| words.iter().any(|word| word.starts_with(start));
     if words.is_empty() {
         "its value is missing"
@@ -187,38 +195,41 @@ fn why_not_one(words: &[Vec<u8>]) -> &'static str {
 
 /// An accumulator for the answers of all releases to one directive.
 #[derive(Default)]
-struct Answers {
-    accepting: Option<(Releases, Accepted)>,
+struct ReleaseAnswers {
+    newest_accepting: Option<(ReleaseSet, AcceptedDirective)>,
     /// All releases that accept the directive.
-    all_accepting: Releases,
-    refusing: Option<(Releases, Refused)>,
+    all_accepting: ReleaseSet,
+    newest_refusing: Option<(ReleaseSet, DirectiveError)>,
     /// True if the error of at least one refusing release is uncertain.
     is_uncertain: bool,
 }
 
-impl Answers {
-    fn add(&mut self, group: Releases, answer: Result<Accepted, Refused>) {
+impl ReleaseAnswers {
+    fn add_answer(&mut self, group: ReleaseSet, answer: Result<AcceptedDirective, DirectiveError>) {
         match answer {
             Ok(accepted) => {
-                self.all_accepting = self.all_accepting.with(group);
-                keep_newer(&mut self.accepting, group, accepted);
+                self.all_accepting = self.all_accepting.union(group);
+                keep_value_of_newer_releases(&mut self.newest_accepting, group, accepted);
             }
             Err(refused) => {
                 self.is_uncertain |= !refused.certain;
-                keep_newer(&mut self.refusing, group, refused);
+                keep_value_of_newer_releases(&mut self.newest_refusing, group, refused);
             }
         }
     }
 
-    fn together(self, server: &Server) -> Answer {
-        let refused = self.refusing.map(|(_, refused)| refused);
-        let is_current = !server.last_patches.is_empty() && server.last_patches.without(self.all_accepting).is_empty();
-        let refused = match (&self.accepting, server.knowledge) {
-            (None, Knowledge::Outside) => refused.map(|refused| Refused { certain: false, ..refused }),
-            (None, _) => refused.map(|refused| Refused { certain: !self.is_uncertain, ..refused }),
+    fn combine_for_server(self, server: &Server) -> DirectiveAnswer {
+        let refused = self.newest_refusing.map(|(_, refused)| refused);
+        let is_current =
+            !server.last_patches.is_empty() && server.last_patches.difference(self.all_accepting).is_empty();
+        let refused = match (&self.newest_accepting, server.knowledge) {
+            (None, VersionKnowledge::OutOfRange) => refused.map(|refused| DirectiveError { certain: false, ..refused }),
+            (None, _) => refused.map(|refused| DirectiveError { certain: !self.is_uncertain, ..refused }),
             // The result depends on the exact version, which the image tag does not determine.
-            (Some(_), Knowledge::Version) if !is_current && self.all_accepting.and(server.line).is_empty() => refused
-                .map(|refused| Refused {
+            (Some(_), VersionKnowledge::Known)
+                if !is_current && self.all_accepting.intersection(server.same_minor_releases).is_empty() =>
+            {
+                refused.map(|refused| DirectiveError {
                     message: format!(
                         "{} (in some of the versions that {} may refer to)",
                         refused.message,
@@ -226,14 +237,19 @@ impl Answers {
                     ),
                     certain: false,
                     ..refused
-                }),
+                })
+            }
             (Some(_), _) => None,
         };
-        Answer { accepted: self.accepting.map(|(_, accepted)| accepted), refused, needs_newer_release: false }
+        DirectiveAnswer {
+            accepted: self.newest_accepting.map(|(_, accepted)| accepted),
+            refused,
+            needs_newer_release: false,
+        }
     }
 }
 
-fn keep_newer<T>(kept: &mut Option<(Releases, T)>, group: Releases, value: T) {
+fn keep_value_of_newer_releases<T>(kept: &mut Option<(ReleaseSet, T)>, group: ReleaseSet, value: T) {
     if kept.as_ref().is_none_or(|(releases, _)| group.is_newer_than(*releases)) {
         *kept = Some((group, value));
     }

@@ -4,35 +4,35 @@ use std::collections::BTreeSet;
 
 use super::line::split_line;
 use super::value_error::ValueError;
-use super::versions::{Product, Releases};
+use super::versions::{Product, ReleaseSet};
 
 /// The ACL users that a configuration has declared so far.
 #[derive(Debug)]
-pub(crate) struct Users {
+pub(crate) struct AclUsers {
     names: BTreeSet<Vec<u8>>,
     /// True if the server may support ACL rules for databases, as Valkey does from 9.1.
     has_database_rules: bool,
 }
 
-impl Users {
+impl AclUsers {
     /// Returns an empty set of users for a server that is one of `releases`.
-    pub(crate) fn of(releases: Releases) -> Self {
+    pub(crate) fn for_releases(releases: ReleaseSet) -> Self {
         let has_database_rules =
             releases.any(|release| release.product == Product::Valkey && release.first >= [9, 1, 0]);
         Self { names: BTreeSet::new(), has_database_rules }
     }
 
     /// Validates the arguments of a `user` line and records the user's name. The error never quotes a password.
-    pub(crate) fn user(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
+    pub(crate) fn declare_user(&mut self, words: &[Vec<u8>]) -> Result<(), ValueError> {
         let (name, rules) = words.split_first().ok_or_else(|| ValueError::new("it takes a name"))?;
         if !self.names.insert(name.clone()) {
             return Err(ValueError::new("a user is declared once only"));
         }
         let mut all_keys = false;
         let mut all_channels = false;
-        for rule in merged(rules)? {
+        for rule in join_selector_words(rules)? {
             if !(self.has_database_rules && is_database_rule(&rule)) {
-                check(&rule, &mut all_keys, &mut all_channels)?;
+                validate_acl_rule(&rule, &mut all_keys, &mut all_channels)?;
             }
         }
         Ok(())
@@ -40,8 +40,8 @@ impl Users {
 }
 
 /// Validates an ACL file, which may contain only `user` lines, no comments, and each user once.
-pub(crate) fn check_file(text: &[u8]) -> Result<(), ValueError> {
-    let mut users = Users::of(Releases::all());
+pub(crate) fn validate_acl_file(text: &[u8]) -> Result<(), ValueError> {
+    let mut users = AclUsers::for_releases(ReleaseSet::all());
     for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
         let line = line.trim_ascii();
         if line.is_empty() {
@@ -51,7 +51,7 @@ pub(crate) fn check_file(text: &[u8]) -> Result<(), ValueError> {
         let words = split_line(line).map_err(|_| ValueError::new(format!("line {number} has unbalanced quotes")))?;
         match words.split_first() {
             Some((keyword, rest)) if keyword == b"user" && !rest.is_empty() => {
-                users.user(rest).map_err(|error| ValueError::new(format!("line {number}: {error}")))?;
+                users.declare_user(rest).map_err(|error| ValueError::new(format!("line {number}: {error}")))?;
             }
             _ => {
                 return Err(ValueError::new(format!(
@@ -89,7 +89,7 @@ const CATEGORIES: [&str; 22] = [
 ];
 
 /// Returns true if an ACL rule allows or forbids a command category that Redis 7.0 does not have.
-pub(crate) fn is_unknown_category(rule: &[u8]) -> bool {
+pub(crate) fn has_unknown_acl_category(rule: &[u8]) -> bool {
     let name = rule.strip_prefix(b"+@").or_else(|| rule.strip_prefix(b"-@"));
     name.is_some_and(|name| !CATEGORIES.iter().any(|category| category.as_bytes().eq_ignore_ascii_case(name)))
 }
@@ -102,7 +102,7 @@ fn is_database_rule(rule: &[u8]) -> bool {
 }
 
 /// Joins the words of each ACL selector, such as `(~a +get)`, into a single rule. Fails if a selector is not closed.
-fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
+fn join_selector_words(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
     let mut merged: Vec<Vec<u8>> = Vec::new();
     let mut open_selector: Option<Vec<u8>> = None;
     for rule in rules {
@@ -125,7 +125,7 @@ fn merged(rules: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, ValueError> {
     }
 }
 
-fn check(rule: &[u8], has_all_keys: &mut bool, has_all_channels: &mut bool) -> Result<(), ValueError> {
+fn validate_acl_rule(rule: &[u8], has_all_keys: &mut bool, has_all_channels: &mut bool) -> Result<(), ValueError> {
     const SYNTAX: &str = "an invalid ACL rule";
     let lower = rule.to_ascii_lowercase();
     match lower.as_slice() {

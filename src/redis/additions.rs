@@ -10,55 +10,61 @@ pub(crate) const BUS_PROTECTION: &str = "cluster-bus-port-protected-mode";
 
 /// A directive, or values of an existing directive, added by a release that `versions.txt` lacks.
 #[derive(Debug)]
-pub(super) struct Addition {
+pub(super) struct DirectiveAddition {
     /// The canonical name of the directive, as `directive_name` returns it.
     pub(super) name: &'static str,
     choices: &'static [&'static str],
     product: Product,
     /// The first patch release with this addition in each minor version, oldest first. All releases after the last
     /// entry also have the addition.
-    since: &'static [Version],
+    first_versions: &'static [Version],
 }
 
-static ADDITIONS: [Addition; 3] = [
+static ADDITIONS: [DirectiveAddition; 3] = [
     // Source: redis/redis, pull requests 15722 and 15800 to 15804.
-    Addition {
+    DirectiveAddition {
         name: BUS_PROTECTION,
         choices: &["yes", "no"],
         product: Product::Redis,
-        since: &[[8, 2, 10], [8, 4, 7], [8, 6, 7], [8, 8, 3], [8, 10, 2]],
+        first_versions: &[[8, 2, 10], [8, 4, 7], [8, 6, 7], [8, 8, 3], [8, 10, 2]],
     },
     // Source: valkey-io/valkey, pull request 4425.
-    Addition {
+    DirectiveAddition {
         name: "cluster-replica-no-failover",
         choices: &["if-empty"],
         product: Product::Valkey,
-        since: &[[9, 2, 0]],
+        first_versions: &[[9, 2, 0]],
     },
     // Source: valkey-io/valkey, pull request 3531. `zstd` depends on the build.
-    Addition { name: "rdbcompression", choices: &["lz4"], product: Product::Valkey, since: &[[9, 2, 0]] },
+    DirectiveAddition {
+        name: "rdbcompression",
+        choices: &["lz4"],
+        product: Product::Valkey,
+        first_versions: &[[9, 2, 0]],
+    },
 ];
 
-impl Addition {
-    pub(super) fn find(name: &str, words: &[Vec<u8>]) -> Option<&'static Self> {
+impl DirectiveAddition {
+    pub(super) fn find_for_directive(name: &str, words: &[Vec<u8>]) -> Option<&'static Self> {
         let [word] = words else { return None };
         let is_choice = |choice: &&str| choice.as_bytes().eq_ignore_ascii_case(word);
         ADDITIONS.iter().find(|addition| addition.name == name && addition.choices.iter().any(is_choice))
     }
 
     /// Returns true if every release of `product` from `first` to `last` has this addition.
-    pub(super) fn is_in_all(&self, product: Product, [first, last]: [Version; 2]) -> bool {
+    pub(super) fn is_in_all_versions(&self, product: Product, [first, last]: [Version; 2]) -> bool {
         let is_in_patches = |since: &Version| *since <= first && since.get(..2) == last.get(..2);
         product == self.product
-            && (self.since.last().is_some_and(|newest| *newest <= first) || self.since.iter().any(is_in_patches))
+            && (self.first_versions.last().is_some_and(|newest| *newest <= first)
+                || self.first_versions.iter().any(is_in_patches))
     }
 }
 
 /// Formats the releases that have the addition, such as `Valkey 9.2.0 and later`.
-impl fmt::Display for Addition {
+impl fmt::Display for DirectiveAddition {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let since: Vec<String> =
-            self.since.iter().map(|[major, minor, patch]| format!("{major}.{minor}.{patch}")).collect();
+            self.first_versions.iter().map(|[major, minor, patch]| format!("{major}.{minor}.{patch}")).collect();
         write!(formatter, "{} {} and later", self.product.display_name(), since.join(", "))
     }
 }

@@ -9,51 +9,51 @@ const MAX_FILES: usize = 256;
 /// The maximum number of problems that are kept. Further problems are mostly repetitions.
 const MAX_PROBLEMS: usize = 100;
 /// The depth at which nested includes count as a cycle. A real server overflows its stack much later.
-pub(super) const MAX_DEPTH: usize = 64;
+pub(super) const MAX_INCLUDE_DEPTH: usize = 64;
 
 /// The number of bytes and files that may still be read for one configuration.
 #[derive(Debug)]
-pub(super) struct Budget {
-    bytes: usize,
-    files: usize,
+pub(super) struct ConfigReadBudget {
+    remaining_bytes: usize,
+    remaining_files: usize,
 }
 
-impl Default for Budget {
+impl Default for ConfigReadBudget {
     fn default() -> Self {
-        Self { bytes: MAX_BYTES, files: MAX_FILES }
+        Self { remaining_bytes: MAX_BYTES, remaining_files: MAX_FILES }
     }
 }
 
 /// The error for a file that exceeds the read budget.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum TooMuch {
+pub(super) enum BudgetExceeded {
     /// This file is the first to exceed the budget.
-    First,
+    FirstTime,
     /// An earlier file exceeded the budget, which was already reported.
     Again,
 }
 
-impl Budget {
+impl ConfigReadBudget {
     /// Subtracts a file of `bytes` bytes from the budget.
     ///
     /// # Errors
     /// Fails if the file exceeds the budget, and for every file after that.
-    pub(super) fn take_file(&mut self, bytes: usize) -> Result<(), TooMuch> {
-        if self.files == 0 {
-            return Err(TooMuch::Again);
+    pub(super) fn charge_file(&mut self, bytes: usize) -> Result<(), BudgetExceeded> {
+        if self.remaining_files == 0 {
+            return Err(BudgetExceeded::Again);
         }
-        if bytes > self.bytes || self.files == 1 {
-            self.files = 0;
-            return Err(TooMuch::First);
+        if bytes > self.remaining_bytes || self.remaining_files == 1 {
+            self.remaining_files = 0;
+            return Err(BudgetExceeded::FirstTime);
         }
-        self.files -= 1;
-        self.bytes -= bytes;
+        self.remaining_files -= 1;
+        self.remaining_bytes -= bytes;
         Ok(())
     }
 }
 
 /// Appends `problem` unless the list is full. The first certain problem is appended even to a full list.
-pub(super) fn keep_problem(problems: &mut Vec<Problem>, problem: Problem) {
+pub(super) fn push_problem_unless_full(problems: &mut Vec<Problem>, problem: Problem) {
     let is_first_certain = problem.certain && !problems.iter().any(|problem| problem.certain);
     if problems.len() < MAX_PROBLEMS || is_first_certain {
         problems.push(problem);

@@ -5,7 +5,7 @@
 use super::accept::TargetServer;
 use super::refused::has_placeholder;
 use super::server::Server;
-use super::versions::{Product, Release, directive_name, usual_kind};
+use super::versions::{KnownRelease, Product, directive_name, find_value_kind_of_directive};
 
 /// The directives that can be set only at startup, by their names in Redis 7.0.
 const IMMUTABLE: [&str; 39] = [
@@ -58,7 +58,7 @@ const PROTECTED: [&str; 2] = ["dbfilename", "dir"];
 
 /// The predicted reply to one `CONFIG SET`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum SetAnswer {
+pub(crate) enum ConfigSetReply {
     /// The server accepts the value. Contains the words of the value, as redis.conf would have them.
     Accepted(Vec<String>),
     /// Every version that the server may be refuses the command. The reason quotes neither the name nor the value.
@@ -68,58 +68,62 @@ pub(crate) enum SetAnswer {
 }
 
 /// Returns true if some version accepts the directive `name` only at startup.
-pub(crate) fn is_start_only(name: &str) -> bool {
+pub(crate) fn is_settable_only_at_start(name: &str) -> bool {
     IMMUTABLE.contains(&directive_name(name))
 }
 
 /// Predicts the answer to `CONFIG SET name value`.
-pub(crate) fn config_set(server: &Server, name: &str, value: &str) -> SetAnswer {
+pub(crate) fn predict_config_set(server: &Server, name: &str, value: &str) -> ConfigSetReply {
     let name = name.to_ascii_lowercase();
     let usual_name = directive_name(&name);
-    if differs_from_start(server, usual_name, value) {
-        return SetAnswer::Unsure;
+    if may_accept_only_through_config_set(server, usual_name, value) {
+        return ConfigSetReply::Unsure;
     }
-    if is_start_only(usual_name) || NOT_SETTINGS.contains(&usual_name) {
-        return SetAnswer::Refused("it can be set only at start");
+    if is_settable_only_at_start(usual_name) || NOT_SETTINGS.contains(&usual_name) {
+        return ConfigSetReply::Refused("it can be set only at start");
     }
-    if PROTECTED.contains(&usual_name) && !server.releases.any(is_before_7) {
-        return SetAnswer::Refused("it is protected since Redis 7.0");
+    if PROTECTED.contains(&usual_name) && !server.releases.any(is_before_version_7) {
+        return ConfigSetReply::Refused("it is protected since Redis 7.0");
     }
-    let is_multi = usual_kind(&name).is_some_and(super::kind::ValueKind::is_multi);
+    let is_multi = find_value_kind_of_directive(&name).is_some_and(super::kind::ValueKind::takes_multiple_words);
     let words: Vec<String> = if is_multi && !value.trim().is_empty() {
         value.split_whitespace().map(str::to_owned).collect()
     } else {
         vec![value.to_owned()]
     };
     if usual_name == "save" && words.iter().any(|word| word.starts_with(['"', '\''])) {
-        return SetAnswer::Refused("CONFIG SET takes quotes as part of the value");
+        return ConfigSetReply::Refused("CONFIG SET takes quotes as part of the value");
     }
-    let target = TargetServer { server, among: server.releases, is_sentinel: false };
-    let answer = target.ask(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
+    let target = TargetServer { server, releases: server.releases, is_sentinel: false };
+    let answer = target.check_directive(&name, words.iter().map(|word| word.clone().into_bytes()).collect());
     match answer.refused {
-        None => SetAnswer::Accepted(words),
-        Some(_) if usual_kind(&name).is_some() && has_placeholder(value.as_bytes()) => SetAnswer::Accepted(words),
-        Some(refused) if !refused.certain || has_placeholder(name.as_bytes()) => SetAnswer::Unsure,
-        Some(refused) if refused.kind == super::loaded::ProblemKind::UnknownDirective => {
-            SetAnswer::Refused("this version has no such directive")
+        None => ConfigSetReply::Accepted(words),
+        Some(_) if find_value_kind_of_directive(&name).is_some() && has_placeholder(value.as_bytes()) => {
+            ConfigSetReply::Accepted(words)
         }
-        Some(_) => SetAnswer::Refused("the directive does not take this value"),
+        Some(refused) if !refused.certain || has_placeholder(name.as_bytes()) => ConfigSetReply::Unsure,
+        Some(refused) if refused.kind == super::loaded::ProblemKind::UnknownDirective => {
+            ConfigSetReply::Refused("this version has no such directive")
+        }
+        Some(_) => ConfigSetReply::Refused("the directive does not take this value"),
     }
 }
 
 /// Returns true if a release that the server may be accepts this directive in `CONFIG SET`, although the checks for
 /// redis.conf or the list `IMMUTABLE` would refuse it.
-fn differs_from_start(server: &Server, name: &str, value: &str) -> bool {
+fn may_accept_only_through_config_set(server: &Server, name: &str, value: &str) -> bool {
     match name {
         "io-threads" => server.releases.any(|release| release.product == Product::Valkey),
-        "disable-thp" | "watchdog-period" => server.releases.any(is_before_7),
+        "disable-thp" | "watchdog-period" => server.releases.any(is_before_version_7),
         // Redis 6.2 accepts several client classes in `CONFIG SET`, but only one on a line of redis.conf.
-        "client-output-buffer-limit" => value.split_whitespace().count() > 4 && server.releases.any(is_before_7),
+        "client-output-buffer-limit" => {
+            value.split_whitespace().count() > 4 && server.releases.any(is_before_version_7)
+        }
         _ => false,
     }
 }
 
-fn is_before_7(release: &Release) -> bool {
+fn is_before_version_7(release: &KnownRelease) -> bool {
     release.first < [7, 0, 0]
 }
 
@@ -129,8 +133,8 @@ mod tests {
 
     #[test]
     fn predicts_the_replies_of_redis() {
-        let ask = |image: &str, name: &str, value: &str| config_set(&Server::of_image(image), name, value);
-        let accepted = |words: &[&str]| SetAnswer::Accepted(words.iter().map(|word| (*word).to_owned()).collect());
+        let ask = |image: &str, name: &str, value: &str| predict_config_set(&Server::of_image(image), name, value);
+        let accepted = |words: &[&str]| ConfigSetReply::Accepted(words.iter().map(|word| (*word).to_owned()).collect());
         assert_eq!(ask("redis:7.0.15", "MaxMemory", "1gb"), accepted(&["1gb"]));
         assert_eq!(ask("redis:7.0.15", "save", "900 1 300 10"), accepted(&["900", "1", "300", "10"]));
         assert_eq!(ask("redis:7.0.15", "save", ""), accepted(&[""]));
@@ -145,10 +149,13 @@ mod tests {
             ("save", "\"\""),
             ("max-memory", "1gb"),
         ] {
-            assert!(matches!(ask("redis:7.0.15", name, value), SetAnswer::Refused(_)), "{name} {value}");
+            assert!(matches!(ask("redis:7.0.15", name, value), ConfigSetReply::Refused(_)), "{name} {value}");
         }
-        assert_eq!(ask("valkey/valkey:9.0.0", "io-threads", "4"), SetAnswer::Unsure);
-        assert_eq!(ask("redis:6.2.6", "client-output-buffer-limit", "normal 0 0 0 slave 0 0 0"), SetAnswer::Unsure);
-        assert_eq!(ask("redis:6.2.6", "disable-thp", "yes"), SetAnswer::Unsure);
+        assert_eq!(ask("valkey/valkey:9.0.0", "io-threads", "4"), ConfigSetReply::Unsure);
+        assert_eq!(
+            ask("redis:6.2.6", "client-output-buffer-limit", "normal 0 0 0 slave 0 0 0"),
+            ConfigSetReply::Unsure
+        );
+        assert_eq!(ask("redis:6.2.6", "disable-thp", "yes"), ConfigSetReply::Unsure);
     }
 }

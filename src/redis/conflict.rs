@@ -10,114 +10,148 @@ use super::word::Word;
 const LAST_CLUSTER_PORT: u16 = 55535;
 
 /// A directive that makes the server exit at startup because of other directives.
-pub(crate) struct Conflict<'a> {
+pub(crate) struct DirectiveConflict<'a> {
     pub(crate) line: &'a Applied,
     /// The description of the conflict, which follows the directive's name in a message.
     pub(crate) reason: &'static str,
-    pub(crate) remedy: &'static str,
+    pub(crate) advice: &'static str,
     /// True if the lines could work together, so that a newer release may allow them.
-    pub(crate) may_be_lifted: bool,
+    pub(crate) newer_release_may_allow: bool,
 }
 
-impl Conflict<'_> {
-    fn liftable(self) -> Self {
-        Self { may_be_lifted: true, ..self }
+impl DirectiveConflict<'_> {
+    fn mark_as_maybe_allowed_in_newer_release(self) -> Self {
+        Self { newer_release_may_allow: true, ..self }
     }
 }
 
 /// Returns the first conflict among the directives that were read.
-pub(crate) fn find_conflict(loaded: &Loaded) -> Option<Conflict<'_>> {
-    in_ports(loaded).or_else(|| in_tls(loaded)).or_else(|| in_users(loaded)).or_else(|| in_cluster(loaded))
+pub(crate) fn find_directive_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    find_port_conflict(loaded)
+        .or_else(|| find_tls_conflict(loaded))
+        .or_else(|| find_acl_conflict(loaded))
+        .or_else(|| find_cluster_conflict(loaded))
 }
 
-fn at<'a>(loaded: &'a Loaded, directive: &str, reason: &'static str, advice: &'static str) -> Option<Conflict<'a>> {
-    Some(Conflict { line: loaded.last(directive)?, reason, advice, may_be_lifted: false })
+fn conflict_at_directive<'a>(
+    loaded: &'a Loaded,
+    directive: &str,
+    reason: &'static str,
+    advice: &'static str,
+) -> Option<DirectiveConflict<'a>> {
+    Some(DirectiveConflict { line: loaded.last(directive)?, reason, advice, newer_release_may_allow: false })
 }
 
 /// Returns the first word of the last line that sets `directive`; empty if no line sets it.
-pub(super) fn first<'a>(loaded: &'a Loaded, directive: &str) -> &'a [u8] {
+pub(super) fn first_word_of_directive<'a>(loaded: &'a Loaded, directive: &str) -> &'a [u8] {
     loaded.last(directive).and_then(|applied| applied.words.first()).map_or(&[], Word::bytes)
 }
 
-fn is_yes(loaded: &Loaded, directive: &str) -> bool {
-    first(loaded, directive).eq_ignore_ascii_case(b"yes")
+fn is_directive_enabled(loaded: &Loaded, directive: &str) -> bool {
+    first_word_of_directive(loaded, directive).eq_ignore_ascii_case(b"yes")
 }
 
 /// Returns the port that `directive` sets, or its default; `None` if the value is not a number, such as a placeholder.
-fn port(loaded: &Loaded, directive: &str) -> Option<u16> {
-    match first(loaded, directive) {
+fn read_port_directive(loaded: &Loaded, directive: &str) -> Option<u16> {
+    match first_word_of_directive(loaded, directive) {
         b"" if directive != "port" => Some(0),
         b"" => Some(if loaded.mode == Mode::Sentinel { 26379 } else { 6379 }),
         written => std::str::from_utf8(written).ok()?.parse().ok(),
     }
 }
 
-fn in_ports(loaded: &Loaded) -> Option<Conflict<'_>> {
-    let (plain, tls) = (port(loaded, "port")?, port(loaded, "tls-port")?);
+fn find_port_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    let (plain, tls) = (read_port_directive(loaded, "port")?, read_port_directive(loaded, "tls-port")?);
     if plain != tls {
         return None;
     }
     if plain != 0 {
-        return at(loaded, "tls-port", "is the plain port too", "add `port 0`, or give each a number of its own");
+        return conflict_at_directive(
+            loaded,
+            "tls-port",
+            "is the plain port too",
+            "add `port 0`, or give each a number of its own",
+        );
     }
-    if !first(loaded, "unixsocket").is_empty() || port(loaded, "rdma-port") != Some(0) {
+    if !first_word_of_directive(loaded, "unixsocket").is_empty() || read_port_directive(loaded, "rdma-port") != Some(0)
+    {
         return None;
     }
-    at(loaded, "port", "is 0, and nothing else is set to listen on", "set port, tls-port or unixsocket")
+    conflict_at_directive(
+        loaded,
+        "port",
+        "is 0, and nothing else is set to listen on",
+        "set port, tls-port or unixsocket",
+    )
 }
 
-fn in_tls(loaded: &Loaded) -> Option<Conflict<'_>> {
-    let for_peers = ["tls-replication", "tls-cluster"].into_iter().find(|name| is_yes(loaded, name));
-    let has_port = port(loaded, "tls-port").is_some_and(|port| port != 0);
+fn find_tls_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    let for_peers = ["tls-replication", "tls-cluster"].into_iter().find(|name| is_directive_enabled(loaded, name));
+    let has_port = read_port_directive(loaded, "tls-port").is_some_and(|port| port != 0);
     let enabling_directive = for_peers.or(has_port.then_some("tls-port"))?;
-    if first(loaded, "tls-cert-file").is_empty() || first(loaded, "tls-key-file").is_empty() {
-        return at(
+    if first_word_of_directive(loaded, "tls-cert-file").is_empty()
+        || first_word_of_directive(loaded, "tls-key-file").is_empty()
+    {
+        return conflict_at_directive(
             loaded,
             enabling_directive,
             "needs both tls-cert-file and tls-key-file",
             "set tls-cert-file and tls-key-file",
         );
     }
-    if !first(loaded, "tls-ca-cert-file").is_empty() || !first(loaded, "tls-ca-cert-dir").is_empty() {
+    if !first_word_of_directive(loaded, "tls-ca-cert-file").is_empty()
+        || !first_word_of_directive(loaded, "tls-ca-cert-dir").is_empty()
+    {
         return None;
     }
     if for_peers.is_some() {
-        return at(loaded, enabling_directive, "needs a CA to verify peers", "set tls-ca-cert-file")
-            .map(Conflict::liftable);
+        return conflict_at_directive(loaded, enabling_directive, "needs a CA to verify peers", "set tls-ca-cert-file")
+            .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release);
     }
-    let clients = first(loaded, "tls-auth-clients");
+    let clients = first_word_of_directive(loaded, "tls-auth-clients");
     if clients.eq_ignore_ascii_case(b"no") || has_placeholder(clients) {
         return None;
     }
-    at(loaded, enabling_directive, "needs a CA to verify clients", "set tls-ca-cert-file, or `tls-auth-clients no`")
-        .map(Conflict::liftable)
+    conflict_at_directive(
+        loaded,
+        enabling_directive,
+        "needs a CA to verify clients",
+        "set tls-ca-cert-file, or `tls-auth-clients no`",
+    )
+    .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release)
 }
 
-fn in_users(loaded: &Loaded) -> Option<Conflict<'_>> {
-    let file = first(loaded, "aclfile");
+fn find_acl_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    let file = first_word_of_directive(loaded, "aclfile");
     let mut names = loaded.all("user").filter_map(|user| user.words.first());
     if file.is_empty() || has_placeholder(file) || names.all(|name| has_placeholder(name.bytes())) {
         return None;
     }
-    at(loaded, "aclfile", "excludes `user` lines", "move the `user` lines into the ACL file").map(Conflict::liftable)
+    conflict_at_directive(loaded, "aclfile", "excludes `user` lines", "move the `user` lines into the ACL file")
+        .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release)
 }
 
-fn in_cluster(loaded: &Loaded) -> Option<Conflict<'_>> {
-    if loaded.mode == Mode::Sentinel || !is_yes(loaded, "cluster-enabled") {
+fn find_cluster_conflict(loaded: &Loaded) -> Option<DirectiveConflict<'_>> {
+    if loaded.mode == Mode::Sentinel || !is_directive_enabled(loaded, "cluster-enabled") {
         return None;
     }
-    let master = first(loaded, "replicaof");
+    let master = first_word_of_directive(loaded, "replicaof");
     if !master.is_empty() && !master.eq_ignore_ascii_case(b"no") && !has_placeholder(master) {
-        return at(loaded, "replicaof", "is not allowed in a Cluster", "remove it, and use CLUSTER REPLICATE")
-            .map(Conflict::liftable);
+        return conflict_at_directive(
+            loaded,
+            "replicaof",
+            "is not allowed in a Cluster",
+            "remove it, and use CLUSTER REPLICATE",
+        )
+        .map(DirectiveConflict::mark_as_maybe_allowed_in_newer_release);
     }
-    let name = if is_yes(loaded, "tls-cluster") { "tls-port" } else { "port" };
-    match (port(loaded, name)?, port(loaded, "cluster-port")?) {
+    let name = if is_directive_enabled(loaded, "tls-cluster") { "tls-port" } else { "port" };
+    match (read_port_directive(loaded, name)?, read_port_directive(loaded, "cluster-port")?) {
         (client_port, 0) if client_port > LAST_CLUSTER_PORT => {
-            at(loaded, name, "leaves no room for the Cluster bus", "choose a port up to 55535")
+            conflict_at_directive(loaded, name, "leaves no room for the Cluster bus", "choose a port up to 55535")
         }
         (client_port, bus_port) if client_port == bus_port && bus_port != 0 => {
-            at(loaded, "cluster-port", "is the clients' port too", "give the bus a port of its own")
+            conflict_at_directive(loaded, "cluster-port", "is the clients' port too", "give the bus a port of its own")
         }
         _ => None,
     }

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use super::image::{is_official_image, release_of};
-use super::server::Numbers;
+use super::image::{is_official_image, parse_image_version};
+use super::server::TagVersion;
 use super::versions::{Product, Version};
 
 const TEXT: &str = include_str!("dated_facts.toml");
@@ -19,8 +19,8 @@ pub(crate) struct DatedFacts {
     /// The known vulnerabilities, oldest first.
     #[serde(rename = "flaw")]
     pub(crate) flaws: Vec<Flaw>,
-    advised: Vec<ByProduct>,
-    withdrawn: Vec<ByProduct>,
+    advised: Vec<VersionsByProduct>,
+    withdrawn: Vec<VersionsByProduct>,
     pub(crate) gone: Vec<GoneFolder>,
     #[serde(rename = "archive")]
     archives: Vec<Archive>,
@@ -34,7 +34,7 @@ pub(crate) struct Flaw {
     pub(crate) name: String,
     /// The first fixed release of each minor version, oldest first.
     #[serde(flatten)]
-    pub(crate) fixes: ByProduct,
+    pub(crate) fixes: VersionsByProduct,
     /// The first vulnerable release; `None` if all older releases are vulnerable.
     pub(crate) first: Option<Version>,
     #[serde(default)]
@@ -45,7 +45,7 @@ pub(crate) struct Flaw {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct ByProduct {
+pub(crate) struct VersionsByProduct {
     redis: Vec<Version>,
     valkey: Vec<Version>,
 }
@@ -78,8 +78,8 @@ struct OperatorImages {
     exporter: String,
 }
 
-impl ByProduct {
-    pub(crate) fn of(&self, product: Product) -> &[Version] {
+impl VersionsByProduct {
+    pub(crate) fn versions_for(&self, product: Product) -> &[Version] {
         match product {
             Product::Redis => &self.redis,
             Product::Valkey => &self.valkey,
@@ -91,59 +91,61 @@ impl ByProduct {
 impl Flaw {
     /// Returns the nearest release that fixes this vulnerability; `None` if `tag_version` may refer to a release that
     /// is not vulnerable, or if no fix is listed.
-    pub(crate) fn fix_for(&self, product: Product, tag_version: Numbers) -> Option<Version> {
+    pub(crate) fn find_fixed_release(&self, product: Product, tag_version: TagVersion) -> Option<Version> {
         let line = [tag_version.major, tag_version.minor.unwrap_or(0), 0];
         let newest = [tag_version.major, tag_version.minor.unwrap_or(u16::MAX), tag_version.patch.unwrap_or(u16::MAX)];
         if self.first.is_some_and(|first| newest < first) {
             return None;
         }
-        self.fixes.of(product).iter().copied().find(|fix| *fix >= line).filter(|fix| newest < *fix)
+        self.fixes.versions_for(product).iter().copied().find(|fix| *fix >= line).filter(|fix| newest < *fix)
     }
 }
 
 impl DatedFacts {
     /// Returns the release to recommend instead of `fixed`: `fixed` itself, or a later patch of the same minor version.
-    pub(crate) fn advise(&self, product: Product, fixed: Version) -> Version {
+    pub(crate) fn recommended_patch_release(&self, product: Product, fixed: Version) -> Version {
         let [major, minor, _] = fixed;
-        let advised = self.advised.iter().flat_map(|releases| releases.of(product)).copied();
+        let advised = self.advised.iter().flat_map(|releases| releases.versions_for(product)).copied();
         advised.filter(|release| release.starts_with(&[major, minor])).fold(fixed, Version::max)
     }
 
-    pub(crate) fn is_withdrawn(&self, product: Product, release: Version) -> bool {
-        self.withdrawn.iter().any(|releases| releases.of(product).contains(&release))
+    pub(crate) fn is_release_withdrawn(&self, product: Product, release: Version) -> bool {
+        self.withdrawn.iter().any(|releases| releases.versions_for(product).contains(&release))
     }
 
     /// Returns the archived registry namespace that `image` comes from, also if it is pulled through a mirror.
-    pub(crate) fn archive_of(&self, image: &str) -> Option<&Archive> {
+    pub(crate) fn find_archive_of_image(&self, image: &str) -> Option<&Archive> {
         self.archives.iter().find(|archive| image.rsplit('/').skip(1).any(|folder| folder == archive.folder))
     }
 
     /// Returns true if `image` gets no more updates: it is archived, or its minor version gets no security fixes.
-    pub(crate) fn is_frozen(&self, image: &str) -> bool {
-        let Some((product, numbers)) = official_release(image) else { return self.archive_of(image).is_some() };
-        let line = Numbers { patch: None, ..numbers };
-        self.flaws.iter().any(|flaw| flaw.fix_for(product, line).is_some())
+    pub(crate) fn is_image_unmaintained(&self, image: &str) -> bool {
+        let Some((product, numbers)) = parse_official_image_version(image) else {
+            return self.find_archive_of_image(image).is_some();
+        };
+        let line = TagVersion { patch: None, ..numbers };
+        self.flaws.iter().any(|flaw| flaw.find_fixed_release(product, line).is_some())
     }
 
-    pub(crate) fn default_server(&self, operator: &str) -> &str {
+    pub(crate) fn default_server_image(&self, operator: &str) -> &str {
         self.operators.iter().find(|images| images.name == operator).map_or("", |images| &images.server)
     }
 
-    pub(crate) fn default_exporter(&self, operator: &str) -> &str {
+    pub(crate) fn default_exporter_image(&self, operator: &str) -> &str {
         self.operators.iter().find(|images| images.name == operator).map_or("", |images| &images.exporter)
     }
 }
 
 /// Returns the product and the version in the tag of an official image. A release candidate counts as its release.
-pub(crate) fn official_release(image: &str) -> Option<(Product, Numbers)> {
+pub(crate) fn parse_official_image_version(image: &str) -> Option<(Product, TagVersion)> {
     if !is_official_image(image) || image.contains('@') {
         return None;
     }
     let Some((release, _)) = image.rsplit_once("-rc").filter(|(_, rest)| !rest.contains(['/', ':'])) else {
-        return release_of(image);
+        return parse_image_version(image);
     };
-    let (product, numbers) = release_of(release)?;
-    Some((product, Numbers { patch: numbers.minor.and(numbers.patch.or(Some(0))), ..numbers }))
+    let (product, numbers) = parse_image_version(release)?;
+    Some((product, TagVersion { patch: numbers.minor.and(numbers.patch.or(Some(0))), ..numbers }))
 }
 
 #[cfg(test)]

@@ -13,24 +13,24 @@ impl Loaded {
     pub fn persistence(&self) -> Persistence {
         let aof = self.last("appendonly").and_then(|applied| applied.words.first());
         let aof = aof.is_some_and(|word| word.bytes().eq_ignore_ascii_case(b"yes"));
-        Persistence { aof, rdb: !settings::save_points(self).is_empty() }
+        Persistence { aof, rdb: !settings::format_save_points(self).is_empty() }
     }
 
     /// Returns the hard limit of a replica's output buffer, or the server's default. 0 means unlimited.
     #[must_use]
     pub fn replica_output_buffer(&self) -> Bytes {
-        settings::replica_output_buffer(self)
+        settings::replica_output_buffer_hard_limit(self)
     }
 
     /// Returns the masters that a Sentinel monitors.
     #[must_use]
     pub fn sentinel_monitors(&self) -> Vec<Monitor> {
-        sentinel::monitors(self)
+        sentinel::list_monitored_masters(self)
     }
 
     /// Returns the hosts in the `sentinel known-sentinel` lines, by the name of the monitored master.
     #[must_use]
     pub fn known_sentinels(&self) -> BTreeMap<String, BTreeSet<String>> {
-        sentinel::known_sentinels(self)
+        sentinel::list_known_sentinels_by_master(self)
     }
 }

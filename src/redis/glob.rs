@@ -2,7 +2,7 @@
 
 /// Returns true if the file name matches `pattern`, with `*`, `?` and `[…]` as in glob(3). The match backtracks only to
 /// the last `*`, so the time is at most the product of both lengths for any input.
-pub(crate) fn glob(pattern: &[u8], name: &[u8]) -> bool {
+pub(crate) fn matches_glob(pattern: &[u8], name: &[u8]) -> bool {
     let (mut pattern, mut name) = (pattern, name);
     let mut star: Option<(&[u8], &[u8])> = None;
     loop {
@@ -11,7 +11,7 @@ pub(crate) fn glob(pattern: &[u8], name: &[u8]) -> bool {
             pattern = pattern_rest;
         } else if let ([], []) = (pattern, name) {
             return true;
-        } else if let Some((pattern_rest, name_rest)) = step(pattern, name) {
+        } else if let Some((pattern_rest, name_rest)) = match_one_byte(pattern, name) {
             (pattern, name) = (pattern_rest, name_rest);
         } else {
             let Some((pattern_rest, [_, name_rest @ ..])) = star else { return false };
@@ -23,17 +23,17 @@ pub(crate) fn glob(pattern: &[u8], name: &[u8]) -> bool {
 
 /// Returns true if the file `name` matches one path segment of a pattern. A hidden file matches only if the segment
 /// starts with a dot.
-pub(super) fn fits(segment: &str, name: &str) -> bool {
-    glob(segment.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || segment.starts_with('.'))
+pub(super) fn matches_path_segment(segment: &str, name: &str) -> bool {
+    matches_glob(segment.as_bytes(), name.as_bytes()) && (!name.starts_with('.') || segment.starts_with('.'))
 }
 
 /// Matches the first byte of `name`, and returns the rest of `pattern` and of `name`; `None` if the byte does not
 /// match.
-fn step<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
+fn match_one_byte<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
     let (byte, name_rest) = name.split_first()?;
     let pattern_rest = match pattern {
         [b'?', pattern_rest @ ..] => pattern_rest,
-        [b'[', pattern_rest @ ..] => class(pattern_rest, *byte)?,
+        [b'[', pattern_rest @ ..] => match_bracket_expression(pattern_rest, *byte)?,
         [b'\\', literal, pattern_rest @ ..] | [literal, pattern_rest @ ..] if literal == byte => pattern_rest,
         _ => return None,
     };
@@ -42,7 +42,7 @@ fn step<'a>(pattern: &'a [u8], name: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
 
 /// Matches `byte` against the bracket expression whose `[` precedes `pattern`. Returns the pattern after the `]`;
 /// `None` if the byte does not match.
-fn class(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+fn match_bracket_expression(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (negated, set) = match pattern {
         [b'!' | b'^', rest @ ..] => (true, rest),
         _ => (false, pattern),
@@ -65,22 +65,22 @@ fn class(pattern: &[u8], byte: u8) -> Option<&[u8]> {
 
 #[cfg(test)]
 mod tests {
-    use crate::redis::glob::glob;
+    use crate::redis::glob::matches_glob;
 
     #[test]
     fn globs_as_the_shell_does() {
         for (pattern, name) in
             [("*.conf", "a.conf"), ("a?c", "abc"), ("[a-c]*", "beta"), ("*a*b", "xaxab"), ("\\*", "*")]
         {
-            assert!(glob(pattern.as_bytes(), name.as_bytes()), "{pattern} {name}");
+            assert!(matches_glob(pattern.as_bytes(), name.as_bytes()), "{pattern} {name}");
         }
         for (pattern, name) in [("*.conf", "a.con"), ("[!a]b", "ab"), ("a", ""), ("", "a"), ("\\*", "a")] {
-            assert!(!glob(pattern.as_bytes(), name.as_bytes()), "{pattern} {name}");
+            assert!(!matches_glob(pattern.as_bytes(), name.as_bytes()), "{pattern} {name}");
         }
     }
 
     #[test]
     fn many_stars_take_no_exponential_time() {
-        assert!(!glob("a*".repeat(2000).as_bytes(), format!("{}b", "a".repeat(250)).as_bytes()));
+        assert!(!matches_glob("a*".repeat(2000).as_bytes(), format!("{}b", "a".repeat(250)).as_bytes()));
     }
 }

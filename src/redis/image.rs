@@ -1,11 +1,11 @@
 //! Infers the server's product and version from an image's name and tag. Only images of known publishers are trusted.
 
 use super::refused::has_placeholder;
-use super::server::{Numbers, Server};
-use super::versions::{Product, Releases, Version};
+use super::server::{Server, TagVersion};
+use super::versions::{Product, ReleaseSet, Version};
 
 /// The hosts and path segments that stand for Docker Hub's official images, also on a mirror.
-const HUB: [&str; 8] = [
+const DOCKER_HUB_NAMES: [&str; 8] = [
     "library",
     "docker.io",
     "index.docker.io",
@@ -29,7 +29,7 @@ const ARCHITECTURES: [&str; 10] =
 const MAX_SEGMENTS: usize = 128;
 
 /// An image reference, split into registry host, path segments, name and tag.
-struct Image<'a> {
+struct ImageReference<'a> {
     host: Option<&'a str>,
     folders: Vec<&'a str>,
     name: &'a str,
@@ -38,13 +38,13 @@ struct Image<'a> {
 
 /// The kind of publisher of an image, which decides whether the tag is the server's version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Maker {
+enum ImagePublisher {
     /// The product's official image, whose tag is the server's version.
     Official,
     /// A third party, such as Bitnami, whose tags are the server's versions.
     Packager,
     /// Redis Stack or the Valkey bundle, whose tags start with the server's major and minor version.
-    Stack,
+    Bundle,
     /// Any other publisher. An image built on `redis:7.2.4` may keep that tag, and may contain its own configuration.
     Private,
 }
@@ -53,63 +53,69 @@ impl Server {
     /// Returns the server that the image reference `image` runs, as far as the name and tag show.
     #[must_use]
     pub fn of_image(image: &str) -> Self {
-        Self::of_image_among(image, Releases::all())
+        Self::from_image_with_known_releases(image, ReleaseSet::all())
     }
 
     /// Works like [`Self::of_image`], but as if `versions.txt` listed only the releases `known`.
-    pub(super) fn of_image_among(image: &str, known: Releases) -> Self {
-        let image = read_image(image);
-        let Some((product, maker)) = maker(&image).filter(|(_, maker)| *maker != Maker::Private) else {
+    pub(super) fn from_image_with_known_releases(image: &str, known: ReleaseSet) -> Self {
+        let image = parse_image_reference(image);
+        let Some((product, maker)) =
+            identify_product_and_publisher(&image).filter(|(_, maker)| *maker != ImagePublisher::Private)
+        else {
             let mut server = Self::unknown();
             server.releases = known;
             return server;
         };
-        let product_releases = known.and(Releases::which(|release| release.product == product));
-        match (maker, image.tag.and_then(read_numbers)) {
-            (_, None) => Self::of_product(product_releases),
-            (Maker::Stack, Some(tag_version)) => {
-                Self::of_version(product_releases, product, Numbers { patch: None, ..tag_version })
+        let product_releases = known.intersection(ReleaseSet::matching(|release| release.product == product));
+        match (maker, image.tag.and_then(parse_tag_version)) {
+            (_, None) => Self::with_unknown_version(product_releases),
+            (ImagePublisher::Bundle, Some(tag_version)) => {
+                Self::from_tag_version(product_releases, product, TagVersion { patch: None, ..tag_version })
             }
-            (Maker::Official, Some(tag_version)) if product == Product::Redis => {
-                Self::of_version(product_releases, product, tag_version).with_bundled_modules()
+            (ImagePublisher::Official, Some(tag_version)) if product == Product::Redis => {
+                Self::from_tag_version(product_releases, product, tag_version).with_bundled_modules()
             }
-            (_, Some(tag_version)) => Self::of_version(product_releases, product, tag_version),
+            (_, Some(tag_version)) => Self::from_tag_version(product_releases, product, tag_version),
         }
     }
 }
 
 /// The result of checking whether an image contains at least a given release of Redis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reaches {
+pub(crate) enum MeetsMinimumVersion {
     Always,
     /// The tag is a moving tag, such as `latest`, which can refer to both earlier and later releases.
     ByMovingTag,
     /// The image is private, and it is new enough if its tag is the version of Redis.
-    IfNumberedAlike,
+    IfTagIsRedisVersion,
     /// The image is older, or its version is unknown.
     Never,
 }
 
 /// Checks whether `image_reference` contains Redis `minimum` or a later release.
-pub(crate) fn reaches_redis(image_reference: &str, minimum: Version) -> Reaches {
-    let image = read_image(image_reference);
-    let Some((Product::Redis, maker)) = maker(&image) else { return Reaches::Never };
+pub(crate) fn compare_image_with_minimum_redis(image_reference: &str, minimum: Version) -> MeetsMinimumVersion {
+    let image = parse_image_reference(image_reference);
+    let Some((Product::Redis, maker)) = identify_product_and_publisher(&image) else {
+        return MeetsMinimumVersion::Never;
+    };
     // Redis Stack ended with Redis 7.4, and Bitnami's archived images with Redis 8.2.
-    if maker == Maker::Stack || image.folders.contains(&"bitnamilegacy") || has_placeholder(image_reference.as_bytes())
+    if maker == ImagePublisher::Bundle
+        || image.folders.contains(&"bitnamilegacy")
+        || has_placeholder(image_reference.as_bytes())
     {
-        return Reaches::Never;
+        return MeetsMinimumVersion::Never;
     }
     // A release candidate counts as its release.
-    let numbers = image.tag.and_then(|tag| read_numbers(tag.split('-').next()?));
+    let numbers = image.tag.and_then(|tag| parse_tag_version(tag.split('-').next()?));
     let [major, ..] = minimum;
-    match (maker, numbers.map(Numbers::span)) {
-        (Maker::Private, Some([first, _])) if first >= minimum && first.starts_with(&[major]) => {
-            Reaches::IfNumberedAlike
+    match (maker, numbers.map(TagVersion::lowest_and_highest_version)) {
+        (ImagePublisher::Private, Some([first, _])) if first >= minimum && first.starts_with(&[major]) => {
+            MeetsMinimumVersion::IfTagIsRedisVersion
         }
-        (Maker::Private, _) => Reaches::Never,
-        (_, Some([first, _])) if first >= minimum => Reaches::Always,
-        (_, Some([_, last])) if last < minimum => Reaches::Never,
-        _ => Reaches::ByMovingTag,
+        (ImagePublisher::Private, _) => MeetsMinimumVersion::Never,
+        (_, Some([first, _])) if first >= minimum => MeetsMinimumVersion::Always,
+        (_, Some([_, last])) if last < minimum => MeetsMinimumVersion::Never,
+        _ => MeetsMinimumVersion::ByMovingTag,
     }
 }
 
@@ -117,23 +123,24 @@ pub(crate) fn reaches_redis(image_reference: &str, minimum: Version) -> Reaches 
 /// to start as the official image does.
 #[must_use]
 pub fn is_official_image(image: &str) -> bool {
-    maker(&read_image(image)).is_some_and(|(_, maker)| matches!(maker, Maker::Official | Maker::Stack))
+    identify_product_and_publisher(&parse_image_reference(image))
+        .is_some_and(|(_, maker)| matches!(maker, ImagePublisher::Official | ImagePublisher::Bundle))
 }
 
 /// Returns the product and the version in the tag of `image`; `None` unless the publisher's tags are known to be the
 /// server's versions.
-pub(crate) fn release_of(image: &str) -> Option<(Product, Numbers)> {
-    let image = read_image(image);
-    let (product, maker) = maker(&image)?;
-    let numbers = read_numbers(image.tag?)?;
+pub(crate) fn parse_image_version(image: &str) -> Option<(Product, TagVersion)> {
+    let image = parse_image_reference(image);
+    let (product, maker) = identify_product_and_publisher(&image)?;
+    let numbers = parse_tag_version(image.tag?)?;
     match maker {
-        Maker::Official | Maker::Packager => Some((product, numbers)),
-        Maker::Stack => Some((product, Numbers { patch: None, ..numbers })),
-        Maker::Private => None,
+        ImagePublisher::Official | ImagePublisher::Packager => Some((product, numbers)),
+        ImagePublisher::Bundle => Some((product, TagVersion { patch: None, ..numbers })),
+        ImagePublisher::Private => None,
     }
 }
 
-fn read_image(image: &str) -> Image<'_> {
+fn parse_image_reference(image: &str) -> ImageReference<'_> {
     let path = image.split('@').next().unwrap_or(image);
     let mut folders: Vec<&str> = path.rsplitn(MAX_SEGMENTS, '/').collect();
     folders.reverse();
@@ -141,10 +148,10 @@ fn read_image(image: &str) -> Image<'_> {
     let (name, tag) = last.split_once(':').map_or((last, None), |(name, tag)| (name, Some(tag)));
     let host = folders.first().copied().filter(|folder| folder.contains(['.', ':']) || *folder == "localhost");
     folders.drain(..usize::from(host.is_some()));
-    Image { host, folders, name, tag }
+    ImageReference { host, folders, name, tag }
 }
 
-fn maker(image: &Image) -> Option<(Product, Maker)> {
+fn identify_product_and_publisher(image: &ImageReference) -> Option<(Product, ImagePublisher)> {
     let product = match image.name {
         "redis" | "redis-sentinel" | "redis-cluster" | "redis-stack" | "redis-stack-server" => Product::Redis,
         "valkey" | "valkey-sentinel" | "valkey-cluster" | "valkey-bundle" => Product::Valkey,
@@ -154,24 +161,28 @@ fn maker(image: &Image) -> Option<(Product, Maker)> {
     let is_in = |name: &str| image.folders.iter().any(|folder| folder.starts_with(name));
     let last_folder = image.folders.last().copied();
     let maker = if is_in("bitnami") || is_in("cloudpirates") {
-        Maker::Packager
+        ImagePublisher::Packager
     } else if image.name.starts_with("redis-stack") {
-        if last_folder == Some("redis") { Maker::Stack } else { Maker::Private }
+        if last_folder == Some("redis") { ImagePublisher::Bundle } else { ImagePublisher::Private }
     } else if image.name == "valkey-bundle" {
-        if last_folder.is_some_and(|folder| VALKEY_FOLDERS.contains(&folder)) { Maker::Stack } else { Maker::Private }
-    } else if is_official(image, last_folder) {
-        Maker::Official
+        if last_folder.is_some_and(|folder| VALKEY_FOLDERS.contains(&folder)) {
+            ImagePublisher::Bundle
+        } else {
+            ImagePublisher::Private
+        }
+    } else if is_official_repository(image, last_folder) {
+        ImagePublisher::Official
     } else {
-        Maker::Private
+        ImagePublisher::Private
     };
     Some((product, maker))
 }
 
-fn is_official(image: &Image, last_folder: Option<&str>) -> bool {
-    let is_hub = image.host.is_none_or(|host| HUB.contains(&host));
+fn is_official_repository(image: &ImageReference, last_folder: Option<&str>) -> bool {
+    let is_hub = image.host.is_none_or(|host| DOCKER_HUB_NAMES.contains(&host));
     match (image.name, last_folder) {
         ("redis" | "valkey", None) => is_hub,
-        ("redis", Some(folder)) => HUB.contains(&folder) || (is_hub && ARCHITECTURES.contains(&folder)),
+        ("redis", Some(folder)) => DOCKER_HUB_NAMES.contains(&folder) || (is_hub && ARCHITECTURES.contains(&folder)),
         ("valkey", Some(folder)) => VALKEY_FOLDERS.contains(&folder),
         ("keydb", Some("eqalpha")) => true,
         _ => false,
@@ -180,7 +191,7 @@ fn is_official(image: &Image, last_folder: Option<&str>) -> bool {
 
 /// Parses the version in a tag such as `7.2.4-alpine`, `v8.0` or `alpine_x86_64_v6.3.4`. Returns `None` for a release
 /// candidate and for a tag without a version.
-fn read_numbers(tag: &str) -> Option<Numbers> {
+fn parse_tag_version(tag: &str) -> Option<TagVersion> {
     let tag = tag.rsplit_once("_v").map_or(tag, |(_, numbers)| numbers);
     let tag = tag.strip_prefix('v').unwrap_or(tag);
     let (numbers, suffix) = tag.split_once(['-', '_', '+']).unwrap_or((tag, ""));
@@ -189,7 +200,7 @@ fn read_numbers(tag: &str) -> Option<Numbers> {
     let major = parts.next()?.parse().ok()?;
     let mut number = || parts.next().map(str::parse).transpose();
     let (minor, patch) = (number().ok()?, number().ok()?);
-    (!is_candidate && parts.next().is_none()).then_some(Numbers { major, minor, patch })
+    (!is_candidate && parts.next().is_none()).then_some(TagVersion { major, minor, patch })
 }
 
 #[cfg(test)]

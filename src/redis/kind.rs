@@ -24,11 +24,11 @@ pub(crate) enum ValueKind {
     /// Any single word.
     Text,
     /// Any single word that is not empty.
-    SetText,
+    NonEmptyText,
     /// A file name without a slash.
     FileName,
     /// A file name without a slash, which must not be empty.
-    SetFileName,
+    NonEmptyFileName,
     /// A folder that must exist.
     Dir,
     /// Any number of words.
@@ -68,7 +68,7 @@ pub(crate) enum ValueKind {
 
 impl ValueKind {
     /// Parses the type column of `versions.txt`; `None` if `text` is not a known type.
-    pub(crate) fn read(text: &'static str) -> Option<Self> {
+    pub(crate) fn parse(text: &'static str) -> Option<Self> {
         let mut words = text.split_ascii_whitespace();
         let word = words.next()?;
         let rest: Vec<&'static str> = words.collect();
@@ -83,17 +83,17 @@ impl ValueKind {
             ("memory-or-percent", [_, _]) => Self::MemoryOrPercent,
             ("signed-memory", [min, _]) => Self::SignedMemory(min.parse().ok()?),
             ("events", [letters]) => Self::Events(letters),
-            (plain, []) => Self::plain(plain)?,
+            (plain, []) => Self::parse_without_arguments(plain)?,
             _ => return None,
         })
     }
 
-    fn plain(type_name: &str) -> Option<Self> {
+    fn parse_without_arguments(type_name: &str) -> Option<Self> {
         Some(match type_name {
             "text" => Self::Text,
-            "set-text" => Self::SetText,
+            "set-text" => Self::NonEmptyText,
             "file" => Self::FileName,
-            "set-file" => Self::SetFileName,
+            "set-file" => Self::NonEmptyFileName,
             "dir" => Self::Dir,
             "words" => Self::Words,
             "some-words" => Self::SomeWords,
@@ -115,7 +115,7 @@ impl ValueKind {
     }
 
     /// Returns true if a value of this type may have several words. All other types have exactly one word.
-    pub(crate) fn is_multi(&self) -> bool {
+    pub(crate) fn takes_multiple_words(&self) -> bool {
         matches!(
             self,
             Self::Words

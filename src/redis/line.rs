@@ -8,7 +8,7 @@ pub struct Unbalanced;
 
 /// The rule for the text directly after a closing quote, which differs between servers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Quotes {
+pub(crate) enum QuoteSyntax {
     /// A closing quote must be followed by whitespace or the end of the line.
     Closed,
     /// The word may continue after a closing quote, as in Valkey 9.0 and later.
@@ -22,11 +22,11 @@ pub(crate) enum Quotes {
 /// # Errors
 /// Fails on unbalanced quotes, for which redis-server refuses the line.
 pub fn split_line(line: &[u8]) -> Result<Vec<Vec<u8>>, Unbalanced> {
-    split_line_as(line, Quotes::Closed)
+    split_line_with_quote_syntax(line, QuoteSyntax::Closed)
 }
 
 /// Splits a line into words. `quotes` decides whether a word may continue after a closing quote.
-pub(crate) fn split_line_as(line: &[u8], quotes: Quotes) -> Result<Vec<Vec<u8>>, Unbalanced> {
+pub(crate) fn split_line_with_quote_syntax(line: &[u8], quotes: QuoteSyntax) -> Result<Vec<Vec<u8>>, Unbalanced> {
     // The line is a C string: it ends at the first NUL.
     let line = line.split(|byte| *byte == 0).next().unwrap_or_default();
     let mut words = Vec::with_capacity(4);
@@ -37,7 +37,7 @@ pub(crate) fn split_line_as(line: &[u8], quotes: Quotes) -> Result<Vec<Vec<u8>>,
         if rest.is_empty() {
             return Ok(words);
         }
-        let (word, after) = word(rest, quotes)?;
+        let (word, after) = read_word(rest, quotes)?;
         words.push(word);
         rest = after;
     }
@@ -49,31 +49,31 @@ fn is_space(byte: u8) -> bool {
 }
 
 /// Returns true if `byte` ends an unquoted word. Unlike [`is_space`], this excludes vertical tab and form feed.
-fn ends_word(byte: u8) -> bool {
+fn ends_unquoted_word(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r')
 }
 
-fn word(text: &[u8], quotes: Quotes) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
+fn read_word(text: &[u8], quotes: QuoteSyntax) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
     let mut word = Vec::new();
     let mut rest = text;
     loop {
         match rest {
             [] => return Ok((word, rest)),
             [b'"', after @ ..] => {
-                rest = double_quoted(&mut word, after)?;
-                if ends_behind_quote(rest, quotes)? {
+                rest = read_double_quoted_into(&mut word, after)?;
+                if word_ends_after_quote(rest, quotes)? {
                     return Ok((word, rest));
                 }
             }
             [b'\'', after @ ..] => {
-                rest = single_quoted(&mut word, after)?;
-                if ends_behind_quote(rest, quotes)? {
+                rest = read_single_quoted_into(&mut word, after)?;
+                if word_ends_after_quote(rest, quotes)? {
                     return Ok((word, rest));
                 }
             }
-            [byte, ..] if ends_word(*byte) => return Ok((word, rest)),
+            [byte, ..] if ends_unquoted_word(*byte) => return Ok((word, rest)),
             _ => {
-                let end = rest.iter().position(|byte| ends_word(*byte) || matches!(byte, b'"' | b'\''));
+                let end = rest.iter().position(|byte| ends_unquoted_word(*byte) || matches!(byte, b'"' | b'\''));
                 let (plain, after) = rest.split_at(end.unwrap_or(rest.len()));
                 word.extend_from_slice(plain);
                 rest = after;
@@ -82,13 +82,13 @@ fn word(text: &[u8], quotes: Quotes) -> Result<(Vec<u8>, &[u8]), Unbalanced> {
     }
 }
 
-fn double_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
+fn read_double_quoted_into<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
     let mut rest = text;
     loop {
         rest = match rest {
             [] => return Err(Unbalanced),
             [b'\\', b'x', high, low, after @ ..] if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() => {
-                word.push(hex(*high) << 4 | hex(*low));
+                word.push(hex_digit_value(*high) << 4 | hex_digit_value(*low));
                 after
             }
             [b'\\', letter, after @ ..] => {
@@ -111,7 +111,7 @@ fn double_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unb
     }
 }
 
-fn single_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
+fn read_single_quoted_into<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unbalanced> {
     let mut rest = text;
     loop {
         rest = match rest {
@@ -131,16 +131,16 @@ fn single_quoted<'a>(word: &mut Vec<u8>, text: &'a [u8]) -> Result<&'a [u8], Unb
 
 /// Returns true if the word ends at the closing quote that precedes `after`. Fails if text follows and `quotes` forbids
 /// that.
-fn ends_behind_quote(after: &[u8], quotes: Quotes) -> Result<bool, Unbalanced> {
+fn word_ends_after_quote(after: &[u8], quotes: QuoteSyntax) -> Result<bool, Unbalanced> {
     match (after.first(), quotes) {
         (None, _) => Ok(true),
-        (Some(byte), Quotes::Closed) if is_space(*byte) => Ok(true),
-        (Some(_), Quotes::Closed) => Err(Unbalanced),
-        (Some(_), Quotes::Open) => Ok(false),
+        (Some(byte), QuoteSyntax::Closed) if is_space(*byte) => Ok(true),
+        (Some(_), QuoteSyntax::Closed) => Err(Unbalanced),
+        (Some(_), QuoteSyntax::Open) => Ok(false),
     }
 }
 
-fn hex(digit: u8) -> u8 {
+fn hex_digit_value(digit: u8) -> u8 {
     match digit {
         b'0'..=b'9' => digit - b'0',
         b'a'..=b'f' => digit - b'a' + 10,
@@ -149,7 +149,7 @@ fn hex(digit: u8) -> u8 {
 }
 
 /// Quotes `value` as redis-server quotes its own arguments, so that [`split_line`] reads it back as one word.
-pub(crate) fn quoted(value: &[u8]) -> Vec<u8> {
+pub(crate) fn quote_word(value: &[u8]) -> Vec<u8> {
     let mut text = vec![b'"'];
     for byte in value {
         match byte {
@@ -191,20 +191,20 @@ mod tests {
 
     #[test]
     fn open_syntax_allows_text_after_a_closing_quote() {
-        let words = split_line_as(br#"a "b"c 'd'"e"f "g" "#, Quotes::Open).unwrap();
+        let words = split_line_with_quote_syntax(br#"a "b"c 'd'"e"f "g" "#, QuoteSyntax::Open).unwrap();
         assert_eq!(words, [&b"a"[..], b"bc", b"def", b"g"]);
-        assert_eq!(split_line_as(b"a \"b", Quotes::Open), Err(Unbalanced));
+        assert_eq!(split_line_with_quote_syntax(b"a \"b", QuoteSyntax::Open), Err(Unbalanced));
     }
 
     proptest! {
         #[test]
         fn never_panics(line: Vec<u8>) {
-            let _ = (split_line(&line), split_line_as(&line, Quotes::Open));
+            let _ = (split_line(&line), split_line_with_quote_syntax(&line, QuoteSyntax::Open));
         }
 
         #[test]
         fn a_quoted_value_parses_back_to_itself(value: Vec<u8>) {
-            prop_assert_eq!(split_line(&quoted(&value)), Ok(vec![value]));
+            prop_assert_eq!(split_line(&quote_word(&value)), Ok(vec![value]));
         }
     }
 }

@@ -4,40 +4,42 @@
 
 use std::borrow::Cow;
 
-use super::accept::{Accepted, TargetServer};
-use super::acl::Users;
-use super::args::{Arguments, Reading, readings, takes_more};
-use super::budget::{Budget, MAX_DEPTH, TooMuch, keep_problem};
-use super::commands::Commands;
-use super::glob::fits;
-use super::invisible::{find_look_alike, is_look_alike, shown_name};
+use super::accept::{AcceptedDirective, TargetServer};
+use super::acl::AclUsers;
+use super::args::{CommandLineForReleases, ParsedCommandLine, can_append_option, parse_command_line_per_release};
+use super::budget::{BudgetExceeded, ConfigReadBudget, MAX_INCLUDE_DEPTH, push_problem_unless_full};
+use super::commands::CommandNames;
+use super::glob::matches_path_segment;
+use super::invisible::{
+    describe_first_confusable_character, is_confusable_character, truncate_directive_name_for_message,
+};
 use super::kind::ValueKind;
-use super::line::{Quotes, split_line, split_line_as};
+use super::line::{QuoteSyntax, split_line, split_line_with_quote_syntax};
 use super::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
-use super::malformed::is_malformed;
+use super::malformed::is_invalid_in_any_release;
 use super::redacted::is_secret_directive;
-use super::refused::{Line, Refused};
+use super::refused::{DirectiveError, RedisConfLine};
 use super::sentinel;
-use super::server::Knowledge;
-use super::text::{Part, Text};
-use super::versions::{Directive, ModuleNames, Release, is_directive};
+use super::server::VersionKnowledge;
+use super::text::{ConfigTextSource, JoinedConfigText};
+use super::versions::{DirectiveSpec, KnownRelease, ModuleDirectiveNames, is_directive};
 use super::word::Word;
 
 /// The bytes that each directive is charged against the memory budget, in addition to its words.
-const LINE: usize = 256;
+const BYTES_PER_DIRECTIVE: usize = 256;
 
 /// Loads the configuration as the server would at startup. Never fails: the errors on which the server would exit are
 /// in [`Loaded::problems`].
 #[must_use]
 pub fn load(start: &Start) -> Loaded {
-    load_with_doubt(start).loaded
+    load_config_with_details(start).loaded
 }
 
 /// The result of [`load`], with details for which the public type `Loaded` has no fields.
 #[derive(Default)]
-pub(crate) struct Outcome {
+pub(crate) struct LoadOutcome {
     pub(crate) loaded: Loaded,
     /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
     pub(crate) needs_newer_release: bool,
@@ -45,79 +47,90 @@ pub(crate) struct Outcome {
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
-pub(crate) fn load_with_doubt(start: &Start) -> Outcome {
-    let mut outcomes =
-        readings(start.args, start.server.releases).into_iter().map(|reading| load_reading(start, &reading));
+pub(crate) fn load_config_with_details(start: &Start) -> LoadOutcome {
+    let mut outcomes = parse_command_line_per_release(start.args, start.server.releases)
+        .into_iter()
+        .map(|reading| load_config_for_command_line(start, &reading));
     let mut newest = outcomes.next().unwrap_or_default();
     let mut older = Vec::new();
     for outcome in outcomes {
-        newest.needs_newer_release &= outcome.needs_newer_release || is_refused(&outcome.loaded);
+        newest.needs_newer_release &= outcome.needs_newer_release || has_certain_problem(&outcome.loaded);
         older.push(outcome.loaded);
     }
-    let takes_options = takes_more(start.args, start.server.releases);
-    Outcome { loaded: Loaded { takes_options, ..agreed(newest.loaded, &older, start.server.knowledge) }, ..newest }
+    let takes_options = can_append_option(start.args, start.server.releases);
+    LoadOutcome {
+        loaded: Loaded {
+            takes_options,
+            ..mark_problems_uncertain_unless_all_releases_fail(newest.loaded, &older, start.server.knowledge)
+        },
+        ..newest
+    }
 }
 
-fn is_refused(loaded: &Loaded) -> bool {
+fn has_certain_problem(loaded: &Loaded) -> bool {
     loaded.problems.iter().any(|problem| problem.certain)
 }
 
 /// Returns `newest`, in which a problem stays certain only if the `older` releases fail to start too and the server's
 /// version is within the known range. Releases differ in how they parse the command line.
-fn agreed(mut newest: Loaded, older: &[Loaded], knowledge: Knowledge) -> Loaded {
-    let all_refuse = is_refused(&newest) && older.iter().all(is_refused);
+fn mark_problems_uncertain_unless_all_releases_fail(
+    mut newest: Loaded,
+    older: &[Loaded],
+    knowledge: VersionKnowledge,
+) -> Loaded {
+    let all_refuse = has_certain_problem(&newest) && older.iter().all(has_certain_problem);
     for problem in &mut newest.problems {
-        problem.certain &= all_refuse && knowledge != Knowledge::Outside;
+        problem.certain &= all_refuse && knowledge != VersionKnowledge::OutOfRange;
     }
     newest
 }
 
-fn load_reading(start: &Start, reading: &Reading) -> Outcome {
+fn load_config_for_command_line(start: &Start, reading: &CommandLineForReleases) -> LoadOutcome {
     let command_line = &reading.arguments;
     let is_sentinel = start.argv0.contains("redis-sentinel")
         || start.argv0.contains("valkey-sentinel")
         || start.argv0.contains("keydb-sentinel")
         || start.args.iter().any(|argument| argument == b"--sentinel");
-    let mut loader = Loader {
+    let mut loader = ConfigLoader {
         files: start.files,
-        asked: TargetServer { server: start.server, among: reading.releases, is_sentinel },
+        target: TargetServer { server: start.server, releases: reading.releases, is_sentinel },
         directory: start.working_dir.to_owned(),
         loaded: Loaded {
             mode: if is_sentinel { Mode::Sentinel } else { Mode::Server },
             exits: command_line.exits,
             ..Loaded::default()
         },
-        users: Users::of(reading.releases),
-        commands: Commands::default(),
-        by_name: Vec::new(),
-        budget: Budget::default(),
-        depth: 0,
+        users: AclUsers::for_releases(reading.releases),
+        commands: CommandNames::default(),
+        unresolved_host_problems: Vec::new(),
+        budget: ConfigReadBudget::default(),
+        include_depth: 0,
         has_newer_name: false,
         has_newer_value: false,
         missing_directory: None,
     };
     if !command_line.exits {
-        loader.main(command_line, start.stdin);
+        loader.load_all_sources(command_line, start.stdin);
     }
-    Outcome {
+    LoadOutcome {
         loaded: loader.loaded,
         needs_newer_release: loader.has_newer_name || loader.has_newer_value,
         missing_directory: loader.missing_directory,
     }
 }
 
-struct Loader<'a> {
+struct ConfigLoader<'a> {
     files: &'a dyn Files,
-    asked: TargetServer<'a>,
+    target: TargetServer<'a>,
     directory: String,
     loaded: Loaded,
-    users: Users,
-    commands: Commands,
+    users: AclUsers,
+    commands: CommandNames,
     /// The problems for masters that a Sentinel monitors by host name. They are fatal unless `resolve-hostnames yes`
     /// appears anywhere in the configuration.
-    by_name: Vec<Problem>,
-    budget: Budget,
-    depth: usize,
+    unresolved_host_problems: Vec<Problem>,
+    budget: ConfigReadBudget,
+    include_depth: usize,
     /// True once a directive's name was read that only a release missing from `versions.txt` may accept.
     has_newer_name: bool,
     /// True once a value was read that only a release missing from `versions.txt` may accept.
@@ -125,74 +138,74 @@ struct Loader<'a> {
     missing_directory: Option<(String, Origin)>,
 }
 
-impl Loader<'_> {
-    fn main(&mut self, command_line: &Arguments, stdin: Option<&[u8]>) {
-        let mut text = Text::default();
+impl ConfigLoader<'_> {
+    fn load_all_sources(&mut self, command_line: &ParsedCommandLine, stdin: Option<&[u8]>) {
+        let mut text = JoinedConfigText::default();
         if let Some(file) = &command_line.file {
-            self.append_file(&mut text, &String::from_utf8_lossy(file), None);
+            self.append_file_or_glob(&mut text, &String::from_utf8_lossy(file), None);
         }
-        if command_line.stdin {
+        if command_line.reads_stdin {
             match stdin {
-                Some(stdin) => text.push(Part::Stdin, stdin),
-                None => self.unseen("-", UnseenPart::Input, None),
+                Some(stdin) => text.append_source(ConfigTextSource::Stdin, stdin),
+                None => self.record_unreadable("-", UnseenPart::Input, None),
             }
         }
-        text.push_options(&command_line.options, command_line.began.clone());
-        self.text(&text);
+        text.append_options(&command_line.options, command_line.line_start_indexes.clone());
+        self.load_text(&text);
         if self.loaded.mode == Mode::Sentinel && command_line.file.is_none() {
-            self.problem(
+            self.record_problem(
                 Stage::Start,
                 ProblemKind::File,
                 None,
                 "a Sentinel needs a configuration file that it can write",
             );
         }
-        self.unresolved();
-        self.doubt_names();
-        super::start::check(&mut self.loaded, self.files);
+        self.report_unresolved_monitor_hosts();
+        self.mark_unknown_names_uncertain_if_module_loaded();
+        super::start::add_startup_problems(&mut self.loaded, self.files);
     }
 
     /// Appends the content of the file `name` to `text`. If `name` is a glob pattern, appends all matching files.
-    fn append_file(&mut self, text: &mut Text, name: &str, origin: Option<&Origin>) {
-        let path = self.absolute(name);
+    fn append_file_or_glob(&mut self, text: &mut JoinedConfigText, name: &str, origin: Option<&Origin>) {
+        let path = self.to_absolute_path(name);
         if name.is_empty() && origin.is_some() {
-            self.problem(Stage::Open, ProblemKind::File, origin.cloned(), "an include names no file");
-        } else if name.contains(['*', '?', '[']) && self.asked.among.any(|release| release.globs) {
-            for path in self.matching(&path, origin) {
-                self.append_path(text, &path, origin);
+            self.record_problem(Stage::Open, ProblemKind::File, origin.cloned(), "an include names no file");
+        } else if name.contains(['*', '?', '[']) && self.target.releases.any(|release| release.supports_include_globs) {
+            for path in self.expand_glob(&path, origin) {
+                self.append_file_content(text, &path, origin);
             }
         } else {
-            self.append_path(text, &path, origin);
+            self.append_file_content(text, &path, origin);
         }
     }
 
-    fn append_path(&mut self, text: &mut Text, path: &str, origin: Option<&Origin>) {
+    fn append_file_content(&mut self, text: &mut JoinedConfigText, path: &str, origin: Option<&Origin>) {
         let seen = self.files.read(path);
         let bytes = if let FileSeen::Text(content) = &seen { content.len() } else { 0 };
-        match self.budget.take_file(bytes) {
+        match self.budget.charge_file(bytes) {
             Ok(()) => self.loaded.files.push(path.to_owned()),
-            Err(TooMuch::First) => return self.unseen(path, UnseenPart::MoreFiles, origin),
-            Err(TooMuch::Again) => return,
+            Err(BudgetExceeded::FirstTime) => return self.record_unreadable(path, UnseenPart::MoreFiles, origin),
+            Err(BudgetExceeded::Again) => return,
         }
         match seen {
-            FileSeen::Text(content) => text.push(Part::File(path.into()), &content),
-            FileSeen::Folder => text.push(Part::File(path.into()), b""),
+            FileSeen::Text(content) => text.append_source(ConfigTextSource::File(path.into()), &content),
+            FileSeen::Folder => text.append_source(ConfigTextSource::File(path.into()), b""),
             FileSeen::Missing => {
                 let message = format!("can't open {path}: there is no such file");
-                self.problem(Stage::Open, ProblemKind::File, origin.cloned(), &message);
+                self.record_problem(Stage::Open, ProblemKind::File, origin.cloned(), &message);
             }
-            FileSeen::Unknown => self.unseen(path, UnseenPart::File, origin),
+            FileSeen::Unknown => self.record_unreadable(path, UnseenPart::File, origin),
         }
     }
 
-    fn unseen(&mut self, path: &str, part: UnseenPart, origin: Option<&Origin>) {
+    fn record_unreadable(&mut self, path: &str, part: UnseenPart, origin: Option<&Origin>) {
         let applied = self.loaded.applied.len();
         let origin = origin.cloned();
         self.loaded.unseen.push(Unseen { path: path.to_owned(), what: part, origin, applied });
     }
 
     /// Returns the paths of the files that match the glob `pattern`, sorted bytewise.
-    fn matching(&mut self, pattern: &str, origin: Option<&Origin>) -> Vec<String> {
+    fn expand_glob(&mut self, pattern: &str, origin: Option<&Origin>) -> Vec<String> {
         let mut paths = vec![String::new()];
         for segment in pattern.split('/').filter(|segment| !segment.is_empty()) {
             if !segment.contains(['*', '?', '[']) {
@@ -210,10 +223,10 @@ impl Loader<'_> {
                     names.iter().flatten().map(|name| folder.len() + pattern.len() + name.len() * segment.len());
                 match names.as_ref().filter(|_| self.files.take_room(costs.sum())) {
                     Some(names) => {
-                        let matching_names = names.iter().filter(|name| fits(segment, name));
+                        let matching_names = names.iter().filter(|name| matches_path_segment(segment, name));
                         next_paths.extend(matching_names.map(|name| format!("{folder}/{name}")));
                     }
-                    None => self.unseen(&folder, UnseenPart::Names, origin),
+                    None => self.record_unreadable(&folder, UnseenPart::Names, origin),
                 }
             }
             paths = next_paths;
@@ -223,119 +236,146 @@ impl Loader<'_> {
         paths
     }
 
-    fn absolute(&self, path: &str) -> String {
+    fn to_absolute_path(&self, path: &str) -> String {
         if path.starts_with('/') { path.to_owned() } else { format!("{}/{path}", self.directory.trim_end_matches('/')) }
     }
 
-    fn text(&mut self, text: &Text) {
-        for (number, line, origin) in text.lines() {
+    fn load_text(&mut self, text: &JoinedConfigText) {
+        for (number, line, origin) in text.numbered_lines_with_origins() {
             if line.is_empty() || line.first() == Some(&b'#') {
                 continue;
             }
             // The cost includes the number of earlier directives, because some lines are compared with all of them.
-            if !self.files.take_room(LINE + 2 * line.len() + self.loaded.applied.len()) {
-                return self.unseen("", UnseenPart::MoreLines, Some(&origin));
+            if !self.files.take_room(BYTES_PER_DIRECTIVE + 2 * line.len() + self.loaded.applied.len()) {
+                return self.record_unreadable("", UnseenPart::MoreLines, Some(&origin));
             }
-            self.line(&Line::new(number, line, &origin));
+            self.load_line(&RedisConfLine::new(number, line, &origin));
         }
-        let is_replica = self.first_word("replicaof").is_some_and(|host| host != b"no");
-        if self.first_word("cluster-enabled").is_some_and(|value| value == b"yes") && is_replica {
+        let is_replica = self.first_word_of_directive("replicaof").is_some_and(|host| host != b"no");
+        if self.first_word_of_directive("cluster-enabled").is_some_and(|value| value == b"yes") && is_replica {
             let message = "replicaof is not allowed where cluster-enabled is yes";
-            self.problem_of_known_releases(Stage::Config, ProblemKind::Conflict, None, message);
+            self.record_problem_uncertain_for_newer_releases(Stage::Config, ProblemKind::Conflict, None, message);
         }
     }
 
     /// Returns the first argument of the last directive `name`, in lower case.
-    fn first_word(&self, name: &str) -> Option<Vec<u8>> {
+    fn first_word_of_directive(&self, name: &str) -> Option<Vec<u8>> {
         Some(self.loaded.last(name)?.words.first()?.bytes().to_ascii_lowercase())
     }
 
-    fn line(&mut self, line: &Line) {
-        let Some(mut words) = self.split(line) else { return };
+    fn load_line(&mut self, line: &RedisConfLine) {
+        let Some(mut words) = self.split_line_or_record_problem(line) else { return };
         if words.is_empty() {
             return;
         }
         let name = String::from_utf8_lossy(&words.remove(0)).to_ascii_lowercase();
-        if line.stands_for_lines() {
-            self.unseen("", UnseenPart::Include, Some(line.origin));
+        if line.starts_with_placeholder() {
+            self.record_unreadable("", UnseenPart::Include, Some(line.origin));
         }
-        if let Err(refused) = self.directive(line, &name, words) {
-            let shown = shown_name(&name);
-            let message = match find_look_alike(line.text) {
-                Some(character) if name.contains(is_look_alike) => {
+        if let Err(refused) = self.load_directive(line, &name, words) {
+            let shown = truncate_directive_name_for_message(&name);
+            let message = match describe_first_confusable_character(line.text) {
+                Some(character) if name.contains(is_confusable_character) => {
                     format!("{shown}: the line has {character}; type it again")
                 }
                 Some(character) => format!("{shown}: {}; the line has {character}", refused.message),
                 None => format!("{shown}: {}", refused.message),
             };
-            keep_problem(&mut self.loaded.problems, line.refuse(Some(&shown), Refused { message, ..refused }));
+            push_problem_unless_full(
+                &mut self.loaded.problems,
+                line.to_problem(Some(&shown), DirectiveError { message, ..refused }),
+            );
         }
     }
 
     /// Splits `line` into words, and records a problem if its quotes are invalid. Returns `None` if no possible release
     /// can split the line.
-    fn split(&mut self, line: &Line) -> Option<Vec<Vec<u8>>> {
+    fn split_line_or_record_problem(&mut self, line: &RedisConfLine) -> Option<Vec<Vec<u8>>> {
         if let Ok(words) = split_line(line.text) {
             return Some(words);
         }
         let message = "a line with unbalanced quotes: a closing quote must be followed by a blank or the line's end";
-        let refused = Refused { kind: ProblemKind::Quoting, message: message.to_owned(), certain: true };
-        let is_open = |release: &Release| release.quotes == Quotes::Open;
-        let words = self.asked.among.any(is_open).then(|| split_line_as(line.text, Quotes::Open).ok()).flatten();
-        if words.is_none() && !self.asked.server.has_tables && split_line_as(line.text, Quotes::Open).is_ok() {
+        let refused = DirectiveError { kind: ProblemKind::Quoting, message: message.to_owned(), certain: true };
+        let is_open = |release: &KnownRelease| release.quotes == QuoteSyntax::Open;
+        let words = self
+            .target
+            .releases
+            .any(is_open)
+            .then(|| split_line_with_quote_syntax(line.text, QuoteSyntax::Open).ok())
+            .flatten();
+        if words.is_none()
+            && !self.target.server.is_covered_by_table
+            && split_line_with_quote_syntax(line.text, QuoteSyntax::Open).is_ok()
+        {
             // Valkey 9 accepts text after a closing quote, and newer releases of other products may do so too.
-            self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside && !line.has_placeholder;
-            keep_problem(&mut self.loaded.problems, line.refuse(None, Refused { certain: false, ..refused }));
+            self.has_newer_value |=
+                self.target.server.knowledge != VersionKnowledge::OutOfRange && !line.has_placeholder;
+            push_problem_unless_full(
+                &mut self.loaded.problems,
+                line.to_problem(None, DirectiveError { certain: false, ..refused }),
+            );
             return None;
         }
-        let some_refuse = self.asked.among.any(|release| !is_open(release));
-        if words.is_none() || (some_refuse && self.asked.server.knowledge == Knowledge::Version) {
-            keep_problem(&mut self.loaded.problems, line.refuse(None, Refused { certain: words.is_none(), ..refused }));
+        let some_refuse = self.target.releases.any(|release| !is_open(release));
+        if words.is_none() || (some_refuse && self.target.server.knowledge == VersionKnowledge::Known) {
+            push_problem_unless_full(
+                &mut self.loaded.problems,
+                line.to_problem(None, DirectiveError { certain: words.is_none(), ..refused }),
+            );
         }
         words
     }
 
-    fn directive(&mut self, line: &Line, name: &str, words: Vec<Vec<u8>>) -> Result<(), Refused> {
+    fn load_directive(&mut self, line: &RedisConfLine, name: &str, words: Vec<Vec<u8>>) -> Result<(), DirectiveError> {
         let origin = line.origin;
         match (name, words.as_slice()) {
             ("sentinel", []) => Ok(()),
             ("include", [file]) => {
-                self.include(&String::from_utf8_lossy(file), line);
+                self.load_included_file(&String::from_utf8_lossy(file), line);
                 Ok(())
             }
-            ("rename-command", [_, _]) => self.rename(words, origin),
+            ("rename-command", [_, _]) => self.apply_rename_command(words, origin),
             ("user", [_, ..]) => {
-                self.users.user(&words).map_err(|error| Refused::doubtful(error.to_string()))?;
-                self.apply(Cow::Owned(name.to_owned()), words, origin);
+                self.users
+                    .declare_user(&words)
+                    .map_err(|error| DirectiveError::uncertain_invalid_value(error.to_string()))?;
+                self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin);
                 Ok(())
             }
             ("loadmodule", [_, ..]) => {
-                self.apply(Cow::Owned(name.to_owned()), words, origin);
+                self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin);
                 Ok(())
             }
-            ("sentinel", _) => self.sentinel(words, line),
+            ("sentinel", _) => self.apply_sentinel_directive(words, line),
             ("include", [_, _, ..]) | ("rename-command", [_, _, _, ..])
-                if !self.asked.server.has_tables && !is_malformed(&ValueKind::Text, &words) =>
+                if !self.target.server.is_covered_by_table && !is_invalid_in_any_release(&ValueKind::Text, &words) =>
             {
-                self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside && !line.has_placeholder;
+                self.has_newer_value |=
+                    self.target.server.knowledge != VersionKnowledge::OutOfRange && !line.has_placeholder;
                 if name == "include" {
-                    self.unseen("", UnseenPart::Include, Some(origin));
+                    self.record_unreadable("", UnseenPart::Include, Some(origin));
                 }
-                let refused = Refused::arity("too many arguments, unless a newer release takes more");
-                Err(Refused { certain: false, ..refused })
+                let refused =
+                    DirectiveError::wrong_argument_count("too many arguments, unless a newer release takes more");
+                Err(DirectiveError { certain: false, ..refused })
             }
             ("include" | "rename-command" | "user" | "loadmodule", _) => {
-                Err(Refused::arity("wrong number of arguments"))
+                Err(DirectiveError::wrong_argument_count("wrong number of arguments"))
             }
-            _ => self.ask(name, words, line),
+            _ => self.check_and_apply_setting(name, words, line),
         }
     }
 
     /// Checks a directive against each possible release, and applies it if any release accepts it. The result can still
     /// be an error, if another release refuses the directive.
-    fn ask(&mut self, name: &str, words: Vec<Vec<u8>>, line: &Line) -> Result<(), Refused> {
+    fn check_and_apply_setting(
+        &mut self,
+        name: &str,
+        words: Vec<Vec<u8>>,
+        line: &RedisConfLine,
+    ) -> Result<(), DirectiveError> {
         let origin = line.origin;
-        let answer = self.asked.ask(name, words);
+        let answer = self.target.check_directive(name, words);
         if answer.needs_newer_release && !line.has_placeholder {
             match &answer.refused {
                 Some(refused) if refused.kind == ProblemKind::UnknownDirective => self.has_newer_name = true,
@@ -344,15 +384,26 @@ impl Loader<'_> {
             }
         }
         match answer.accepted {
-            Some(Accepted::Own(directive, words)) => self.take(directive, words, origin)?,
-            Some(Accepted::OfModule(words)) => self.apply(Cow::Owned(name.to_owned()), words, origin),
-            Some(Accepted::Added(name, words)) => self.apply(Cow::Borrowed(name), words, origin),
-            Some(Accepted::Nothing) | None => {}
+            Some(AcceptedDirective::BuiltIn(directive, words)) => {
+                self.apply_builtin_directive(directive, words, origin)?
+            }
+            Some(AcceptedDirective::OfModule(words)) => {
+                self.record_applied_directive(Cow::Owned(name.to_owned()), words, origin)
+            }
+            Some(AcceptedDirective::Added(name, words)) => {
+                self.record_applied_directive(Cow::Borrowed(name), words, origin)
+            }
+            Some(AcceptedDirective::Ignored) | None => {}
         }
         answer.refused.map_or(Ok(()), Err)
     }
 
-    fn take(&mut self, directive: &'static Directive, words: Vec<Vec<u8>>, origin: &Origin) -> Result<(), Refused> {
+    fn apply_builtin_directive(
+        &mut self,
+        directive: &'static DirectiveSpec,
+        words: Vec<Vec<u8>>,
+        origin: &Origin,
+    ) -> Result<(), DirectiveError> {
         let words = match directive.kind {
             ValueKind::Ignored => return Ok(()),
             // Before Redis 7.0, a `save` with more than one pair adds no save point, but still clears the defaults.
@@ -360,10 +411,10 @@ impl Loader<'_> {
             _ => words,
         };
         if directive.name == "dir" {
-            let folder = self.absolute(&String::from_utf8_lossy(words.first().map_or(&[], Vec::as_slice)));
+            let folder = self.to_absolute_path(&String::from_utf8_lossy(words.first().map_or(&[], Vec::as_slice)));
             if matches!(self.files.read(&folder), FileSeen::Missing | FileSeen::Text(_)) {
                 self.missing_directory.get_or_insert((folder, origin.clone()));
-                return Err(Refused {
+                return Err(DirectiveError {
                     kind: ProblemKind::File,
                     message: "there is no such folder".to_owned(),
                     certain: false,
@@ -372,14 +423,14 @@ impl Loader<'_> {
             self.loaded.directory = Some(folder.clone());
             self.directory = folder;
         }
-        self.apply(Cow::Borrowed(directive.name), words, origin);
+        self.record_applied_directive(Cow::Borrowed(directive.name), words, origin);
         Ok(())
     }
 
     /// Marks unknown directives as uncertain if a module is loaded, because from Redis 8.0 on a module may define any
     /// name.
-    fn doubt_names(&mut self) {
-        let may_know = self.asked.among.any(|release| release.modules == ModuleNames::Any);
+    fn mark_unknown_names_uncertain_if_module_loaded(&mut self) {
+        let may_know = self.target.releases.any(|release| release.modules == ModuleDirectiveNames::Any);
         if !may_know || self.loaded.last("loadmodule").is_none() {
             return;
         }
@@ -389,42 +440,49 @@ impl Loader<'_> {
         }
     }
 
-    fn include(&mut self, file: &str, line: &Line) {
+    fn load_included_file(&mut self, file: &str, line: &RedisConfLine) {
         let origin = line.origin;
         if line.has_placeholder {
-            self.unseen(file, UnseenPart::Include, Some(origin));
+            self.record_unreadable(file, UnseenPart::Include, Some(origin));
             return;
         }
-        if self.depth >= MAX_DEPTH {
+        if self.include_depth >= MAX_INCLUDE_DEPTH {
             let message = "includes without end: redis-server crashes";
             if !self.loaded.problems.iter().any(|problem| problem.stage == Stage::Crash) {
-                self.problem(Stage::Crash, ProblemKind::File, Some(origin.clone()), message);
+                self.record_problem(Stage::Crash, ProblemKind::File, Some(origin.clone()), message);
             }
             return;
         }
-        let mut text = Text::default();
-        self.append_file(&mut text, file, Some(origin));
-        self.depth += 1;
-        self.text(&text);
-        self.depth -= 1;
+        let mut text = JoinedConfigText::default();
+        self.append_file_or_glob(&mut text, file, Some(origin));
+        self.include_depth += 1;
+        self.load_text(&text);
+        self.include_depth -= 1;
     }
 
-    fn rename(&mut self, words: Vec<Vec<u8>>, origin: &Origin) -> Result<(), Refused> {
-        let [command, new_name] = words.as_slice() else { return Err(Refused::arity("wrong number of arguments")) };
+    fn apply_rename_command(&mut self, words: Vec<Vec<u8>>, origin: &Origin) -> Result<(), DirectiveError> {
+        let [command, new_name] = words.as_slice() else {
+            return Err(DirectiveError::wrong_argument_count("wrong number of arguments"));
+        };
         if command.contains(&b'|') {
             let message = "rename-command of a subcommand crashes redis-server 7.0";
-            self.problem_of_known_releases(Stage::Crash, ProblemKind::Value, Some(origin.clone()), message);
+            self.record_problem_uncertain_for_newer_releases(
+                Stage::Crash,
+                ProblemKind::Value,
+                Some(origin.clone()),
+                message,
+            );
             return Ok(());
         }
-        self.commands.rename(command, new_name)?;
-        self.apply(Cow::Borrowed("rename-command"), words, origin);
+        self.commands.rename_command(command, new_name)?;
+        self.record_applied_directive(Cow::Borrowed("rename-command"), words, origin);
         Ok(())
     }
 
     /// Reports each `sentinel monitor` with a host name, unless `sentinel resolve-hostnames yes` is set.
-    fn unresolved(&mut self) {
-        let pending = std::mem::take(&mut self.by_name);
-        if sentinel::resolves(&self.loaded) {
+    fn report_unresolved_monitor_hosts(&mut self) {
+        let pending = std::mem::take(&mut self.unresolved_host_problems);
+        if sentinel::is_resolve_hostnames_enabled(&self.loaded) {
             return;
         }
         for mut problem in pending {
@@ -434,25 +492,25 @@ impl Loader<'_> {
         }
     }
 
-    fn sentinel(&mut self, words: Vec<Vec<u8>>, line: &Line) -> Result<(), Refused> {
+    fn apply_sentinel_directive(&mut self, words: Vec<Vec<u8>>, line: &RedisConfLine) -> Result<(), DirectiveError> {
         if self.loaded.mode == Mode::Server {
             let message = "a sentinel directive, but the server is not a Sentinel".to_owned();
-            return Err(Refused { certain: true, ..Refused::value(message) });
+            return Err(DirectiveError { certain: true, ..DirectiveError::invalid_value(message) });
         }
-        sentinel::check(&words, &self.loaded)?;
+        sentinel::validate_sentinel_directive(&words, &self.loaded)?;
         // Redis before 6.2 always resolves host names, and refuses `resolve-hostnames`.
-        let server = self.asked.server;
-        if sentinel::needs_resolving(&words) && !server.is_redis_before([6, 2, 0]) {
-            let is_known = server.knowledge == Knowledge::Version && !server.may_be_newer();
+        let server = self.target.server;
+        if sentinel::monitors_master_by_host_name(&words) && !server.is_redis_before([6, 2, 0]) {
+            let is_known = server.knowledge == VersionKnowledge::Known && !server.may_be_newer_than_known_releases();
             let message = "sentinel monitor: a host name needs the line `sentinel resolve-hostnames yes`".to_owned();
-            let refused = Refused { certain: is_known, ..Refused::value(message) };
-            self.by_name.push(line.refuse(Some("sentinel monitor"), refused));
+            let refused = DirectiveError { certain: is_known, ..DirectiveError::invalid_value(message) };
+            self.unresolved_host_problems.push(line.to_problem(Some("sentinel monitor"), refused));
         }
-        self.apply(Cow::Borrowed("sentinel"), words, line.origin);
+        self.record_applied_directive(Cow::Borrowed("sentinel"), words, line.origin);
         Ok(())
     }
 
-    fn apply(&mut self, name: Cow<'static, str>, words: Vec<Vec<u8>>, origin: &Origin) {
+    fn record_applied_directive(&mut self, name: Cow<'static, str>, words: Vec<Vec<u8>>, origin: &Origin) {
         let first = || words.first().map(|word| String::from_utf8_lossy(word).to_ascii_lowercase());
         let is_secret = is_secret_directive(&name)
             || (name == "sentinel" && first().is_some_and(|first| is_secret_directive(&first)));
@@ -460,19 +518,25 @@ impl Loader<'_> {
         self.loaded.applied.push(Applied { name, words, origin: origin.clone() });
     }
 
-    fn problem(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
-        keep_problem(&mut self.loaded.problems, new_problem(stage, kind, origin, message));
+    fn record_problem(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
+        push_problem_unless_full(&mut self.loaded.problems, new_problem(stage, kind, origin, message));
     }
 
     /// Records a problem, as uncertain if the server may be newer than all releases in `versions.txt`.
-    fn problem_of_known_releases(&mut self, stage: Stage, kind: ProblemKind, origin: Option<Origin>, message: &str) {
+    fn record_problem_uncertain_for_newer_releases(
+        &mut self,
+        stage: Stage,
+        kind: ProblemKind,
+        origin: Option<Origin>,
+        message: &str,
+    ) {
         let mut problem = new_problem(stage, kind, origin, message);
-        if self.asked.server.may_be_newer() {
+        if self.target.server.may_be_newer_than_known_releases() {
             problem.certain = false;
             problem.message.push_str(", unless a newer release allows it");
-            self.has_newer_value |= self.asked.server.knowledge != Knowledge::Outside;
+            self.has_newer_value |= self.target.server.knowledge != VersionKnowledge::OutOfRange;
         }
-        keep_problem(&mut self.loaded.problems, problem);
+        push_problem_unless_full(&mut self.loaded.problems, problem);
     }
 }
 

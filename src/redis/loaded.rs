@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::memory::Bytes;
 use super::server::Server;
-use super::versions::usual_kind;
+use super::versions::find_value_kind_of_directive;
 use super::word::Word;
 
 /// The command line, working directory and files with which a server starts.
@@ -228,7 +228,7 @@ impl Loaded {
     /// set after all unreadable parts. An option on the command line overrides any file.
     #[must_use]
     pub fn is_certain(&self, directive: &str) -> bool {
-        let is_single = usual_kind(directive).is_some_and(|kind| !kind.is_multi());
+        let is_single = find_value_kind_of_directive(directive).is_some_and(|kind| !kind.takes_multiple_words());
         if !is_single {
             return false;
         }

@@ -6,7 +6,7 @@
 
 use super::kind::ValueKind;
 use super::memory::Bytes;
-use super::value::number;
+use super::value::parse_strict_integer;
 use super::versions::is_directive;
 
 const LAST_PORT: i128 = 65535;
@@ -14,37 +14,42 @@ const LAST_PORT: i128 = 65535;
 const UNITS: [&str; 11] = ["b", "k", "kb", "m", "mb", "g", "gb", "ki", "mi", "gi", "ti"];
 
 /// Returns true if the refused value `words` is a mistake in any release, including future releases.
-pub(super) fn is_malformed(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
-    if !kind.is_multi() && !is_text(kind) && words.iter().any(|word| word.trim_ascii() != word.as_slice()) {
+pub(super) fn is_invalid_in_any_release(kind: &ValueKind, words: &[Vec<u8>]) -> bool {
+    if !kind.takes_multiple_words()
+        && !accepts_free_text(kind)
+        && words.iter().any(|word| word.trim_ascii() != word.as_slice())
+    {
         return true;
     }
     // One argument may contain several words.
     let words = words.iter().flat_map(|word| word.split(u8::is_ascii_whitespace));
     let words: Vec<&[u8]> = words.filter(|word| !word.is_empty()).collect();
-    if lacks_argument(kind, &words) {
+    if has_too_few_arguments(kind, &words) {
         return true;
     }
     for (index, word) in words.iter().enumerate() {
-        if is_stray(word) || (index > 0 && is_misplaced(kind, word)) {
+        if is_comment_option_or_shell_syntax(word)
+            || (index > 0 && is_stray_size_unit_or_conf_path_or_directive(kind, word))
+        {
             return true;
         }
         let is_host = *kind == ValueKind::Replicaof && index == 0;
-        if !is_text(kind) && !is_host && is_bad_word(kind, word) {
+        if !accepts_free_text(kind) && !is_host && is_known_mistake_for_kind(kind, word) {
             return true;
         }
     }
     // A file name with a slash would point outside the server's working directory.
-    matches!(kind, ValueKind::FileName | ValueKind::SetFileName) && words.iter().any(|word| word.contains(&b'/'))
+    matches!(kind, ValueKind::FileName | ValueKind::NonEmptyFileName) && words.iter().any(|word| word.contains(&b'/'))
 }
 
 /// Returns true if a value of this kind may contain any character.
-fn is_text(kind: &ValueKind) -> bool {
+fn accepts_free_text(kind: &ValueKind) -> bool {
     matches!(
         kind,
         ValueKind::Text
-            | ValueKind::SetText
+            | ValueKind::NonEmptyText
             | ValueKind::FileName
-            | ValueKind::SetFileName
+            | ValueKind::NonEmptyFileName
             | ValueKind::Dir
             | ValueKind::Template
             | ValueKind::HostName
@@ -54,9 +59,9 @@ fn is_text(kind: &ValueKind) -> bool {
     )
 }
 
-fn lacks_argument(kind: &ValueKind, words: &[&[u8]]) -> bool {
+fn has_too_few_arguments(kind: &ValueKind, words: &[&[u8]]) -> bool {
     match kind {
-        ValueKind::Save => words.len() % 2 == 1 && words.iter().all(|word| number(word).is_some()),
+        ValueKind::Save => words.len() % 2 == 1 && words.iter().all(|word| parse_strict_integer(word).is_some()),
         ValueKind::Replicaof => words.len() < 2,
         ValueKind::OomScores => words.len() < 3,
         ValueKind::OutputBuffer | ValueKind::LaxOutputBuffer => words.len() < 4,
@@ -65,34 +70,36 @@ fn lacks_argument(kind: &ValueKind, words: &[&[u8]]) -> bool {
 }
 
 /// Returns true for a comment, an option, or the syntax of a shell or of another file format.
-fn is_stray(word: &[u8]) -> bool {
-    word.starts_with(b"#") || word.starts_with(b"--") || is_one_of(word, &["=", ":", ";", "\\", "&", "&&", "|", "||"])
+fn is_comment_option_or_shell_syntax(word: &[u8]) -> bool {
+    word.starts_with(b"#")
+        || word.starts_with(b"--")
+        || equals_any_ignoring_case(word, &["=", ":", ";", "\\", "&", "&&", "|", "||"])
 }
 
 /// Returns true if `word`, an extra argument of a directive, is a detached unit, a `.conf` file or the name of another
 /// directive.
-fn is_misplaced(kind: &ValueKind, word: &[u8]) -> bool {
+fn is_stray_size_unit_or_conf_path_or_directive(kind: &ValueKind, word: &[u8]) -> bool {
     // Some valid keywords, such as `save` in `shutdown-on-sigterm save`, are also names of directives.
     let is_name = !matches!(kind, ValueKind::SomeOf(_)) && std::str::from_utf8(word).is_ok_and(is_directive);
-    is_name || word.ends_with(b".conf") || (is_size(kind) && is_one_of(word, &UNITS))
+    is_name || word.ends_with(b".conf") || (accepts_memory_size(kind) && equals_any_ignoring_case(word, &UNITS))
 }
 
-fn is_bad_word(kind: &ValueKind, word: &[u8]) -> bool {
+fn is_known_mistake_for_kind(kind: &ValueKind, word: &[u8]) -> bool {
     let has_odd_byte = word.iter().any(|byte| !byte.is_ascii_graphic() || b"\"'`".contains(byte));
-    if has_odd_byte || matches!(word.last(), Some(b';' | b',')) || is_one_of(word, &["true", "false"]) {
+    if has_odd_byte || matches!(word.last(), Some(b';' | b',')) || equals_any_ignoring_case(word, &["true", "false"]) {
         return true;
     }
     let digits = word.strip_prefix(b"-").unwrap_or(word);
     let is_numeric = digits.first().is_some_and(u8::is_ascii_digit);
     match kind {
-        ValueKind::Bool => is_one_of(word, &["on", "off", "1", "0"]),
-        ValueKind::Int(_, LAST_PORT) => !is_port(word),
-        ValueKind::Replicaof => !is_port(word) && !is_keyword(word),
+        ValueKind::Bool => equals_any_ignoring_case(word, &["on", "off", "1", "0"]),
+        ValueKind::Int(_, LAST_PORT) => !is_integer_up_to_max_port(word),
+        ValueKind::Replicaof => !is_integer_up_to_max_port(word) && !looks_like_keyword(word),
         // Helm writes a large number as `1e+06`.
         ValueKind::Int(..) => is_numeric && (word.contains(&b'+') || word.ends_with(b"i")),
-        _ if is_size(kind) && is_numeric => {
+        _ if accepts_memory_size(kind) && is_numeric => {
             let amount = word.strip_suffix(b"%").unwrap_or(word);
-            number(amount).is_none() && Bytes::parse(word).is_err()
+            parse_strict_integer(amount).is_none() && Bytes::parse(word).is_err()
         }
         _ => false,
     }
@@ -100,11 +107,11 @@ fn is_bad_word(kind: &ValueKind, word: &[u8]) -> bool {
 
 /// Returns true for an integer up to 65535. A negative port passes, because a release may give it a meaning such as
 /// "none".
-fn is_port(word: &[u8]) -> bool {
-    number(word).is_some_and(|port| i128::from(port) <= LAST_PORT)
+fn is_integer_up_to_max_port(word: &[u8]) -> bool {
+    parse_strict_integer(word).is_some_and(|port| i128::from(port) <= LAST_PORT)
 }
 
-fn is_size(kind: &ValueKind) -> bool {
+fn accepts_memory_size(kind: &ValueKind) -> bool {
     matches!(
         kind,
         ValueKind::Memory(..)
@@ -115,12 +122,12 @@ fn is_size(kind: &ValueKind) -> bool {
     )
 }
 
-fn is_one_of(word: &[u8], texts: &[&str]) -> bool {
+fn equals_any_ignoring_case(word: &[u8], texts: &[&str]) -> bool {
     texts.iter().any(|text| text.as_bytes().eq_ignore_ascii_case(word))
 }
 
 /// Returns true if `word` has the form of a directive's name or of a keyword value, such as `allkeys-lru`.
-pub(super) fn is_keyword(word: &[u8]) -> bool {
+pub(super) fn looks_like_keyword(word: &[u8]) -> bool {
     word.first().is_some_and(u8::is_ascii_alphabetic)
         && word.iter().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(byte))
 }
@@ -129,14 +136,15 @@ pub(super) fn is_keyword(word: &[u8]) -> bool {
 mod tests {
     use super::*;
     use crate::redis::split_line;
-    use crate::redis::versions::directives;
+    use crate::redis::versions::find_directive_specs;
 
     /// Returns true if `line` is malformed according to the directive's last row in `versions.txt` since Redis 7.
     fn is_mistake(line: &str) -> bool {
         let mut words = split_line(line.as_bytes()).unwrap();
         let name = String::from_utf8(words.remove(0)).unwrap();
-        let mut rows = directives(&name).iter().filter(|row| row.releases.any(|release| release.splits));
-        is_malformed(&rows.next_back().unwrap().kind, &words)
+        let mut rows =
+            find_directive_specs(&name).iter().filter(|row| row.releases.any(|release| release.splits_single_argument));
+        is_invalid_in_any_release(&rows.next_back().unwrap().kind, &words)
     }
 
     #[test]

@@ -42,35 +42,38 @@ mod word;
 mod written;
 
 pub(crate) use self::additions::BUS_PROTECTION;
-pub(crate) use self::config_set::{SetAnswer, config_set, is_start_only};
-pub(crate) use self::conflict::{Conflict, find_conflict};
-pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, official_release};
+pub(crate) use self::config_set::{ConfigSetReply, is_settable_only_at_start, predict_config_set};
+pub(crate) use self::conflict::{DirectiveConflict, find_directive_conflict};
+pub(crate) use self::dated_facts::{DATED_FACTS, GoneFolder, parse_official_image_version};
 pub use self::image::is_official_image;
-pub(crate) use self::image::{Reaches, reaches_redis, release_of};
+pub(crate) use self::image::{MeetsMinimumVersion, compare_image_with_minimum_redis, parse_image_version};
 pub use self::line::{Unbalanced, split_line};
 pub use self::load::load;
-pub(crate) use self::load::{Outcome, load_with_doubt};
+pub(crate) use self::load::{LoadOutcome, load_config_with_details};
 pub use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Persistence, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
 pub use self::memory::{BadSize, Bytes};
-pub(crate) use self::near_miss::find_meant_directive;
-pub(crate) use self::passwords::{Anonymous, Password, anonymous_rights, is_password_placeholder, read_acl_file};
+pub(crate) use self::near_miss::correct_misspelled_directive;
+pub(crate) use self::passwords::{
+    AnonymousAccess, PasswordForm, evaluate_anonymous_access, is_password_placeholder, parse_acl_file,
+};
 pub(crate) use self::redacted::{
-    ELLIPSIS, HIDDEN, find_harmless, find_last_key, holds_no_secret, is_secret_directive, is_secret_name_line,
-    show_secret_names,
+    ELLIPSIS, HIDDEN, contains_no_password, find_showable_prefix, find_trailing_key_offset, is_secret_directive,
+    line_only_refers_to_secret, restore_secret_references,
 };
 pub use self::redacted::{Redacted, may_hold_secret};
 pub use self::refused::has_placeholder;
-pub(crate) use self::rights::{Denial, Job, find_denial};
+pub(crate) use self::rights::{AclDenial, RedisClientTask, find_acl_denial};
 pub use self::sentinel::Monitor;
-pub(crate) use self::server::Numbers;
 pub use self::server::Server;
+pub(crate) use self::server::TagVersion;
 pub use self::settings::has_one_plain_value;
 pub(crate) use self::versions::Product;
 pub use self::versions::{directive_name, is_directive};
 pub use self::word::Word;
 pub(crate) use self::written::{
-    EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, has_option, is_buffer_limit, split_buffer_limits, split_directive,
-    to_arguments, without_class,
+    EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive, directive_to_arguments,
+    is_buffer_limit_with_client_class, split_buffer_limits_by_client_class, split_directive_name_and_value,
+    strip_client_class,
 };

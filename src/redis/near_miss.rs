@@ -1,6 +1,6 @@
 //! Finds the directive that an unknown name is probably a typo of.
 
-use super::versions::{all_directives, is_directive};
+use super::versions::{all_directive_specs, is_directive};
 
 /// The length from which a directive's name is matched with two typos. A shorter name is matched with one typo.
 const LONG_NAME: usize = 10;
@@ -9,15 +9,15 @@ const SHORT_WORD: usize = 4;
 
 /// Returns the directive of which the lower-case `name` is a misspelling; `None` if `name` is valid or has no close
 /// match.
-pub(crate) fn find_meant_directive(name: &str) -> Option<&'static str> {
+pub(crate) fn correct_misspelled_directive(name: &str) -> Option<&'static str> {
     if is_directive(name) {
         return None;
     }
-    let known: Vec<&str> = all_directives().iter().map(|directive| directive.spelling).collect();
-    find_meant(name, &known)
+    let known: Vec<&str> = all_directive_specs().iter().map(|directive| directive.spelling).collect();
+    correct_misspelling(name, &known)
 }
 
-fn find_meant<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
+fn correct_misspelling<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
     let mut nearest: Option<(usize, &str)> = None;
     // Names with an underscore are skipped, because newer releases also have each of them with hyphens.
     for &directive in known_names.iter().filter(|directive| !directive.contains('_')) {
@@ -31,18 +31,19 @@ fn find_meant<'a>(name: &str, known_names: &[&'a str]) -> Option<&'a str> {
         }
     }
     let (_, directive) = nearest?;
-    let is_typo = strip_marks(name) == strip_marks(directive) || !may_be_new(name, directive, known_names);
+    let is_typo = strip_hyphens_and_word_endings(name) == strip_hyphens_and_word_endings(directive)
+        || !may_be_new_directive(name, directive, known_names);
     is_typo.then_some(directive)
 }
 
 /// Removes the hyphens, and the endings `s` and `ed` of each word.
-fn strip_marks(name: &str) -> String {
+fn strip_hyphens_and_word_endings(name: &str) -> String {
     name.split('-').map(|word| word.trim_end_matches("ed").trim_end_matches('s')).collect()
 }
 
 /// Returns true if `name` may be a new directive and not a typo of `similar_directive`. That is so if all its words
 /// occur in known names, as in `set-max-listpack-value`, or if a short word differs, such as `bus` for `tls`.
-fn may_be_new(name: &str, similar_directive: &str, known_names: &[&str]) -> bool {
+fn may_be_new_directive(name: &str, similar_directive: &str, known_names: &[&str]) -> bool {
     let is_known = |word: &str| known_names.iter().any(|other| other.split('-').any(|known| known == word));
     if name.split('-').all(is_known) {
         return true;
@@ -73,25 +74,25 @@ mod tests {
             ("tcp_keepalive", "tcp-keepalive"),
             ("prot", "port"),
         ] {
-            assert_eq!(find_meant_directive(name), Some(meant), "{name}");
+            assert_eq!(correct_misspelled_directive(name), Some(meant), "{name}");
         }
     }
 
     #[test]
     fn does_not_correct_valid_or_distant_names() {
         for name in ["maxmemory", "a-directive-of-tomorrow", "list-max-listpack-value", "search-workers", ""] {
-            assert_eq!(find_meant_directive(name), None, "{name}");
+            assert_eq!(correct_misspelled_directive(name), None, "{name}");
         }
     }
 
     #[test]
     fn no_real_directive_looks_like_a_typo_of_another_release() {
-        let all = all_directives();
+        let all = all_directive_specs();
         for new in all {
             let others = all.iter().filter(|other| other.spelling != new.spelling && other.releases != new.releases);
             let known: Vec<&str> = others.map(|other| other.spelling).collect();
             if !new.spelling.contains('_') {
-                assert_eq!(find_meant(new.spelling, &known), None, "{}", new.spelling);
+                assert_eq!(correct_misspelling(new.spelling, &known), None, "{}", new.spelling);
             }
         }
     }

@@ -10,7 +10,7 @@ use super::word::Word;
 
 /// The form of a password in a directive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Password {
+pub(crate) enum PasswordForm {
     /// An empty string, which means no password.
     Empty,
     /// A password in plain text.
@@ -23,7 +23,7 @@ pub(crate) enum Password {
 
 /// The rights of a client that does not log in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Anonymous {
+pub(crate) enum AnonymousAccess {
     /// A client can run commands on keys without a password.
     Admitted,
     /// A client without a password gets the error `NOAUTH`.
@@ -34,12 +34,12 @@ pub(crate) enum Anonymous {
 
 impl Applied {
     /// Returns the form of the password in this directive; `None` if the directive has no password, or only a hash.
-    pub(crate) fn password(&self) -> Option<Password> {
+    pub(crate) fn password_form(&self) -> Option<PasswordForm> {
         Some(match self.password_bytes()? {
-            b"" => Password::Empty,
-            bytes if bytes.starts_with(b"${") && bytes.ends_with(b"}") => Password::Variable,
-            bytes if is_password_placeholder(bytes) => Password::Template,
-            _ => Password::Literal,
+            b"" => PasswordForm::Empty,
+            bytes if bytes.starts_with(b"${") && bytes.ends_with(b"}") => PasswordForm::Variable,
+            bytes if is_password_placeholder(bytes) => PasswordForm::Template,
+            _ => PasswordForm::Literal,
         })
     }
 
@@ -55,15 +55,15 @@ impl Applied {
     }
 
     /// Returns true if this line is `sentinel <directive> …`.
-    pub(crate) fn is_sentinel(&self, directive: &str) -> bool {
-        self.name == "sentinel" && self.words.first().is_some_and(|word| is_word(word, directive))
+    pub(crate) fn is_sentinel_directive(&self, directive: &str) -> bool {
+        self.name == "sentinel" && self.words.first().is_some_and(|word| equals_ignoring_case(word, directive))
     }
 
     fn password_bytes(&self) -> Option<&[u8]> {
         match &*self.name {
             "requirepass" | "masterauth" => self.words.first().map(Word::bytes),
             "user" => self.words.iter().skip(1).find_map(|rule| rule.bytes().strip_prefix(b">")),
-            _ if self.is_sentinel("auth-pass") || self.is_sentinel("sentinel-pass") => {
+            _ if self.is_sentinel_directive("auth-pass") || self.is_sentinel_directive("sentinel-pass") => {
                 self.words.last().map(Word::bytes)
             }
             _ => None,
@@ -80,7 +80,7 @@ pub(crate) fn is_password_placeholder(word: &[u8]) -> bool {
 }
 
 /// Parses the `user` lines of the ACL file at `path`, whose content is `text`.
-pub(crate) fn read_acl_file(path: &str, text: &str) -> Vec<Applied> {
+pub(crate) fn parse_acl_file(path: &str, text: &str) -> Vec<Applied> {
     let path: Arc<str> = path.into();
     let mut users = Vec::new();
     for (line, text) in (1..).zip(text.lines()) {
@@ -96,21 +96,21 @@ pub(crate) fn read_acl_file(path: &str, text: &str) -> Vec<Applied> {
 
 /// Returns the access that the ACL user `default` gives to clients without a password; `None` if no line declares that
 /// user. A declared user is off until a rule enables it.
-pub(crate) fn anonymous_rights<'a>(users: impl Iterator<Item = &'a Applied>) -> Option<Anonymous> {
+pub(crate) fn evaluate_anonymous_access<'a>(users: impl Iterator<Item = &'a Applied>) -> Option<AnonymousAccess> {
     let mut rights = None;
     for user in users {
         let Some((name, rules)) = user.words.split_first() else { continue };
         if has_placeholder(name.bytes()) {
-            return Some(Anonymous::Unclear);
+            return Some(AnonymousAccess::Unclear);
         }
         if name.bytes() == b"default" {
-            rights = Some(apply_rules(rules));
+            rights = Some(evaluate_default_user_rules(rules));
         }
     }
     rights
 }
 
-fn apply_rules(rules: &[Word]) -> Anonymous {
+fn evaluate_default_user_rules(rules: &[Word]) -> AnonymousAccess {
     let [mut is_on, mut has_no_password, mut has_keys, mut has_commands] = [false; 4];
     for rule in rules {
         match rule.bytes().to_ascii_lowercase().as_slice() {
@@ -123,17 +123,17 @@ fn apply_rules(rules: &[Word]) -> Anonymous {
             b"allcommands" | b"+@all" | b"+@read" | b"+@write" => has_commands = true,
             b"nocommands" | b"-@all" => has_commands = false,
             b"reset" => [is_on, has_no_password, has_keys, has_commands] = [false; 4],
-            _ if has_placeholder(rule.bytes()) => return Anonymous::Unclear,
+            _ if has_placeholder(rule.bytes()) => return AnonymousAccess::Unclear,
             _ => {}
         }
     }
     match (is_on && has_no_password, has_keys && has_commands) {
-        (false, _) => Anonymous::Refused,
-        (true, true) => Anonymous::Admitted,
-        (true, false) => Anonymous::Unclear,
+        (false, _) => AnonymousAccess::Refused,
+        (true, true) => AnonymousAccess::Admitted,
+        (true, false) => AnonymousAccess::Unclear,
     }
 }
 
-fn is_word(word: &Word, text: &str) -> bool {
+fn equals_ignoring_case(word: &Word, text: &str) -> bool {
     word.bytes().eq_ignore_ascii_case(text.as_bytes())
 }

@@ -4,7 +4,7 @@
 use super::loaded::{Origin, Problem, ProblemKind, Stage};
 
 /// A line of configuration that is being loaded.
-pub(crate) struct Line<'a> {
+pub(crate) struct RedisConfLine<'a> {
     /// The line number, starting at 1, within the joined text of the file, standard input and options.
     pub(crate) number: u32,
     pub(crate) text: &'a [u8],
@@ -12,26 +12,26 @@ pub(crate) struct Line<'a> {
     pub(crate) has_placeholder: bool,
 }
 
-impl<'a> Line<'a> {
+impl<'a> RedisConfLine<'a> {
     pub(crate) fn new(number: u32, text: &'a [u8], origin: &'a Origin) -> Self {
         Self { number, text, origin, has_placeholder: has_placeholder(text) }
     }
 
     /// Returns true if the line starts with a placeholder, which may expand to any directives.
-    pub(crate) fn stands_for_lines(&self) -> bool {
+    pub(crate) fn starts_with_placeholder(&self) -> bool {
         let first = self.text.split(u8::is_ascii_whitespace).next().unwrap_or_default();
         let starts_with_bracket = first.first().is_some_and(|byte| b"<{[(".contains(byte));
         self.has_placeholder && (starts_with_bracket || has_placeholder(first))
     }
 
     /// Converts `error` to a `Problem` at this line. The problem is never certain if the line has a placeholder.
-    pub(crate) fn refuse(&self, directive: Option<&str>, error: Refused) -> Problem {
+    pub(crate) fn to_problem(&self, directive: Option<&str>, error: DirectiveError) -> Problem {
         Problem {
             stage: Stage::Config,
             kind: error.kind,
             origin: Some(self.origin.clone()),
             line: Some(self.number),
-            column: column(self.text, error.kind),
+            column: find_problem_column(self.text, error.kind),
             directive: directive.map(str::to_owned),
             message: error.message,
             certain: error.certain && !self.has_placeholder,
@@ -41,25 +41,25 @@ impl<'a> Line<'a> {
 }
 
 /// The reason why a server refuses a directive.
-pub(crate) struct Refused {
+pub(crate) struct DirectiveError {
     pub(crate) kind: ProblemKind,
     pub(crate) message: String,
     pub(crate) certain: bool,
 }
 
-impl Refused {
+impl DirectiveError {
     /// Returns the error for a value that another version might accept.
-    pub(crate) fn doubtful(message: String) -> Self {
-        Self { certain: false, ..Self::value(message) }
+    pub(crate) fn uncertain_invalid_value(message: String) -> Self {
+        Self { certain: false, ..Self::invalid_value(message) }
     }
 
     /// Returns the error for a value that the server certainly refuses.
-    pub(crate) fn value(message: String) -> Self {
+    pub(crate) fn invalid_value(message: String) -> Self {
         Self { kind: ProblemKind::Value, message, certain: true }
     }
 
     /// Returns the error for a wrong number of arguments.
-    pub(crate) fn arity(message: &str) -> Self {
+    pub(crate) fn wrong_argument_count(message: &str) -> Self {
         Self { kind: ProblemKind::Arity, message: message.to_owned(), certain: true }
     }
 }
@@ -88,46 +88,46 @@ pub fn has_placeholder(line: &[u8]) -> bool {
     }
     let text = String::from_utf8_lossy(line);
     BRACKETS.into_iter().any(|(open, close)| text.split_once(open).is_some_and(|(_, rest)| rest.contains(close)))
-        || ["%", "__", "@"].into_iter().any(|delimiter| has_named(&text, delimiter))
-        || text.split('$').skip(1).any(begins_with_name)
-        || text.split('<').skip(1).any(is_closed_name)
-        || text.split([' ', '\t', '"', '\'']).any(is_secret_reference)
+        || ["%", "__", "@"].into_iter().any(|delimiter| has_uppercase_name_between(&text, delimiter))
+        || text.split('$').skip(1).any(starts_with_uppercase_variable_name)
+        || text.split('<').skip(1).any(starts_with_name_and_closing_angle_bracket)
+        || text.split([' ', '\t', '"', '\'']).any(is_secret_manager_reference)
 }
 
 /// Returns true if `text`, which follows a `<`, completes a placeholder such as `<size>`. The ACL rules `<old >new` are
 /// two passwords and do not match.
-fn is_closed_name(text: &str) -> bool {
+fn starts_with_name_and_closing_angle_bracket(text: &str) -> bool {
     let Some((name, _)) = text.split_once('>') else { return false };
     name.starts_with(|letter: char| letter.is_ascii_alphabetic()) && !name.ends_with(char::is_whitespace)
 }
 
 /// Returns true if `word` refers to a secret in Bank-Vaults (`vault:kv/x#key`), vals (`ref+vault://kv/x`) or 1Password
 /// (`op://x/y`).
-fn is_secret_reference(word: &str) -> bool {
+fn is_secret_manager_reference(word: &str) -> bool {
     (word.starts_with("vault:") && word.contains('#'))
         || (word.contains("ref+") && word.contains("://"))
         || word.starts_with("op://")
 }
 
 /// Returns true if `text`, which follows a `$`, starts with the upper-case name of a shell variable.
-fn begins_with_name(text: &str) -> bool {
+fn starts_with_uppercase_variable_name(text: &str) -> bool {
     let name = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').next().unwrap_or_default();
-    name.starts_with(|letter: char| letter.is_ascii_uppercase()) && is_name(name)
+    name.starts_with(|letter: char| letter.is_ascii_uppercase()) && is_uppercase_name(name)
 }
 
 /// Returns true if `text` has an upper-case name between two occurrences of `delimiter`, as in `%NAME%`.
-fn has_named(text: &str, delimiter: &str) -> bool {
+fn has_uppercase_name_between(text: &str, delimiter: &str) -> bool {
     let parts = text.split(delimiter).count();
-    text.split(delimiter).take(parts - 1).skip(1).any(is_name)
+    text.split(delimiter).take(parts - 1).skip(1).any(is_uppercase_name)
 }
 
-fn is_name(text: &str) -> bool {
+fn is_uppercase_name(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_' || byte.is_ascii_digit())
 }
 
 /// Returns the column to report, in characters from 1: that of the first argument for an error in the value, and
 /// otherwise 1.
-fn column(line: &[u8], kind: ProblemKind) -> Option<u32> {
+fn find_problem_column(line: &[u8], kind: ProblemKind) -> Option<u32> {
     let text = String::from_utf8_lossy(line);
     let column = match kind {
         ProblemKind::Value | ProblemKind::Arity => {

@@ -6,15 +6,15 @@ use super::word::Word;
 
 /// The task for which a replica, a Sentinel or a probe logs in to a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Job {
+pub(crate) enum RedisClientTask {
     Replicate,
-    Watch,
+    Monitor,
     Ping,
 }
 
 /// The reason why an ACL user can't perform a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Denial {
+pub(crate) enum AclDenial {
     Undeclared,
     Off,
     /// The user may not run this command.
@@ -24,26 +24,29 @@ pub(crate) enum Denial {
 }
 
 /// A Redis command that a client needs for its task.
-struct Command {
-    shown: &'static str,
+struct RequiredCommand {
+    display_name: &'static str,
     /// The alternative names of the command, of which one must be allowed. For example, a replica falls back to `SYNC`.
     names: &'static [&'static str],
     categories: &'static [&'static str],
 }
 
 const ADMIN: &[&str] = &["@admin", "@slow", "@dangerous"];
-const PING: Command = Command { shown: "PING", names: &["ping"], categories: &["@fast", "@connection"] };
+const PING: RequiredCommand =
+    RequiredCommand { display_name: "PING", names: &["ping"], categories: &["@fast", "@connection"] };
 
-impl Job {
-    fn commands(self) -> &'static [Command] {
+impl RedisClientTask {
+    fn required_commands(self) -> &'static [RequiredCommand] {
         match self {
-            Self::Replicate => &[Command { shown: "PSYNC", names: &["psync", "sync"], categories: ADMIN }],
-            Self::Watch => &[
+            Self::Replicate => {
+                &[RequiredCommand { display_name: "PSYNC", names: &["psync", "sync"], categories: ADMIN }]
+            }
+            Self::Monitor => &[
                 PING,
-                Command { shown: "INFO", names: &["info"], categories: &["@slow", "@dangerous"] },
-                Command { shown: "SLAVEOF", names: &["slaveof", "replicaof"], categories: ADMIN },
-                Command { shown: "SUBSCRIBE", names: &["subscribe"], categories: &["@pubsub", "@slow"] },
-                Command { shown: "PUBLISH", names: &["publish"], categories: &["@pubsub", "@fast"] },
+                RequiredCommand { display_name: "INFO", names: &["info"], categories: &["@slow", "@dangerous"] },
+                RequiredCommand { display_name: "SLAVEOF", names: &["slaveof", "replicaof"], categories: ADMIN },
+                RequiredCommand { display_name: "SUBSCRIBE", names: &["subscribe"], categories: &["@pubsub", "@slow"] },
+                RequiredCommand { display_name: "PUBLISH", names: &["publish"], categories: &["@pubsub", "@fast"] },
             ],
             Self::Ping => &[PING],
         }
@@ -54,12 +57,12 @@ impl Job {
 /// true if a new user may use all channels.
 ///
 /// Returns `None` if the user may perform the task, or if a placeholder or an ACL selector makes the result unknown.
-pub(crate) fn find_denial(
+pub(crate) fn find_acl_denial(
     users: &[Applied],
     user_name: &[u8],
-    task: Job,
+    task: RedisClientTask,
     has_channels_by_default: bool,
-) -> Option<Denial> {
+) -> Option<AclDenial> {
     let mut declared = None;
     for user in users {
         let (declared_name, rules) = user.words.split_first()?;
@@ -67,26 +70,27 @@ pub(crate) fn find_denial(
             return None;
         }
         if declared_name.bytes() == user_name {
-            declared = Some(read_rules(rules)?);
+            declared = Some(parse_acl_rules_without_passwords(rules)?);
         }
     }
     let Some(rules) = declared else {
         // A server that declares no users may get them at run time.
-        return (user_name != b"default" && !users.is_empty()).then_some(Denial::Undeclared);
+        return (user_name != b"default" && !users.is_empty()).then_some(AclDenial::Undeclared);
     };
     if rules.iter().rfind(|rule| matches!(rule.as_str(), "on" | "off" | "reset")).is_none_or(|rule| rule != "on") {
-        return Some(Denial::Off);
+        return Some(AclDenial::Off);
     }
-    for command in task.commands() {
-        if !command.names.iter().any(|name| allows(&rules, name, command.categories)) {
-            return Some(Denial::Command(command.shown));
+    for command in task.required_commands() {
+        if !command.names.iter().any(|name| acl_rules_allow_command(&rules, name, command.categories)) {
+            return Some(AclDenial::Command(command.display_name));
         }
     }
-    (task == Job::Watch && !may_use_hello_channel(&rules, has_channels_by_default)).then_some(Denial::Channel)
+    (task == RedisClientTask::Monitor && !may_use_sentinel_hello_channel(&rules, has_channels_by_default))
+        .then_some(AclDenial::Channel)
 }
 
 /// Returns the ACL rules in lower case and without passwords; `None` if a rule is a selector or has a placeholder.
-fn read_rules(words: &[Word]) -> Option<Vec<String>> {
+fn parse_acl_rules_without_passwords(words: &[Word]) -> Option<Vec<String>> {
     let mut rules = Vec::new();
     for word in words.iter().map(Word::bytes) {
         match word.first() {
@@ -99,7 +103,7 @@ fn read_rules(words: &[Word]) -> Option<Vec<String>> {
     Some(rules)
 }
 
-fn allows(rules: &[String], command: &str, categories: &[&str]) -> bool {
+fn acl_rules_allow_command(rules: &[String], command: &str, categories: &[&str]) -> bool {
     let mut is_allowed = false;
     for rule in rules {
         match (rule.as_str(), rule.split_at_checked(1)) {
@@ -118,7 +122,7 @@ fn allows(rules: &[String], command: &str, categories: &[&str]) -> bool {
     is_allowed
 }
 
-fn may_use_hello_channel(rules: &[String], by_default: bool) -> bool {
+fn may_use_sentinel_hello_channel(rules: &[String], by_default: bool) -> bool {
     let mut may_use = by_default;
     for rule in rules {
         match rule.as_str() {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::loaded::{Applied, Loaded, Origin};
-use super::refused::Refused;
+use super::refused::DirectiveError;
 use super::value_error::ValueError;
 
 /// A master that a Sentinel monitors, from a `sentinel monitor` line.
@@ -22,11 +22,11 @@ pub struct Monitor {
     pub origin: Origin,
 }
 
-pub(crate) fn monitors(loaded: &Loaded) -> Vec<Monitor> {
-    loaded.all("sentinel").filter_map(read_monitor).collect()
+pub(crate) fn list_monitored_masters(loaded: &Loaded) -> Vec<Monitor> {
+    loaded.all("sentinel").filter_map(parse_monitor_directive).collect()
 }
 
-fn read_monitor(applied: &Applied) -> Option<Monitor> {
+fn parse_monitor_directive(applied: &Applied) -> Option<Monitor> {
     let words: Vec<String> =
         applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
     match words.as_slice() {
@@ -42,7 +42,7 @@ fn read_monitor(applied: &Applied) -> Option<Monitor> {
 }
 
 /// Returns the hosts in the `sentinel known-sentinel` lines, by the name of the monitored master.
-pub(crate) fn known_sentinels(loaded: &Loaded) -> BTreeMap<String, BTreeSet<String>> {
+pub(crate) fn list_known_sentinels_by_master(loaded: &Loaded) -> BTreeMap<String, BTreeSet<String>> {
     let mut known: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for applied in loaded.all("sentinel") {
         let [directive, master, host, ..] = applied.words.as_slice() else { continue };
@@ -55,7 +55,7 @@ pub(crate) fn known_sentinels(loaded: &Loaded) -> BTreeMap<String, BTreeSet<Stri
 }
 
 /// Returns true if the configuration has the line `sentinel resolve-hostnames yes`.
-pub(crate) fn resolves(loaded: &Loaded) -> bool {
+pub(crate) fn is_resolve_hostnames_enabled(loaded: &Loaded) -> bool {
     loaded.all("sentinel").any(|applied| {
         let mut words = applied.words.iter().map(super::word::Word::bytes);
         words.next().is_some_and(|word| word.eq_ignore_ascii_case(b"resolve-hostnames"))
@@ -64,39 +64,47 @@ pub(crate) fn resolves(loaded: &Loaded) -> bool {
 }
 
 /// Returns true if `words`, the arguments of a `sentinel` line, monitor a master by host name and not by IP address.
-pub(crate) fn needs_resolving(words: &[Vec<u8>]) -> bool {
+pub(crate) fn monitors_master_by_host_name(words: &[Vec<u8>]) -> bool {
     let [directive, _, host, ..] = words else { return false };
     let host = String::from_utf8_lossy(host);
     directive.eq_ignore_ascii_case(b"monitor") && host.parse::<std::net::IpAddr>().is_err()
 }
 
 /// Validates `words`, the arguments of a `sentinel` line.
-pub(crate) fn check(words: &[Vec<u8>], loaded: &Loaded) -> Result<(), Refused> {
+pub(crate) fn validate_sentinel_directive(words: &[Vec<u8>], loaded: &Loaded) -> Result<(), DirectiveError> {
     let text: Vec<String> = words.iter().map(|word| String::from_utf8_lossy(word).into_owned()).collect();
     let Some(directive) = text.first().map(|word| word.to_ascii_lowercase()) else { return Ok(()) };
     match (directive.as_str(), text.get(1..).unwrap_or_default()) {
-        ("monitor", [name, _, port, quorum]) => check_monitor(name, port, quorum, loaded),
-        (directive, values) => check_other(directive, values).map_err(|error| Refused::doubtful(error.to_string())),
+        ("monitor", [name, _, port, quorum]) => validate_monitor_directive(name, port, quorum, loaded),
+        (directive, values) => validate_non_monitor_directive(directive, values)
+            .map_err(|error| DirectiveError::uncertain_invalid_value(error.to_string())),
     }
 }
 
 /// Validates the arguments of `sentinel monitor`. All servers recorded in `tests/data/redis-conf/` refuse the same
 /// values.
-fn check_monitor(master_name: &str, port: &str, quorum: &str, loaded: &Loaded) -> Result<(), Refused> {
+fn validate_monitor_directive(
+    master_name: &str,
+    port: &str,
+    quorum: &str,
+    loaded: &Loaded,
+) -> Result<(), DirectiveError> {
     if atoi(quorum) <= 0 {
-        return Err(Refused::value("sentinel monitor: the quorum is 1 or more".to_owned()));
+        return Err(DirectiveError::invalid_value("sentinel monitor: the quorum is 1 or more".to_owned()));
     }
     if !(0..=65535).contains(&atoi(port)) {
-        return Err(Refused::value("sentinel monitor: the port is from 0 to 65535".to_owned()));
+        return Err(DirectiveError::invalid_value("sentinel monitor: the port is from 0 to 65535".to_owned()));
     }
-    if monitors(loaded).iter().any(|monitor| monitor.name == master_name) {
-        return Err(Refused::value("sentinel monitor: a master of this name is watched already".to_owned()));
+    if list_monitored_masters(loaded).iter().any(|monitor| monitor.name == master_name) {
+        return Err(DirectiveError::invalid_value(
+            "sentinel monitor: a master of this name is watched already".to_owned(),
+        ));
     }
     Ok(())
 }
 
 /// Validates a `sentinel` directive other than `monitor`.
-fn check_other(directive: &str, values: &[String]) -> Result<(), ValueError> {
+fn validate_non_monitor_directive(directive: &str, values: &[String]) -> Result<(), ValueError> {
     match (directive, values) {
         ("down-after-milliseconds" | "failover-timeout", [_, number]) => {
             if atoi(number) > 0 {

@@ -1,61 +1,61 @@
 //! Describes the product and version of a server, as the set of releases that its image may contain.
 
-use super::additions::Addition;
-use super::args::takes_more;
-use super::versions::{ModuleNames, Options, Product, Release, Releases, Version};
+use super::additions::DirectiveAddition;
+use super::args::can_append_option;
+use super::versions::{KnownRelease, ModuleDirectiveNames, OptionSyntax, Product, ReleaseSet, Version};
 
 /// The product and version of a server, as far as they can be inferred from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
     /// The releases that the server may be.
-    pub(crate) releases: Releases,
+    pub(crate) releases: ReleaseSet,
     /// The possible releases with the tag's minor version, such as 8.6.3 for the tag 8.6.0. A directive that one of
     /// them accepts is not reported.
-    pub(crate) line: Releases,
+    pub(crate) same_minor_releases: ReleaseSet,
     /// For a major tag such as `7`, the last patch of each minor version. The tag no longer points to earlier patches.
-    pub(crate) last_patches: Releases,
-    pub(crate) knowledge: Knowledge,
+    pub(crate) last_patches: ReleaseSet,
+    pub(crate) knowledge: VersionKnowledge,
     /// True if `versions.txt` lists every release that the server may be. Any other release may accept more directives
     /// and values.
-    pub(crate) has_tables: bool,
+    pub(crate) is_covered_by_table: bool,
     /// The product and the version in the image tag; `None` if the tag has no version.
-    tagged: Option<(Product, Numbers)>,
-    pub(crate) modules: Modules,
+    tagged_version: Option<(Product, TagVersion)>,
+    pub(crate) modules: PreloadedModules,
     /// The server's name in messages, such as `Redis 7.2.4`; `None` if the version is unknown.
     name: Option<String>,
-    may_bake: bool,
+    may_have_baked_config: bool,
 }
 
 /// The extent to which a server's version is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Knowledge {
+pub(crate) enum VersionKnowledge {
     /// The image tag gives a version within the range of `versions.txt`.
-    Version,
+    Known,
     /// The version is unknown, so a directive is refused only if all releases refuse it.
-    Nothing,
+    Unknown,
     /// The version is older or newer than all releases in `versions.txt`, so no problem is certain.
-    Outside,
+    OutOfRange,
 }
 
 /// The modules that the image loads in addition to the `loadmodule` lines of the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Modules {
+pub(crate) enum PreloadedModules {
     /// The modules bundled with Docker Hub's Redis 8, which the image's entrypoint loads.
     Bundled,
     /// The loaded modules are unknown.
-    Hidden,
+    Unknown,
 }
 
 /// The prefixes of the directives of Redis 8's bundled modules: search, time series, Bloom and cuckoo filters, JSON and
 /// vector sets.
-const BUNDLED: [&str; 6] = ["search-", "ts-", "bf-", "cf-", "json-", "vset-"];
+const BUNDLED_MODULE_PREFIXES: [&str; 6] = ["search-", "ts-", "bf-", "cf-", "json-", "vset-"];
 
 /// The final patch release of each minor version that has reached its end of life.
-const ENDED: [(Product, Version); 1] = [(Product::Redis, [7, 0, 15])];
+const FINAL_PATCHES: [(Product, Version); 1] = [(Product::Redis, [7, 0, 15])];
 
 /// The version in an image tag, which may be partial: `7`, `7.2` or `7.2.4`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Numbers {
+pub(crate) struct TagVersion {
     pub(crate) major: u16,
     pub(crate) minor: Option<u16>,
     pub(crate) patch: Option<u16>,
@@ -66,93 +66,102 @@ impl Server {
     #[must_use]
     pub fn unknown() -> Self {
         Self {
-            releases: Releases::all(),
-            line: Releases::NONE,
-            last_patches: Releases::NONE,
-            knowledge: Knowledge::Nothing,
-            has_tables: false,
-            tagged: None,
-            modules: Modules::Hidden,
+            releases: ReleaseSet::all(),
+            same_minor_releases: ReleaseSet::NONE,
+            last_patches: ReleaseSet::NONE,
+            knowledge: VersionKnowledge::Unknown,
+            is_covered_by_table: false,
+            tagged_version: None,
+            modules: PreloadedModules::Unknown,
             name: None,
-            may_bake: true,
+            may_have_baked_config: true,
         }
     }
 
     /// Returns a server whose product is known but whose version is not. `product_releases` are that product's releases
     /// in `versions.txt`.
-    pub(super) fn of_product(product_releases: Releases) -> Self {
-        Self { releases: product_releases, ..Self::unknown() }.without_baked_configuration()
+    pub(super) fn with_unknown_version(product_releases: ReleaseSet) -> Self {
+        Self { releases: product_releases, ..Self::unknown() }.without_config_file_in_image()
     }
 
     /// Returns the server for an image of `product` whose tag has the version `tag_version`.
-    pub(super) fn of_version(product_releases: Releases, product: Product, tag_version: Numbers) -> Self {
-        let possible_releases = releases_of(product_releases, product, tag_version);
+    pub(super) fn from_tag_version(product_releases: ReleaseSet, product: Product, tag_version: TagVersion) -> Self {
+        let possible_releases = find_possible_releases(product_releases, product, tag_version);
         let (knowledge, releases) = match possible_releases {
-            Some(releases) => (Knowledge::Version, releases),
-            None => (Knowledge::Outside, product_releases),
+            Some(releases) => (VersionKnowledge::Known, releases),
+            None => (VersionKnowledge::OutOfRange, product_releases),
         };
-        let line = Releases::which(|release| is_of_line(release, product, tag_version)).and(releases);
+        let line =
+            ReleaseSet::matching(|release| is_same_minor_version(release, product, tag_version)).intersection(releases);
         let name = Some(format!("{} {tag_version}", product.display_name()));
-        let last_patches = Releases::which(|release| is_last_patch(product_releases, release, product, tag_version))
-            .and(product_releases);
+        let last_patches = ReleaseSet::matching(|release| {
+            is_last_known_patch_under_major_tag(product_releases, release, product, tag_version)
+        })
+        .intersection(product_releases);
         Self {
             releases,
-            line,
+            same_minor_releases: line,
             last_patches,
             knowledge,
-            has_tables: has_tables(product_releases, product, tag_version),
-            tagged: Some((product, tag_version)),
+            is_covered_by_table: is_tag_covered_by_version_table(product_releases, product, tag_version),
+            tagged_version: Some((product, tag_version)),
             name,
-            ..Self::of_product(product_releases)
+            ..Self::with_unknown_version(product_releases)
         }
     }
 
     /// Marks the server as having an entrypoint that loads the modules bundled with the image.
     pub(crate) fn with_bundled_modules(self) -> Self {
-        Self { modules: Modules::Bundled, ..self }
+        Self { modules: PreloadedModules::Bundled, ..self }
     }
 
     /// Marks the server as having no configuration file built into its image.
-    pub(crate) fn without_baked_configuration(self) -> Self {
-        Self { may_bake: false, ..self }
+    pub(crate) fn without_config_file_in_image(self) -> Self {
+        Self { may_have_baked_config: false, ..self }
     }
 
     /// Marks the server as started by the container's `command`. This skips the image's entrypoint, so the bundled
     /// modules may not be loaded.
     #[must_use]
     pub fn without_entrypoint(self) -> Self {
-        Self { modules: Modules::Hidden, ..self }
+        Self { modules: PreloadedModules::Unknown, ..self }
     }
 
     /// Returns true if the image may contain its own configuration, which the server reads when it starts without
     /// arguments.
     #[must_use]
     pub fn may_bake_configuration(&self) -> bool {
-        self.may_bake
+        self.may_have_baked_config
     }
 
     /// Returns true if the server may have the newest command-line syntax, and that syntax parses an option appended to
     /// `args` as a new directive.
-    pub(crate) fn newest_takes_more(&self, args: &[Vec<u8>]) -> bool {
-        let newest = self.releases.and(Releases::which(|release| release.options == Options::Free));
-        !newest.is_empty() && takes_more(args, newest)
+    pub(crate) fn can_append_option_in_newest_releases(&self, args: &[Vec<u8>]) -> bool {
+        let newest = self
+            .releases
+            .intersection(ReleaseSet::matching(|release| release.option_syntax == OptionSyntax::BareSaveAndSentinel));
+        !newest.is_empty() && can_append_option(args, newest)
     }
 
     /// Returns true if the server may be newer than the newest release in `versions.txt`.
-    pub(crate) fn may_be_newer(&self) -> bool {
-        let Some((product, tag_version)) = self.tagged else { return true };
-        let [_, last] = tag_version.span();
-        !self.has_tables && !self.releases.any(|release| release.product == product && last <= release.last)
+    pub(crate) fn may_be_newer_than_known_releases(&self) -> bool {
+        let Some((product, tag_version)) = self.tagged_version else { return true };
+        let [_, last] = tag_version.lowest_and_highest_version();
+        !self.is_covered_by_table && !self.releases.any(|release| release.product == product && last <= release.last)
     }
 
     /// Returns true if the image tag can only refer to a release of Redis older than `version`.
     pub(super) fn is_redis_before(&self, version: Version) -> bool {
-        self.tagged.is_some_and(|(product, tag_version)| product == Product::Redis && tag_version.span()[1] < version)
+        self.tagged_version.is_some_and(|(product, tag_version)| {
+            product == Product::Redis && tag_version.lowest_and_highest_version()[1] < version
+        })
     }
 
     /// Returns true if every release that the image tag can refer to has `addition`.
-    pub(super) fn has(&self, addition: &Addition) -> bool {
-        self.tagged.is_some_and(|(product, tag_version)| addition.is_in_all(product, tag_version.span()))
+    pub(super) fn has_directive_addition(&self, addition: &DirectiveAddition) -> bool {
+        self.tagged_version.is_some_and(|(product, tag_version)| {
+            addition.is_in_all_versions(product, tag_version.lowest_and_highest_version())
+        })
     }
 
     /// Returns the server's name for messages, such as `Redis 7.2.4`.
@@ -161,24 +170,26 @@ impl Server {
     }
 
     /// Checks whether the directive `name`, which `releases` do not know, may belong to a module; `None` if it cannot.
-    pub(crate) fn module_directive(&self, releases: Releases, name: &str) -> Option<ModuleDirective> {
+    pub(crate) fn classify_module_directive(&self, releases: ReleaseSet, name: &str) -> Option<ModuleDirective> {
         if name.contains([':', '=']) {
             return None; // No module may register such a name.
         }
-        let some_release_allows = |names| !releases.and(Releases::which(|release| release.modules == names)).is_empty();
+        let some_release_allows =
+            |names| !releases.intersection(ReleaseSet::matching(|release| release.modules == names)).is_empty();
         if name.contains('.') {
-            return (some_release_allows(ModuleNames::Any) || some_release_allows(ModuleNames::Dotted))
-                .then_some(ModuleDirective::Perhaps);
+            return (some_release_allows(ModuleDirectiveNames::Any)
+                || some_release_allows(ModuleDirectiveNames::Dotted))
+            .then_some(ModuleDirective::Possible);
         }
-        if !some_release_allows(ModuleNames::Any) {
-            return (self.knowledge != Knowledge::Version).then_some(ModuleDirective::Perhaps);
+        if !some_release_allows(ModuleDirectiveNames::Any) {
+            return (self.knowledge != VersionKnowledge::Known).then_some(ModuleDirective::Possible);
         }
-        let is_bundled = BUNDLED.iter().any(|prefix| name.starts_with(prefix));
+        let is_bundled = BUNDLED_MODULE_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
         match (self.knowledge, self.modules) {
-            (_, Modules::Bundled) if is_bundled => Some(ModuleDirective::Bundled),
-            (Knowledge::Version, Modules::Bundled) => None,
-            (Knowledge::Version, Modules::Hidden) if !is_bundled => None,
-            _ => Some(ModuleDirective::Perhaps),
+            (_, PreloadedModules::Bundled) if is_bundled => Some(ModuleDirective::Bundled),
+            (VersionKnowledge::Known, PreloadedModules::Bundled) => None,
+            (VersionKnowledge::Known, PreloadedModules::Unknown) if !is_bundled => None,
+            _ => Some(ModuleDirective::Possible),
         }
     }
 }
@@ -189,17 +200,17 @@ pub(crate) enum ModuleDirective {
     /// The directive belongs to a bundled module that is loaded.
     Bundled,
     /// The directive may belong to a loaded module.
-    Perhaps,
+    Possible,
 }
 
-impl Numbers {
+impl TagVersion {
     /// Returns the lowest and the highest full version that this partial version can refer to.
-    pub(super) fn span(self) -> [Version; 2] {
+    pub(super) fn lowest_and_highest_version(self) -> [Version; 2] {
         [0, u16::MAX].map(|missing| [self.major, self.minor.unwrap_or(missing), self.patch.unwrap_or(missing)])
     }
 }
 
-impl std::fmt::Display for Numbers {
+impl std::fmt::Display for TagVersion {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "{}", self.major)?;
         for number in [self.minor, self.patch].into_iter().flatten() {
@@ -209,30 +220,36 @@ impl std::fmt::Display for Numbers {
     }
 }
 
-fn is_of_line(release: &Release, product: Product, tag_version: Numbers) -> bool {
+fn is_same_minor_version(release: &KnownRelease, product: Product, tag_version: TagVersion) -> bool {
     let [major, minor, _] = release.first;
     release.product == product && major == tag_version.major && tag_version.minor == Some(minor)
 }
 
-fn is_last_patch(product_releases: Releases, release: &Release, product: Product, tag_version: Numbers) -> bool {
+fn is_last_known_patch_under_major_tag(
+    product_releases: ReleaseSet,
+    release: &KnownRelease,
+    product: Product,
+    tag_version: TagVersion,
+) -> bool {
     let [major, minor, _] = release.first;
     if release.product != product || major != tag_version.major || tag_version.minor.is_some() {
         return false;
     }
-    let line = Numbers { minor: Some(minor), ..tag_version };
-    !product_releases.any(|other| is_of_line(other, product, line) && other.first > release.first)
+    let line = TagVersion { minor: Some(minor), ..tag_version };
+    !product_releases.any(|other| is_same_minor_version(other, product, line) && other.first > release.first)
 }
 
 /// Returns true if `versions.txt` lists the tag's exact version, or lists the tag's minor version up to its final
 /// patch.
-fn has_tables(product_releases: Releases, product: Product, tag_version: Numbers) -> bool {
-    let [first, last] = tag_version.span();
+fn is_tag_covered_by_version_table(product_releases: ReleaseSet, product: Product, tag_version: TagVersion) -> bool {
+    let [first, last] = tag_version.lowest_and_highest_version();
     if product_releases.any(|release| release.first <= first && last <= release.last) {
         return true;
     }
     let is_listed = |end: &Version| product_releases.any(|release| release.last == *end);
-    let mut ends =
-        ENDED.iter().filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2) && is_listed(end));
+    let mut ends = FINAL_PATCHES
+        .iter()
+        .filter(|(ended, end)| *ended == product && first.get(..2) == end.get(..2) && is_listed(end));
     tag_version.minor.is_some() && ends.any(|(_, end)| tag_version.patch.is_none() || last <= *end)
 }
 
@@ -241,35 +258,43 @@ fn has_tables(product_releases: Releases, product: Product, tag_version: Numbers
 /// A version listed in `versions.txt` is exactly one release. Any other version is treated as the preceding release or
 /// any later release, because later releases include the additions of a patch. A directive is then refused only if all
 /// of those releases refuse it.
-fn releases_of(product_releases: Releases, product: Product, tag_version: Numbers) -> Option<Releases> {
-    let [first, last] = tag_version.span();
+fn find_possible_releases(
+    product_releases: ReleaseSet,
+    product: Product,
+    tag_version: TagVersion,
+) -> Option<ReleaseSet> {
+    let [first, last] = tag_version.lowest_and_highest_version();
     let (oldest, newest) = (product_releases.iter().next()?.first, product_releases.iter().last()?.last);
     if last < oldest || first.get(..2) > newest.get(..2) {
         return None;
     }
-    if has_tables(product_releases, product, tag_version) {
-        return Some(product_releases.and(Releases::which(|release| release.first <= last && first <= release.last)));
+    if is_tag_covered_by_version_table(product_releases, product, tag_version) {
+        return Some(
+            product_releases
+                .intersection(ReleaseSet::matching(|release| release.first <= last && first <= release.last)),
+        );
     }
     let before = product_releases.iter().filter(|release| release.last < first).map(|release| release.last).max();
     let start = if product_releases.any(|release| release.first == first) { first } else { before.unwrap_or(first) };
     if before.is_none() && first < oldest && tag_version.patch.is_some() {
         return None; // The version is older than all known releases.
     }
-    Some(product_releases.and(Releases::which(|release| release.last >= start)))
+    Some(product_releases.intersection(ReleaseSet::matching(|release| release.last >= start)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn numbers(text: &str) -> Numbers {
+    fn numbers(text: &str) -> TagVersion {
         let mut parts = text.split('.').map(|part| part.parse().unwrap());
-        Numbers { major: parts.next().unwrap(), minor: parts.next(), patch: parts.next() }
+        TagVersion { major: parts.next().unwrap(), minor: parts.next(), patch: parts.next() }
     }
 
     /// Returns the first version of each release that the tag `text` may refer to.
     fn list_possible_versions(product: Product, text: &str) -> Option<Vec<String>> {
-        let releases = releases_of(Releases::which(|release| release.product == product), product, numbers(text))?;
+        let releases =
+            find_possible_releases(ReleaseSet::matching(|release| release.product == product), product, numbers(text))?;
         Some(releases.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
     }
 
@@ -278,10 +303,10 @@ mod tests {
         for image in
             ["redis", "redis:8", "redis:8.8", "redis:8.8.3", "redis:8.12.0", "valkey/valkey:9", "team/redis:7.2.4"]
         {
-            assert!(Server::of_image(image).may_be_newer(), "{image}");
+            assert!(Server::of_image(image).may_be_newer_than_known_releases(), "{image}");
         }
         for image in ["redis:5", "redis:7", "redis:7.4.11", "redis:8.6", "redis:8.8.0", "valkey/valkey:9.0"] {
-            assert!(!Server::of_image(image).may_be_newer(), "{image}");
+            assert!(!Server::of_image(image).may_be_newer_than_known_releases(), "{image}");
         }
     }
 

@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use super::kind::ValueKind;
 use super::loaded::{Applied, Loaded, Origin};
 use super::memory::Bytes;
-use super::value::client_class;
-use super::versions::{directive_name, usual_kind};
-use super::written::is_buffer_limit;
+use super::value::parse_client_class_index;
+use super::versions::{directive_name, find_value_kind_of_directive};
+use super::written::is_buffer_limit_with_client_class;
 
 const DEFAULT_SAVE: &str = "3600 1 300 100 60 10000";
-const CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
+const CLIENT_CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
 const DEFAULT_BUFFERS: [[u64; 3]; 3] = [[0, 0, 0], [268_435_456, 67_108_864, 60], [33_554_432, 8_388_608, 60]];
 
 /// Returns the effective save points in the format of `CONFIG GET save`; empty if snapshots are off.
-pub(crate) fn save_points(loaded: &Loaded) -> String {
+pub(crate) fn format_save_points(loaded: &Loaded) -> String {
     let mut points = DEFAULT_SAVE.to_owned();
     let mut is_first_line = true;
     for applied in loaded.all("save") {
@@ -27,8 +27,10 @@ pub(crate) fn save_points(loaded: &Loaded) -> String {
         }
         is_first_line = false;
         for pair in words.chunks(2).filter(|pair| pair.len() == 2) {
-            let numbers: Vec<String> =
-                pair.iter().map(|word| super::value::leading_number(word.as_bytes()).value.to_string()).collect();
+            let numbers: Vec<String> = pair
+                .iter()
+                .map(|word| super::value::parse_leading_integer(word.as_bytes()).value.to_string())
+                .collect();
             if !points.is_empty() {
                 points.push(' ');
             }
@@ -42,7 +44,7 @@ pub(crate) fn save_points(loaded: &Loaded) -> String {
 /// exactly if `CONFIG GET` prints them identically.
 #[must_use]
 pub fn has_one_plain_value(name: &str) -> bool {
-    let kind = usual_kind(name);
+    let kind = find_value_kind_of_directive(name);
     matches!(
         kind,
         Some(
@@ -63,18 +65,18 @@ impl Loaded {
     pub fn settings(&self) -> BTreeMap<String, String> {
         let mut settings = BTreeMap::new();
         for applied in &self.applied {
-            if let Some(value) = shown(applied) {
+            if let Some(value) = format_as_config_get(applied) {
                 settings.insert(applied.name.to_string(), value);
             }
         }
         if settings.contains_key("save") {
-            settings.insert("save".to_owned(), save_points(self));
+            settings.insert("save".to_owned(), format_save_points(self));
         }
         if let Some(directory) = &self.directory {
             settings.insert("dir".to_owned(), directory.clone());
         }
         if settings.contains_key("client-output-buffer-limit") {
-            settings.insert("client-output-buffer-limit".to_owned(), buffers(self));
+            settings.insert("client-output-buffer-limit".to_owned(), format_output_buffer_limits(self));
         }
         settings
     }
@@ -85,32 +87,32 @@ impl Loaded {
     /// `None` if no line sets it. `name` may be an alias. A password is returned as `(redacted)`.
     #[must_use]
     pub fn setting(&self, name: &str) -> Option<(String, &Origin)> {
-        if is_buffer_limit(name) {
-            return self.buffer_setting(name);
+        if is_buffer_limit_with_client_class(name) {
+            return self.find_buffer_limit_of_client_class(name);
         }
         let applied = self.last(directive_name(name))?;
-        let kind = usual_kind(&applied.name);
+        let kind = find_value_kind_of_directive(&applied.name);
         let value = match (&*applied.name, kind) {
-            ("save", _) => save_points(self),
-            ("client-output-buffer-limit", _) => buffers(self),
+            ("save", _) => format_save_points(self),
+            ("client-output-buffer-limit", _) => format_output_buffer_limits(self),
             ("dir", _) => self.directory.clone()?,
-            (_, Some(ValueKind::Bool | ValueKind::OneOf(_))) => written(applied).to_ascii_lowercase(),
+            (_, Some(ValueKind::Bool | ValueKind::OneOf(_))) => format_redacted_arguments(applied).to_ascii_lowercase(),
             (_, Some(ValueKind::Memory(..) | ValueKind::LaxMemory(..))) => {
                 Bytes::parse(applied.words.first()?.bytes()).ok()?.to_string()
             }
-            _ => written(applied),
+            _ => format_redacted_arguments(applied),
         };
         Some((value, &applied.origin))
     }
 }
 
-fn written(applied: &Applied) -> String {
+fn format_redacted_arguments(applied: &Applied) -> String {
     let words: Vec<String> = applied.words.iter().map(ToString::to_string).collect();
     words.join(" ")
 }
 
-fn shown(applied: &Applied) -> Option<String> {
-    let kind = usual_kind(&applied.name)?;
+fn format_as_config_get(applied: &Applied) -> Option<String> {
+    let kind = find_value_kind_of_directive(&applied.name)?;
     let words: Vec<String> =
         applied.words.iter().map(|word| String::from_utf8_lossy(word.bytes()).into_owned()).collect();
     let first = applied.words.first().map_or(&[] as &[u8], |word| word.bytes());
@@ -137,27 +139,29 @@ fn shown(applied: &Applied) -> Option<String> {
     })
 }
 
-pub(crate) fn replica_output_buffer(loaded: &Loaded) -> Bytes {
-    let [_, [hard, ..], _] = buffer_limits(loaded);
+pub(crate) fn replica_output_buffer_hard_limit(loaded: &Loaded) -> Bytes {
+    let [_, [hard, ..], _] = output_buffer_limits_per_class(loaded);
     Bytes(hard)
 }
 
-fn buffers(loaded: &Loaded) -> String {
-    let written = CLASSES
+fn format_output_buffer_limits(loaded: &Loaded) -> String {
+    let written = CLIENT_CLASSES
         .iter()
-        .zip(buffer_limits(loaded))
+        .zip(output_buffer_limits_per_class(loaded))
         .map(|(class, [hard, soft, seconds])| format!("{class} {hard} {soft} {seconds}"));
     written.collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the hard limit, soft limit and seconds of `client-output-buffer-limit` for the client classes normal,
 /// replica and pubsub.
-fn buffer_limits(loaded: &Loaded) -> [[u64; 3]; 3] {
+fn output_buffer_limits_per_class(loaded: &Loaded) -> [[u64; 3]; 3] {
     let mut limits = DEFAULT_BUFFERS;
     for applied in loaded.all("client-output-buffer-limit") {
         for limit in applied.words.chunks(4) {
             let [class, hard, soft, seconds] = limit else { continue };
-            let Some(class) = client_class(class.bytes()).and_then(|class| limits.get_mut(class)) else { continue };
+            let Some(class) = parse_client_class_index(class.bytes()).and_then(|class| limits.get_mut(class)) else {
+                continue;
+            };
             let size = |word: &super::word::Word| Bytes::parse(word.bytes()).map_or(0, |bytes| bytes.0);
             *class = [size(hard), size(soft), seconds.text().and_then(|text| text.parse().ok()).unwrap_or(0)];
         }

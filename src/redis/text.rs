@@ -7,14 +7,14 @@ use super::loaded::Origin;
 
 /// The concatenated configuration file, standard input and command-line options of a server.
 #[derive(Debug, Default)]
-pub(crate) struct Text {
+pub(crate) struct JoinedConfigText {
     bytes: Vec<u8>,
     /// The byte offset at which each source starts in `bytes`, with that source.
-    parts: Vec<(usize, Part)>,
+    parts: Vec<(usize, ConfigTextSource)>,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Part {
+pub(crate) enum ConfigTextSource {
     File(Arc<str>),
     Stdin,
     /// The command-line options, with the index of the argument that starts each line.
@@ -22,19 +22,19 @@ pub(crate) enum Part {
 }
 
 /// The size of the chunks in which redis-server reads a file.
-const PIECE: usize = 1024;
+const READ_CHUNK_BYTES: usize = 1024;
 
-impl Text {
+impl JoinedConfigText {
     /// Appends the content of a file or of standard input. As in redis-server, a NUL byte drops the rest of its chunk,
     /// including the newline.
-    pub(crate) fn push(&mut self, source: Part, content: &[u8]) {
+    pub(crate) fn append_source(&mut self, source: ConfigTextSource, content: &[u8]) {
         self.parts.push((self.bytes.len(), source));
         if !content.contains(&0) {
             self.bytes.extend_from_slice(content);
             return;
         }
         for line in content.split_inclusive(|byte| *byte == b'\n') {
-            for chunk in line.chunks(PIECE) {
+            for chunk in line.chunks(READ_CHUNK_BYTES) {
                 let end = chunk.iter().position(|byte| *byte == 0).unwrap_or(chunk.len());
                 self.bytes.extend(chunk.iter().take(end));
             }
@@ -42,14 +42,14 @@ impl Text {
     }
 
     /// Appends the options of the command line, on lines of their own.
-    pub(crate) fn push_options(&mut self, options: &[u8], line_start_indexes: Vec<usize>) {
+    pub(crate) fn append_options(&mut self, options: &[u8], line_start_indexes: Vec<usize>) {
         self.bytes.push(b'\n');
-        self.parts.push((self.bytes.len(), Part::Options(line_start_indexes)));
+        self.parts.push((self.bytes.len(), ConfigTextSource::Options(line_start_indexes)));
         self.bytes.extend(options);
     }
 
     /// Returns each line, trimmed, with its number (starting at 1) and its origin.
-    pub(crate) fn lines(&self) -> impl Iterator<Item = (u32, &[u8], Origin)> {
+    pub(crate) fn numbered_lines_with_origins(&self) -> impl Iterator<Item = (u32, &[u8], Origin)> {
         let mut offset = 0;
         let mut started_parts = 0;
         let mut line_in_part = 0u32;
@@ -63,22 +63,22 @@ impl Text {
             // Without a file, the options follow an empty line that belongs to no source.
             let part = started_parts.checked_sub(1).and_then(|part| self.parts.get(part));
             let origin = match part.map(|(_, part)| part) {
-                Some(Part::File(path)) => Origin::File { path: Arc::clone(path), line: line_in_part },
-                Some(Part::Options(line_start_indexes)) => {
+                Some(ConfigTextSource::File(path)) => Origin::File { path: Arc::clone(path), line: line_in_part },
+                Some(ConfigTextSource::Options(line_start_indexes)) => {
                     let index = usize::try_from(line_in_part).unwrap_or(1) - 1;
                     Origin::Args {
                         index: line_start_indexes.get(index).or(line_start_indexes.last()).copied().unwrap_or(0),
                     }
                 }
-                Some(Part::Stdin) | None => Origin::Stdin { line: line_in_part },
+                Some(ConfigTextSource::Stdin) | None => Origin::Stdin { line: line_in_part },
             };
-            (u32::try_from(index + 1).unwrap_or(u32::MAX), trim(line), origin)
+            (u32::try_from(index + 1).unwrap_or(u32::MAX), trim_whitespace(line), origin)
         })
     }
 }
 
 /// Removes the spaces, tabs and line ends around `line`.
-fn trim(line: &[u8]) -> &[u8] {
+fn trim_whitespace(line: &[u8]) -> &[u8] {
     let blank = |byte: &u8| matches!(byte, b' ' | b'\t' | b'\r' | b'\n');
     let start = line.iter().position(|byte| !blank(byte)).unwrap_or(line.len());
     let end = line.iter().rposition(|byte| !blank(byte)).map_or(start, |end| end + 1);

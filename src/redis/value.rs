@@ -8,33 +8,33 @@ use super::value_error::ValueError;
 
 /// Checks that `words` are a valid value of `kind`. The error describes the expected value and never quotes the actual
 /// value.
-pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), ValueError> {
+pub(crate) fn validate_directive_value(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), ValueError> {
     let first = words.first().map_or(&[] as &[u8], Vec::as_slice);
     match kind {
-        ValueKind::Bool => one_of(first, &["yes", "no"]),
-        ValueKind::OneOf(names) => one_of(first, names),
-        ValueKind::SomeOf(names) => words.iter().try_for_each(|word| one_of(word, names)),
-        ValueKind::Int(min, max) => integer(first, *min, *max),
-        ValueKind::Octal(max) => octal(first, *max),
-        ValueKind::Memory(min, max) => memory(first, *min, *max),
-        ValueKind::LaxMemory(min, max) => memory(without_sign_of_zero(first), *min, *max),
-        ValueKind::MemoryOrPercent => memory_or_percent(first),
-        ValueKind::SignedMemory(min) => signed_memory(first, *min),
-        ValueKind::SetText => set(first),
-        ValueKind::FileName => file_name(first),
-        ValueKind::SetFileName => set(first).and_then(|()| file_name(first)),
+        ValueKind::Bool => validate_one_of(first, &["yes", "no"]),
+        ValueKind::OneOf(names) => validate_one_of(first, names),
+        ValueKind::SomeOf(names) => words.iter().try_for_each(|word| validate_one_of(word, names)),
+        ValueKind::Int(min, max) => validate_integer(first, *min, *max),
+        ValueKind::Octal(max) => validate_octal(first, *max),
+        ValueKind::Memory(min, max) => validate_memory_size(first, *min, *max),
+        ValueKind::LaxMemory(min, max) => validate_memory_size(strip_minus_from_zero(first), *min, *max),
+        ValueKind::MemoryOrPercent => validate_memory_size_or_percent(first),
+        ValueKind::SignedMemory(min) => validate_memory_size_or_negative(first, *min),
+        ValueKind::NonEmptyText => validate_non_empty(first),
+        ValueKind::FileName => validate_file_name(first),
+        ValueKind::NonEmptyFileName => validate_non_empty(first).and_then(|()| validate_file_name(first)),
         ValueKind::SomeWords if words.is_empty() => Err(ValueError::new("it takes at least one value")),
-        ValueKind::Save => save(words),
-        ValueKind::LaxSave => lax_save(words),
-        ValueKind::OutputBuffer => output_buffer(words),
-        ValueKind::LaxOutputBuffer => lax_output_buffer(words),
-        ValueKind::OomScores => oom_scores(words),
-        ValueKind::Events(letters) => events(first, letters),
-        ValueKind::Replicaof => replicaof(words),
-        ValueKind::Percentiles => percentiles(words),
-        ValueKind::Template => template(first),
-        ValueKind::HostName => host_name(first),
-        ValueKind::Address => address(first),
+        ValueKind::Save => validate_save_points(words),
+        ValueKind::LaxSave => validate_save_before_redis_7(words),
+        ValueKind::OutputBuffer => validate_output_buffer_limits(words),
+        ValueKind::LaxOutputBuffer => validate_output_buffer_limit_before_redis_7(words),
+        ValueKind::OomScores => validate_oom_scores(words),
+        ValueKind::Events(letters) => validate_keyspace_events(first, letters),
+        ValueKind::Replicaof => validate_replicaof(words),
+        ValueKind::Percentiles => validate_percentiles(words),
+        ValueKind::Template => validate_process_title_template(first),
+        ValueKind::HostName => validate_host_name(first),
+        ValueKind::Address => validate_ip_address(first),
         ValueKind::Text
         | ValueKind::Words
         | ValueKind::SomeWords
@@ -45,7 +45,7 @@ pub(crate) fn check(kind: &ValueKind, words: &[Vec<u8>]) -> Result<(), ValueErro
     }
 }
 
-fn one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
+fn validate_one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
     if names.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(word)) {
         return Ok(());
     }
@@ -53,7 +53,7 @@ fn one_of(word: &[u8], names: &[&str]) -> Result<(), ValueError> {
 }
 
 /// Parses an integer as redis-server's `string2ll` does, which refuses whitespace, `+`, a leading zero and `-0`.
-pub(crate) fn number(word: &[u8]) -> Option<i64> {
+pub(crate) fn parse_strict_integer(word: &[u8]) -> Option<i64> {
     let text = std::str::from_utf8(word).ok()?;
     let digits = text.strip_prefix('-').unwrap_or(text);
     let has_only_digits = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -61,8 +61,8 @@ pub(crate) fn number(word: &[u8]) -> Option<i64> {
     if has_only_digits && !has_leading_zero { text.parse().ok() } else { None }
 }
 
-fn integer(word: &[u8], min: i128, max: i128) -> Result<(), ValueError> {
-    match number(word).map(i128::from) {
+fn validate_integer(word: &[u8], min: i128, max: i128) -> Result<(), ValueError> {
+    match parse_strict_integer(word).map(i128::from) {
         Some(number) if (min..=max).contains(&number) => Ok(()),
         Some(_) => Err(ValueError::new(format!("it takes a number from {min} to {max}"))),
         None => Err(ValueError::new(format!(
@@ -71,7 +71,7 @@ fn integer(word: &[u8], min: i128, max: i128) -> Result<(), ValueError> {
     }
 }
 
-fn octal(word: &[u8], max: u32) -> Result<(), ValueError> {
+fn validate_octal(word: &[u8], max: u32) -> Result<(), ValueError> {
     let number = std::str::from_utf8(word).ok().and_then(|text| i64::from_str_radix(text.trim_start(), 8).ok());
     match number {
         Some(number) if (0..=i64::from(max)).contains(&number) => Ok(()),
@@ -79,7 +79,7 @@ fn octal(word: &[u8], max: u32) -> Result<(), ValueError> {
     }
 }
 
-fn memory(word: &[u8], min: u64, max: u64) -> Result<(), ValueError> {
+fn validate_memory_size(word: &[u8], min: u64, max: u64) -> Result<(), ValueError> {
     let size = Bytes::parse(word)
         .map_err(|_| ValueError::new("it takes a memory size such as `768mb` (b, k, kb, m, mb, g, gb)"))?;
     if (min..=max).contains(&size.0) {
@@ -89,32 +89,32 @@ fn memory(word: &[u8], min: u64, max: u64) -> Result<(), ValueError> {
     }
 }
 
-fn without_sign_of_zero(word: &[u8]) -> &[u8] {
+fn strip_minus_from_zero(word: &[u8]) -> &[u8] {
     word.strip_prefix(b"-").filter(|size| Bytes::parse(size) == Ok(Bytes(0))).unwrap_or(word)
 }
 
-fn signed_memory(word: &[u8], min: i128) -> Result<(), ValueError> {
-    match number(word).map(i128::from) {
+fn validate_memory_size_or_negative(word: &[u8], min: i128) -> Result<(), ValueError> {
+    match parse_strict_integer(word).map(i128::from) {
         Some(number) if number < 0 && number >= min => Ok(()),
-        _ => memory(word, 0, i64::MAX.unsigned_abs()),
+        _ => validate_memory_size(word, 0, i64::MAX.unsigned_abs()),
     }
 }
 
-fn memory_or_percent(word: &[u8]) -> Result<(), ValueError> {
+fn validate_memory_size_or_percent(word: &[u8]) -> Result<(), ValueError> {
     match word.strip_suffix(b"%") {
-        Some(percent) => match number(percent) {
+        Some(percent) => match parse_strict_integer(percent) {
             Some(0..=100) => Ok(()),
             _ => Err(ValueError::new("it takes a memory size, or a percentage from 0% to 100%")),
         },
-        None => memory(word, 0, i64::MAX.unsigned_abs()),
+        None => validate_memory_size(word, 0, i64::MAX.unsigned_abs()),
     }
 }
 
-fn set(word: &[u8]) -> Result<(), ValueError> {
+fn validate_non_empty(word: &[u8]) -> Result<(), ValueError> {
     if word.is_empty() { Err(ValueError::new("it takes a value that is not empty")) } else { Ok(()) }
 }
 
-fn file_name(word: &[u8]) -> Result<(), ValueError> {
+fn validate_file_name(word: &[u8]) -> Result<(), ValueError> {
     if word.contains(&b'/') { Err(ValueError::new("it takes a file's name, not a path")) } else { Ok(()) }
 }
 
@@ -128,7 +128,7 @@ pub(crate) struct LeadingInteger {
 
 /// Parses an integer as C's `strtoll` does: leading whitespace and a sign are accepted, and text after the digits is
 /// ignored.
-pub(crate) fn leading_number(word: &[u8]) -> LeadingInteger {
+pub(crate) fn parse_leading_integer(word: &[u8]) -> LeadingInteger {
     let text = String::from_utf8_lossy(word);
     let text = text.trim_start();
     let (negative, digits) = match text.strip_prefix('-') {
@@ -141,7 +141,7 @@ pub(crate) fn leading_number(word: &[u8]) -> LeadingInteger {
     LeadingInteger { value: if negative { -value } else { value }, is_whole_word: end == digits.len() && end > 0 }
 }
 
-fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_save_points(words: &[Vec<u8>]) -> Result<(), ValueError> {
     const TAKES: &str =
         "it takes pairs of seconds (from 1) and changes (from 0), or \"\"; a comment needs a line of its own";
     if words.is_empty() || matches!(words, [word] if word.is_empty()) {
@@ -151,7 +151,7 @@ fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
         return Err(ValueError::new(TAKES));
     }
     for (index, word) in words.iter().enumerate() {
-        let LeadingInteger { value: number, is_whole_word } = leading_number(word);
+        let LeadingInteger { value: number, is_whole_word } = parse_leading_integer(word);
         if !is_whole_word || (index % 2 == 0 && number < 1) || number < 0 {
             return Err(ValueError::new(TAKES));
         }
@@ -160,14 +160,14 @@ fn save(words: &[Vec<u8>]) -> Result<(), ValueError> {
 }
 
 /// Validates `save` as Redis before 7.0 does, which checks a single pair and ignores any other number of words.
-fn lax_save(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_save_before_redis_7(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [seconds, changes] = words else { return Ok(()) };
-    let is_valid = leading_number(seconds).value >= 1 && leading_number(changes).value >= 0;
+    let is_valid = parse_leading_integer(seconds).value >= 1 && parse_leading_integer(changes).value >= 0;
     if is_valid { Ok(()) } else { Err(ValueError::new("it takes seconds (from 1) and changes (from 0)")) }
 }
 
 /// Returns the index of a client class of `client-output-buffer-limit`: 0 for normal, 1 for replica and 2 for pubsub.
-pub(crate) fn client_class(word: &[u8]) -> Option<usize> {
+pub(crate) fn parse_client_class_index(word: &[u8]) -> Option<usize> {
     let class = word.to_ascii_lowercase();
     match class.as_slice() {
         b"normal" => Some(0),
@@ -177,16 +177,16 @@ pub(crate) fn client_class(word: &[u8]) -> Option<usize> {
     }
 }
 
-fn output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_output_buffer_limits(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if !words.len().is_multiple_of(4) {
         return Err(ValueError::new("it takes a class, a hard limit, a soft limit and seconds"));
     }
     for limit in words.chunks(4) {
         let [class, hard, soft, seconds] = limit else { continue };
-        if client_class(class).is_none() {
+        if parse_client_class_index(class).is_none() {
             return Err(ValueError::new("its classes are normal, replica and pubsub"));
         }
-        let LeadingInteger { value: seconds, is_whole_word } = leading_number(seconds);
+        let LeadingInteger { value: seconds, is_whole_word } = parse_leading_integer(seconds);
         if Bytes::parse(hard).is_err() || Bytes::parse(soft).is_err() || seconds < 0 || !is_whole_word {
             return Err(ValueError::new("its limits are memory sizes such as `256mb`, and then whole seconds"));
         }
@@ -195,22 +195,22 @@ fn output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
 }
 
 /// Validates `client-output-buffer-limit` as Redis before 7.0 does, which reads an invalid size as 0.
-fn lax_output_buffer(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_output_buffer_limit_before_redis_7(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [class, _, _, seconds] = words else {
         return Err(ValueError::new("it takes a class, a hard limit, a soft limit and seconds"));
     };
-    if client_class(class).is_none() {
+    if parse_client_class_index(class).is_none() {
         return Err(ValueError::new("its classes are normal, replica and pubsub"));
     }
-    if leading_number(seconds).value < 0 { Err(ValueError::new("its seconds start at 0")) } else { Ok(()) }
+    if parse_leading_integer(seconds).value < 0 { Err(ValueError::new("its seconds start at 0")) } else { Ok(()) }
 }
 
-fn oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
     // The order of the three scores is not checked, because the server only warns about a wrong order.
     if words.len() == 3
-        && words
-            .iter()
-            .all(|word| matches!(leading_number(word), LeadingInteger { value: -2000..=2000, is_whole_word: true }))
+        && words.iter().all(|word| {
+            matches!(parse_leading_integer(word), LeadingInteger { value: -2000..=2000, is_whole_word: true })
+        })
     {
         Ok(())
     } else {
@@ -218,19 +218,19 @@ fn oom_scores(words: &[Vec<u8>]) -> Result<(), ValueError> {
     }
 }
 
-fn events(word: &[u8], letters: &str) -> Result<(), ValueError> {
+fn validate_keyspace_events(word: &[u8], letters: &str) -> Result<(), ValueError> {
     if word.iter().all(|letter| letters.as_bytes().contains(letter)) {
         return Ok(());
     }
     Err(ValueError::new(format!("it takes letters of {letters}")))
 }
 
-fn replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
     let [host, port] = words else { return Err(ValueError::new("it takes a host and a port, or `no one`")) };
     if host.eq_ignore_ascii_case(b"no") && port.eq_ignore_ascii_case(b"one") {
         return Ok(());
     }
-    let LeadingInteger { value: number, is_whole_word } = leading_number(port);
+    let LeadingInteger { value: number, is_whole_word } = parse_leading_integer(port);
     if is_whole_word && (0..=65535).contains(&number) {
         Ok(())
     } else {
@@ -238,7 +238,7 @@ fn replicaof(words: &[Vec<u8>]) -> Result<(), ValueError> {
     }
 }
 
-fn percentiles(words: &[Vec<u8>]) -> Result<(), ValueError> {
+fn validate_percentiles(words: &[Vec<u8>]) -> Result<(), ValueError> {
     if matches!(words, [word] if word.is_empty()) {
         return Ok(());
     }
@@ -254,7 +254,7 @@ fn is_percentile(word: &[u8]) -> bool {
     number.is_some_and(|number| (0.0..=100.0).contains(&number))
 }
 
-fn template(word: &[u8]) -> Result<(), ValueError> {
+fn validate_process_title_template(word: &[u8]) -> Result<(), ValueError> {
     const NAMES: [&str; 7] = ["title", "listen-addr", "server-mode", "port", "tls-port", "unixsocket", "config-file"];
     let text = String::from_utf8_lossy(word);
     let mut rest = text.as_ref();
@@ -268,7 +268,7 @@ fn template(word: &[u8]) -> Result<(), ValueError> {
     Ok(())
 }
 
-fn host_name(word: &[u8]) -> Result<(), ValueError> {
+fn validate_host_name(word: &[u8]) -> Result<(), ValueError> {
     if word.len() < 256 && word.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.')) {
         Ok(())
     } else {
@@ -276,7 +276,7 @@ fn host_name(word: &[u8]) -> Result<(), ValueError> {
     }
 }
 
-fn address(word: &[u8]) -> Result<(), ValueError> {
+fn validate_ip_address(word: &[u8]) -> Result<(), ValueError> {
     let is_address = std::str::from_utf8(word).is_ok_and(|text| text.parse::<IpAddr>().is_ok());
     if word.is_empty() || is_address { Ok(()) } else { Err(ValueError::new("it takes an IP address")) }
 }

@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use super::kind::ValueKind;
-use super::line::Quotes;
+use super::line::QuoteSyntax;
 
 /// A version as major, minor and patch number.
 pub(crate) type Version = [u16; 3];
@@ -30,21 +30,21 @@ impl Product {
 
 /// The rule by which a release decides whether an argument that starts with `--` is a new option or a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Options {
+pub(crate) enum OptionSyntax {
     /// Every argument that starts with `--` is a new option.
-    Each,
+    AlwaysStartsOption,
     /// An argument that starts with `--` is a new option only if the preceding option has its value in a separate
     /// argument.
-    Valued,
+    ValueRequired,
     /// Like `ValueRequired`, but an option and its value may be one argument, and `--save` needs no value.
-    Saved,
+    BareSave,
     /// Like `BareSave`, and `--sentinel` needs no value either.
-    Free,
+    BareSaveAndSentinel,
 }
 
 /// The unknown directive names that a release accepts as the directives of a module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ModuleNames {
+pub(crate) enum ModuleDirectiveNames {
     /// Every unknown directive is an error.
     None,
     /// An unknown directive may belong to a module if its name contains a dot.
@@ -55,54 +55,54 @@ pub(crate) enum ModuleNames {
 
 /// A range of versions of one product that parse their configuration identically.
 #[derive(Debug)]
-pub(crate) struct Release {
+pub(crate) struct KnownRelease {
     pub(crate) product: Product,
     pub(crate) first: Version,
     pub(crate) last: Version,
-    pub(crate) options: Options,
-    pub(crate) modules: ModuleNames,
+    pub(crate) option_syntax: OptionSyntax,
+    pub(crate) modules: ModuleDirectiveNames,
     /// True if a directive with several values also accepts them in one argument, such as `"900 1"`.
-    pub(crate) splits: bool,
+    pub(crate) splits_single_argument: bool,
     /// True if `include` accepts a glob pattern.
-    pub(crate) globs: bool,
-    pub(crate) quotes: Quotes,
+    pub(crate) supports_include_globs: bool,
+    pub(crate) quotes: QuoteSyntax,
 }
 
 /// A set of releases, with one bit for each release in the order of `versions.txt`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Releases(u64);
+pub(crate) struct ReleaseSet(u64);
 
-impl Releases {
+impl ReleaseSet {
     pub(crate) const NONE: Self = Self(0);
 
-    pub(crate) fn only(index: usize) -> Self {
+    pub(crate) fn from_table_index(index: usize) -> Self {
         Self(u32::try_from(index).ok().and_then(|index| 1u64.checked_shl(index)).unwrap_or(0))
     }
 
     pub(crate) fn all() -> Self {
-        Self::which(|_| true)
+        Self::matching(|_| true)
     }
 
     /// Returns the set of all known releases for which `condition` is true.
-    pub(crate) fn which(condition: impl Fn(&Release) -> bool) -> Self {
+    pub(crate) fn matching(condition: impl Fn(&KnownRelease) -> bool) -> Self {
         let mut matching = Self::NONE;
         for (index, release) in TABLE.releases.iter().enumerate() {
             if condition(release) {
-                matching = matching.with(Self::only(index));
+                matching = matching.union(Self::from_table_index(index));
             }
         }
         matching
     }
 
-    pub(crate) fn with(self, other: Self) -> Self {
+    pub(crate) fn union(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
-    pub(crate) fn and(self, other: Self) -> Self {
+    pub(crate) fn intersection(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 
-    pub(crate) fn without(self, other: Self) -> Self {
+    pub(crate) fn difference(self, other: Self) -> Self {
         Self(self.0 & !other.0)
     }
 
@@ -117,53 +117,54 @@ impl Releases {
     }
 
     /// Returns the releases of the set, ordered by product and version.
-    pub(crate) fn iter(self) -> impl Iterator<Item = &'static Release> {
-        let all = releases().iter().enumerate();
-        all.filter(move |(index, _)| !self.and(Self::only(*index)).is_empty()).map(|(_, release)| release)
+    pub(crate) fn iter(self) -> impl Iterator<Item = &'static KnownRelease> {
+        let all = all_known_releases().iter().enumerate();
+        all.filter(move |(index, _)| !self.intersection(Self::from_table_index(*index)).is_empty())
+            .map(|(_, release)| release)
     }
 
-    pub(crate) fn any(self, condition: impl Fn(&Release) -> bool) -> bool {
-        !self.and(Self::which(condition)).is_empty()
+    pub(crate) fn any(self, condition: impl Fn(&KnownRelease) -> bool) -> bool {
+        !self.intersection(Self::matching(condition)).is_empty()
     }
 }
 
 /// One row of `versions.txt`: a directive, the type of its value, and the releases that accept it.
 #[derive(Debug)]
-pub(crate) struct Directive {
+pub(crate) struct DirectiveSpec {
     /// The name as it is written in redis.conf, which may be an alias.
     pub(crate) spelling: &'static str,
     /// The canonical name, which is the directive's name in Redis 7.0.
     pub(crate) name: &'static str,
     pub(crate) kind: ValueKind,
-    pub(crate) releases: Releases,
+    pub(crate) releases: ReleaseSet,
     /// The default value, as `CONFIG GET` shows it; `None` if `versions.txt` does not have it.
     #[cfg(test)]
     pub(crate) default: Option<String>,
 }
 
 #[derive(Debug, Default)]
-struct Table {
-    releases: Vec<Release>,
+struct VersionTable {
+    releases: Vec<KnownRelease>,
     /// All rows for directives, sorted by `spelling`.
-    directives: Vec<Directive>,
+    directives: Vec<DirectiveSpec>,
 }
 
-static TABLE: LazyLock<Table> = LazyLock::new(|| read_table(include_str!("versions.txt")));
+static TABLE: LazyLock<VersionTable> = LazyLock::new(|| parse_version_table(include_str!("versions.txt")));
 
 /// Returns all releases in `versions.txt`, ordered by product and version.
-pub(crate) fn releases() -> &'static [Release] {
+pub(crate) fn all_known_releases() -> &'static [KnownRelease] {
     &TABLE.releases
 }
 
 /// Returns true if any known release has a directive called `name`.
 #[must_use]
 pub fn is_directive(name: &str) -> bool {
-    !directives(&name.to_ascii_lowercase()).is_empty()
+    !find_directive_specs(&name.to_ascii_lowercase()).is_empty()
 }
 
 /// Returns the rows of `versions.txt` for the lower-case name `spelling`. There are several rows if releases differ in
 /// the values that they accept.
-pub(crate) fn directives(spelling: &str) -> &'static [Directive] {
+pub(crate) fn find_directive_specs(spelling: &str) -> &'static [DirectiveSpec] {
     let all = TABLE.directives.as_slice();
     let start = all.partition_point(|directive| directive.spelling < spelling);
     let count = all.iter().skip(start).take_while(|directive| directive.spelling == spelling).count();
@@ -171,14 +172,14 @@ pub(crate) fn directives(spelling: &str) -> &'static [Directive] {
 }
 
 /// Returns every directive row of `versions.txt`.
-pub(crate) fn all_directives() -> &'static [Directive] {
+pub(crate) fn all_directive_specs() -> &'static [DirectiveSpec] {
     &TABLE.directives
 }
 
 /// Returns the type of the directive's value: the first type in `versions.txt` that Plimsoll validates, or else the
 /// first type listed.
-pub(crate) fn usual_kind(spelling: &str) -> Option<&'static ValueKind> {
-    let kinds = || directives(spelling).iter().map(|directive| &directive.kind);
+pub(crate) fn find_value_kind_of_directive(spelling: &str) -> Option<&'static ValueKind> {
+    let kinds = || find_directive_specs(spelling).iter().map(|directive| &directive.kind);
     let checked = kinds().find(|kind| !matches!(kind, ValueKind::Lax | ValueKind::Ignored | ValueKind::Unsure));
     checked.or_else(|| kinds().next())
 }
@@ -187,69 +188,69 @@ pub(crate) fn usual_kind(spelling: &str) -> Option<&'static ValueKind> {
 /// unchanged.
 #[must_use]
 pub fn directive_name(name: &str) -> &str {
-    directives(name).first().map_or(name, |directive| directive.name)
+    find_directive_specs(name).first().map_or(name, |directive| directive.name)
 }
 
-fn read_table(text: &'static str) -> Table {
-    let mut table = Table::default();
+fn parse_version_table(text: &'static str) -> VersionTable {
+    let mut table = VersionTable::default();
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         match line.strip_prefix("release ") {
-            Some(release) => table.releases.extend(read_release(release)),
-            None => table.directives.extend(read_directive(line)),
+            Some(release) => table.releases.extend(parse_release_line(release)),
+            None => table.directives.extend(parse_directive_line(line)),
         }
     }
     table
 }
 
-fn read_release(line: &str) -> Option<Release> {
+fn parse_release_line(line: &str) -> Option<KnownRelease> {
     let words: Vec<&str> = line.split(' ').collect();
     let [_, product, first, last, options, modules, splits, globs, quotes] = words.as_slice() else { return None };
-    Some(Release {
+    Some(KnownRelease {
         product: match *product {
             "redis" => Product::Redis,
             "valkey" => Product::Valkey,
             "keydb" => Product::KeyDb,
             _ => return None,
         },
-        first: read_version(first)?,
-        last: read_version(last)?,
-        options: match *options {
-            "options-each" => Options::Each,
-            "options-valued" => Options::Valued,
-            "options-saved" => Options::Saved,
-            "options-free" => Options::Free,
+        first: parse_version(first)?,
+        last: parse_version(last)?,
+        option_syntax: match *options {
+            "options-each" => OptionSyntax::AlwaysStartsOption,
+            "options-valued" => OptionSyntax::ValueRequired,
+            "options-saved" => OptionSyntax::BareSave,
+            "options-free" => OptionSyntax::BareSaveAndSentinel,
             _ => return None,
         },
         modules: match *modules {
-            "modules-none" => ModuleNames::None,
-            "modules-dotted" => ModuleNames::Dotted,
-            "modules-any" => ModuleNames::Any,
+            "modules-none" => ModuleDirectiveNames::None,
+            "modules-dotted" => ModuleDirectiveNames::Dotted,
+            "modules-any" => ModuleDirectiveNames::Any,
             _ => return None,
         },
-        splits: *splits == "split-yes",
-        globs: *globs == "glob-yes",
-        quotes: if *quotes == "quotes-open" { Quotes::Open } else { Quotes::Closed },
+        splits_single_argument: *splits == "split-yes",
+        supports_include_globs: *globs == "glob-yes",
+        quotes: if *quotes == "quotes-open" { QuoteSyntax::Open } else { QuoteSyntax::Closed },
     })
 }
 
-fn read_version(text: &str) -> Option<Version> {
+fn parse_version(text: &str) -> Option<Version> {
     let numbers: Vec<u16> = text.split('.').map_while(|number| number.parse().ok()).collect();
     numbers.try_into().ok()
 }
 
-fn read_directive(line: &'static str) -> Option<Directive> {
+fn parse_directive_line(line: &'static str) -> Option<DirectiveSpec> {
     let fields: Vec<&'static str> = line.split(" | ").collect();
     let [names, kind, _, releases] = *fields.as_slice() else { return None };
-    let kind = ValueKind::read(kind)?;
+    let kind = ValueKind::parse(kind)?;
     let (spelling, name) = names.split_once('=').unwrap_or((names, names));
-    let mut known = Releases::NONE;
+    let mut known = ReleaseSet::NONE;
     for run in releases.split(',') {
         let (first, last) = run.split_once('-').unwrap_or((run, run));
         for index in first.parse().ok()?..=last.parse::<usize>().ok()? {
-            known = known.with(Releases::only(index));
+            known = known.union(ReleaseSet::from_table_index(index));
         }
     }
-    Some(Directive {
+    Some(DirectiveSpec {
         spelling,
         name,
         kind,
@@ -274,9 +275,9 @@ mod tests {
     #[test]
     fn each_release_has_at_most_one_row_per_directive() {
         for directive in &TABLE.directives {
-            let same = directives(directive.spelling)
+            let same = find_directive_specs(directive.spelling)
                 .iter()
-                .filter(|other| !other.releases.and(directive.releases).is_empty());
+                .filter(|other| !other.releases.intersection(directive.releases).is_empty());
             assert_eq!(same.count(), 1, "{}", directive.spelling);
         }
     }

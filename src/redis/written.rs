@@ -8,7 +8,7 @@ use super::loaded::{Loaded, Origin};
 use super::memory::Bytes;
 use super::refused::has_placeholder;
 use super::server::Server;
-use super::value::client_class;
+use super::value::parse_client_class_index;
 
 const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 /// The name of the limit on a replica's output buffer.
@@ -20,22 +20,22 @@ pub(crate) const EMPTY_WORD: &str = "\"\"";
 
 /// Returns the index of the client class in a name such as `client-output-buffer-limit replica`; `None` for any other
 /// directive.
-fn class_in(name: &str) -> Option<usize> {
-    client_class(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
+fn parse_client_class_in_directive_name(name: &str) -> Option<usize> {
+    parse_client_class_index(name.strip_prefix(BUFFER_LIMIT)?.strip_prefix(' ')?.as_bytes())
 }
 
 /// Returns true if `name` is `client-output-buffer-limit` followed by a client class.
-pub(crate) fn is_buffer_limit(name: &str) -> bool {
-    class_in(name).is_some()
+pub(crate) fn is_buffer_limit_with_client_class(name: &str) -> bool {
+    parse_client_class_in_directive_name(name).is_some()
 }
 
 /// Removes the client class from a name such as `client-output-buffer-limit replica`. Returns other names unchanged.
-pub(crate) fn without_class(name: &str) -> &str {
-    if is_buffer_limit(name) { BUFFER_LIMIT } else { name }
+pub(crate) fn strip_client_class(name: &str) -> &str {
+    if is_buffer_limit_with_client_class(name) { BUFFER_LIMIT } else { name }
 }
 
 /// Splits a line of redis.conf into the directive's name, which includes any client class, and its value.
-pub(crate) fn split_directive(line: &str) -> Option<(&str, &str)> {
+pub(crate) fn split_directive_name_and_value(line: &str) -> Option<(&str, &str)> {
     let (first, rest) = line.split_once(' ')?;
     match rest.split_once(' ') {
         Some((class, value)) if first == BUFFER_LIMIT => Some((line.get(..=first.len() + class.len())?, value)),
@@ -45,35 +45,37 @@ pub(crate) fn split_directive(line: &str) -> Option<(&str, &str)> {
 
 /// Returns the name and value of each limit for replicas or subscribers in a `client-output-buffer-limit` line. The
 /// result is empty if `name` is another directive.
-pub(crate) fn split_buffer_limits(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
+pub(crate) fn split_buffer_limits_by_client_class(name: &str, words: &[String]) -> Vec<(&'static str, String)> {
     if name != BUFFER_LIMIT {
         return Vec::new();
     }
     let mut limits = Vec::new();
     for (class, values) in words.chunks(4).filter_map(<[String]>::split_first) {
-        let class = client_class(class.as_bytes());
-        let name = [REPLICA_BUFFER, SUBSCRIBER_BUFFER].into_iter().find(|name| class_in(name) == class);
+        let class = parse_client_class_index(class.as_bytes());
+        let name = [REPLICA_BUFFER, SUBSCRIBER_BUFFER]
+            .into_iter()
+            .find(|name| parse_client_class_in_directive_name(name) == class);
         limits.extend(name.map(|name| (name, values.join(" "))));
     }
     limits
 }
 
 /// Returns the command-line arguments that set the directive `name` to `value`.
-pub(crate) fn to_arguments(name: &str, value: &str) -> Vec<String> {
+pub(crate) fn directive_to_arguments(name: &str, value: &str) -> Vec<String> {
     let line = format!("--{name} {value}");
     line.split(' ').map(|word| if word == EMPTY_WORD { String::new() } else { word.to_owned() }).collect()
 }
 
 /// Returns true if the command-line arguments `words` may set the directive `name`.
-pub(crate) fn has_option<'w>(words: impl Iterator<Item = &'w str>, name: &str) -> bool {
-    let class = class_in(name);
+pub(crate) fn arguments_may_set_directive<'w>(words: impl Iterator<Item = &'w str>, name: &str) -> bool {
+    let class = parse_client_class_in_directive_name(name);
     let mut is_within = false;
     for word in words {
         if let Some(option) = word.strip_prefix("--") {
-            is_within = option.eq_ignore_ascii_case(without_class(name));
+            is_within = option.eq_ignore_ascii_case(strip_client_class(name));
         }
         // A variable may expand to any client class.
-        if is_within && (class.is_none() || word.contains('$') || client_class(word.as_bytes()) == class) {
+        if is_within && (class.is_none() || word.contains('$') || parse_client_class_index(word.as_bytes()) == class) {
             return true;
         }
     }
@@ -83,16 +85,16 @@ pub(crate) fn has_option<'w>(words: impl Iterator<Item = &'w str>, name: &str) -
 impl Server {
     /// Returns true if every possible release parses the argument `""` as an empty value. A variable that the shell
     /// splits at whitespace can't pass a really empty argument.
-    pub(crate) fn reads_quoted_argument(&self) -> bool {
-        !self.releases.any(|release| !release.splits)
+    pub(crate) fn parses_quotes_inside_argument(&self) -> bool {
+        !self.releases.any(|release| !release.splits_single_argument)
     }
 }
 
 impl Loaded {
     /// Returns the output buffer limits for the client class in `name`, and the origin of the last line that sets them.
     /// A line with a placeholder may be for any class, and is returned whole.
-    pub(super) fn buffer_setting(&self, name: &str) -> Option<(String, &Origin)> {
-        let class = class_in(name)?;
+    pub(super) fn find_buffer_limit_of_client_class(&self, name: &str) -> Option<(String, &Origin)> {
+        let class = parse_client_class_in_directive_name(name)?;
         let mut setting = None;
         for applied in self.all(BUFFER_LIMIT) {
             let words: Vec<String> = applied.words.iter().map(ToString::to_string).collect();
@@ -102,7 +104,7 @@ impl Loaded {
             }
             for limits in words.chunks(4) {
                 if let [written, hard, soft, seconds] = limits
-                    && client_class(written.as_bytes()) == Some(class)
+                    && parse_client_class_index(written.as_bytes()) == Some(class)
                 {
                     let [hard, soft] = [hard, soft].map(|size| Bytes::parse(size.as_bytes()).unwrap_or(Bytes(0)));
                     setting = Some((format!("{hard} {soft} {seconds}"), &applied.origin));
@@ -120,15 +122,18 @@ mod tests {
     #[test]
     fn the_class_is_part_of_the_name() {
         let line = "client-output-buffer-limit replica 64mb 0 0";
-        assert_eq!(split_directive(line), Some((REPLICA_BUFFER, "64mb 0 0")));
-        assert_eq!(split_directive("save 900 1"), Some(("save", "900 1")));
-        assert_eq!(to_arguments(REPLICA_BUFFER, "64mb 0 0").join("|"), "--client-output-buffer-limit|replica|64mb|0|0");
-        assert_eq!(to_arguments("save", EMPTY_WORD), ["--save", ""]);
+        assert_eq!(split_directive_name_and_value(line), Some((REPLICA_BUFFER, "64mb 0 0")));
+        assert_eq!(split_directive_name_and_value("save 900 1"), Some(("save", "900 1")));
+        assert_eq!(
+            directive_to_arguments(REPLICA_BUFFER, "64mb 0 0").join("|"),
+            "--client-output-buffer-limit|replica|64mb|0|0"
+        );
+        assert_eq!(directive_to_arguments("save", EMPTY_WORD), ["--save", ""]);
     }
 
     #[test]
     fn ignores_an_option_for_another_client_class() {
-        let has = |line: &str| has_option(line.split(' '), REPLICA_BUFFER);
+        let has = |line: &str| arguments_may_set_directive(line.split(' '), REPLICA_BUFFER);
         assert!(has("--client-output-buffer-limit normal 0 0 0 SLAVE 1mb 0 0"));
         assert!(has("--client-output-buffer-limit $(LIMITS)"));
         assert!(!has("--client-output-buffer-limit pubsub 1mb 0 0 --replicaof replica 6379"));

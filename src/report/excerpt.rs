@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::kubernetes::printable;
-use crate::redis::{ELLIPSIS, find_harmless, find_last_key};
+use crate::kubernetes::to_printable_line;
+use crate::redis::{ELLIPSIS, find_showable_prefix, find_trailing_key_offset};
 use crate::yaml::{Location, Span};
 
 /// The maximum number of bytes of a line that an excerpt shows on each side of the start of a finding's location.
@@ -61,27 +61,28 @@ impl Excerpt {
         let mut shown = String::new();
         let mut from = line_bytes.start;
         let is_near = place.start - line_bytes.start <= REACH;
-        let mut harmless =
-            is_near.then(|| find_harmless(text_before(file_text, from), &file_text[from..end], quoted_config_word));
+        let mut harmless = is_near
+            .then(|| find_showable_prefix(text_before(file_text, from), &file_text[from..end], quoted_config_word));
         // The text that is safe to print may end before the finding's value. The excerpt then skips ahead to that value
         // and its key.
         if harmless.is_none_or(|harmless| has_words(file_text.get(from + harmless.length..place.start))) {
             let head = harmless.map_or("", |harmless| &file_text[from..from + harmless.length]);
             shown = format!("{} ", join(head, ELLIPSIS));
             let before = text_before(file_text, place.start);
-            let key = find_last_key(before).map(|key| place.start - before.len() + key);
+            let key = find_trailing_key_offset(before).map(|key| place.start - before.len() + key);
             from = key.filter(|key| *key >= from + head.len()).unwrap_or(place.start);
-            harmless = Some(find_harmless(text_before(file_text, from), &file_text[from..end], quoted_config_word));
+            harmless =
+                Some(find_showable_prefix(text_before(file_text, from), &file_text[from..end], quoted_config_word));
         }
         let harmless = harmless?;
         let cut = from + harmless.length;
-        let rest = harmless.rest.or((end < line_bytes.end).then_some(ELLIPSIS));
+        let rest = harmless.rest_marker.or((end < line_bytes.end).then_some(ELLIPSIS));
         let [start, stop] = [place.start, place.end].map(|at| at.clamp(from, cut));
-        shown.push_str(&printable(&file_text[from..start]));
+        shown.push_str(&to_printable_line(&file_text[from..start]));
         let mut marked = shown.len()..shown.len();
-        shown.push_str(&printable(&file_text[start..stop]));
+        shown.push_str(&to_printable_line(&file_text[start..stop]));
         marked.end = shown.len();
-        shown.push_str(&printable(&file_text[stop..cut]));
+        shown.push_str(&to_printable_line(&file_text[stop..cut]));
         if let Some(rest) = rest {
             shown = join(&shown, rest);
             if marked.is_empty() {
@@ -112,5 +113,5 @@ fn has_words(text: Option<&str>) -> bool {
 /// Appends `marker` to the printable form of `text`, separated by a space if one is needed.
 fn join(text: &str, marker: &str) -> String {
     let space = if text.is_empty() || text.ends_with([' ', '\t']) { "" } else { " " };
-    format!("{}{space}{marker}", printable(text))
+    format!("{}{space}{marker}", to_printable_line(text))
 }

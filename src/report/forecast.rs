@@ -44,7 +44,7 @@ impl Outlook {
     }
 
     /// Returns the phrase that reports print for this outcome.
-    pub(super) fn words(self) -> &'static str {
+    pub(super) fn description(self) -> &'static str {
         match self {
             Self::FixedAtCreation => "fixed when the workload is created",
             Self::FixedAtRollout => "fixed at the next rollout",
@@ -143,7 +143,7 @@ impl<'a> Forecast<'a> {
         Some(match self.outlook(finding) {
             None | Some(Outlook::FixedAtCreation) => advice,
             Some(Outlook::Stays) if finding.action != Action::Mutate => advice,
-            Some(outlook) => format!("{advice} (with the policies enforced: {})", outlook.words()),
+            Some(outlook) => format!("{advice} (with the policies enforced: {})", outlook.description()),
         })
     }
 }

@@ -134,7 +134,7 @@ fn describe_present_value(workload: &Workload, applied: &AppliedValue) -> String
 /// Describes the current value of the directive `key` in its container and where it is set, or why it is unknown.
 fn describe_directive(workload: &Workload, key: &Key) -> String {
     // The mark of an operator's resource names a block of its spec in place of a container.
-    let is_resource = workload.is_under_resource();
+    let is_resource = workload.is_attributed_to_operator_resource();
     let server = workload.containers.iter().find(|server| is_resource || server.name == key.container);
     let name = &key.path;
     match server.and_then(|server| server.config.as_ref()).map(|config| config.directive(name)) {

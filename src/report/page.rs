@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use anstyle::Style;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 
 pub(crate) const BOLD: Style = Style::new().bold();
 pub(crate) const DIM: Style = Style::new().dimmed();
@@ -35,7 +35,7 @@ impl<'a> Page<'a> {
     /// Writes `text` indented by `indent` spaces, and wraps it at the width of the terminal.
     pub(crate) fn wrapped(&mut self, text: &str, indent: usize) -> io::Result<()> {
         let indentation = " ".repeat(indent);
-        let text = printable(text);
+        let text = to_printable_line(text);
         match self.width {
             Some(width) => writeln!(self.out, "{}", fill(&text, width, &indentation)),
             None => writeln!(self.out, "{indentation}{text}"),

@@ -16,7 +16,7 @@ use crate::impact::{Creation, NamespaceMemory, NamespaceMode, SideEffects};
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::UnjudgedInput;
-use crate::policy::{Policies, Reach};
+use crate::policy::{Policies, WebhookNamespaceSelectors};
 use crate::rules::{Ruleset, Severity, ruleset};
 use crate::yaml::Diagnostic;
 
@@ -112,10 +112,10 @@ impl RunReport {
     }
 
     /// Records the namespaces of workloads for which the webhook is never called.
-    pub(crate) fn find_excluded(&mut self, policies: &Policies, webhook_reach: &Reach) {
+    pub(crate) fn find_excluded(&mut self, policies: &Policies, webhook_reach: &WebhookNamespaceSelectors) {
         for reported in &self.workloads {
             let namespace = &reported.workload.object.namespace;
-            if let Some(reason) = webhook_reach.why_excluded(policies, namespace) {
+            if let Some(reason) = webhook_reach.explain_namespace_exclusion(policies, namespace) {
                 self.excluded.insert(namespace.clone(), reason);
             }
         }

@@ -47,7 +47,7 @@ pub(crate) struct SavedGate {
 impl RunSettings {
     /// Returns the settings of `policies`, with `profile_from` and `ruleset_from` unset.
     pub(crate) fn new(policies: &Policies) -> Self {
-        let defaults = policies.defaults();
+        let defaults = policies.installation_defaults();
         let mut used = Vec::new();
         for policy in policies.ranked.iter() {
             let ruleset = policy.ruleset.map(|ruleset| ruleset.to_string());

@@ -11,7 +11,8 @@ use super::remedy::{AdviceOption, Decision, choose_separator_between_options};
 use super::step::AdviceStep;
 use super::violation::Violation;
 use crate::workload::{
-    ChartRelease, Container, ParentChart, Role, Topology, ValueEdit, ValueSetting, Workload, find_preset,
+    ChartRelease, Container, ParentChart, Role, Topology, ValueEdit, ValueSetting, Workload,
+    find_matching_resources_preset,
 };
 
 /// The advice of a finding for a user who installs the workload with a Helm chart.
@@ -115,7 +116,7 @@ impl<'a> ChartFix<'a> {
             return None;
         }
         let owns_request = self.context.owned.contains(&self.container.name, "resources.requests.memory");
-        find_preset(self.container.at.join("resources").find(self.object)?, owns_request)
+        find_matching_resources_preset(self.container.at.join("resources").find(self.object)?, owns_request)
     }
 
     /// Translates the fix's steps into advice on Helm values. For a fix without steps, translates its suggestions.
@@ -136,7 +137,7 @@ impl<'a> ChartFix<'a> {
                     )),
                 )
             }
-            [AdviceStep::Password(None)] => match self.keys.chart.list_password_settings() {
+            [AdviceStep::Password(None)] => match self.keys.chart.list_values_that_enable_password() {
                 Some(settings) => Some(self.helm_advice_without_edits(&format!(
                     "set {}{}",
                     self.format_helm_settings(&settings),
@@ -210,7 +211,7 @@ impl<'a> ChartFix<'a> {
 
     /// Returns a note that the chart has no value for the directive; `None` if the chart has such a value.
     pub(super) fn note_if_chart_cannot_set_directive(&self, directive: &str) -> Option<HelmAdvice> {
-        self.keys.section.find_directives(directive).is_none().then(|| self.note_that_chart_has_no_value())
+        self.keys.section.find_keys_for_new_directive(directive).is_none().then(|| self.note_that_chart_has_no_value())
     }
 
     /// Translates the fix's suggestions into advice on Helm values; `None` if the chart has a value for none of them.

@@ -8,12 +8,14 @@ use super::step::{AdviceStep, preferred_anti_affinity_term};
 use super::step_edits::READINESS_TIMEOUT_SECONDS;
 use crate::kubernetes::Pointer;
 use crate::purpose::PURPOSE;
-use crate::workload::{Chart, ChartRelease, Container, Role, Section, Topology, ValueEdit, ValueSetting, Workload};
+use crate::workload::{
+    ChartRelease, ChartSection, Container, KnownChart, Role, Topology, ValueEdit, ValueSetting, Workload,
+};
 
 /// The keys in a Helm chart's values that configure one container of a release.
 pub(crate) struct ChartKeys<'a> {
-    pub(crate) chart: &'static Chart,
-    pub(crate) section: &'static Section,
+    pub(crate) chart: &'static KnownChart,
+    pub(crate) section: &'static ChartSection,
     pub(crate) topology: Topology,
     /// The JSON pointer to the container in its workload.
     pub(crate) container: &'a Pointer,
@@ -29,7 +31,7 @@ impl<'a> ChartKeys<'a> {
         container: &'a Container,
         subchart_prefix: &'a str,
     ) -> Option<Self> {
-        let section = release.section(container.role == Role::Sentinel)?;
+        let section = release.section_for_container(container.role == Role::Sentinel)?;
         Some(Self {
             chart: release.chart,
             section,
@@ -48,9 +50,9 @@ impl<'a> ChartKeys<'a> {
             |field: &str, value: Value| Some(self.build_set_value_edit(&format!("{}{field}", section.probes?), value));
         Some(match step {
             AdviceStep::Directive { name, value } => {
-                let keys = section.find_directives(name)?.without_eviction();
-                let default_lines = section.lines_replaced_by(&keys.key(name));
-                vec![ValueEdit::Directive(keys.to_edit(self.prefix, name, value, default_lines))]
+                let keys = section.find_keys_for_new_directive(name)?.avoid_key_that_enables_eviction();
+                let default_lines = section.list_default_lines_replaced_by_key(&keys.values_key_for_directive(name));
+                vec![ValueEdit::Directive(keys.build_directive_edit(self.prefix, name, value, default_lines))]
             }
             AdviceStep::RaiseLimit(amount) | AdviceStep::Memory(amount) => {
                 vec![resource("requests.memory", json!(amount)), resource("limits.memory", json!(amount))]
@@ -93,7 +95,8 @@ impl<'a> ChartKeys<'a> {
             }
             AdviceStep::Password(secret) => self.build_edits_enabling_password(secret.as_ref()?)?,
             AdviceStep::ExporterPassword(source) => {
-                let mut settings = chart.password_keys.extras.iter().filter_map(|setting| setting.fill(source));
+                let mut settings =
+                    chart.password_keys.extras.iter().filter_map(|setting| setting.to_key_and_json_value(source));
                 let (key, value) = settings.find(|(key, _)| key.starts_with("metrics."))?;
                 vec![self.build_set_value_edit(key, value)]
             }
@@ -136,7 +139,9 @@ impl<'a> ChartKeys<'a> {
     fn build_edits_for_settings(&self, settings: &[ValueSetting], password_source: &Value) -> Option<Vec<ValueEdit>> {
         settings
             .iter()
-            .map(|setting| setting.fill(password_source).map(|(key, value)| self.build_set_value_edit(key, value)))
+            .map(|setting| {
+                setting.to_key_and_json_value(password_source).map(|(key, value)| self.build_set_value_edit(key, value))
+            })
             .collect()
     }
 
@@ -190,13 +195,13 @@ mod tests {
     use crate::kubernetes::Pointer;
     use crate::rules::AdviceStep;
     use crate::workload::Topology::{self, Cluster, Sentinel, Standalone};
-    use crate::workload::{Chart, ValueEdit};
+    use crate::workload::{KnownChart, ValueEdit};
 
     /// Translates a step for the first server of a subchart `db`, into a map from its keys to their values.
     #[expect(clippy::unwrap_in_result, reason = "a missing chart must fail the test")]
     fn translate(id: &str, topology: Topology, step: &AdviceStep) -> Option<Value> {
-        let chart = Chart::list().into_iter().find(|chart| chart.id == id).unwrap();
-        let section = chart.sections_of(topology).next().unwrap();
+        let chart = KnownChart::list_newest_versions().into_iter().find(|chart| chart.id == id).unwrap();
+        let section = chart.list_server_sections_for_topology(topology).next().unwrap();
         let keys = ChartKeys { chart, section, topology, container: &Pointer::new("/containers/1"), prefix: "db." };
         let pairs = keys.translate_step_to_value_edits(step)?.into_iter().map(|edit| match edit {
             ValueEdit::Set { key, value } => (key, value),

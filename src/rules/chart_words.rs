@@ -133,10 +133,10 @@ impl ChartFix<'_> {
             None => section.directives.filter(|_| self.reads_only_config_maps_of_chart())?,
         };
         let is_default = section.default_lines.iter().any(|line| line.split(' ').next() == Some(directive));
-        let default_lines = section.lines_replaced_by(&keys.key(directive));
-        let edit = keys.to_edit(self.keys.prefix, directive, value, default_lines);
-        let plain = keys.assignment(self.keys.prefix, directive, value);
-        let text = match (keys.other_key(directive), section.later_lines) {
+        let default_lines = section.list_default_lines_replaced_by_key(&keys.values_key_for_directive(directive));
+        let edit = keys.build_directive_edit(self.keys.prefix, directive, value, default_lines);
+        let plain = keys.format_assignment_for_advice(self.keys.prefix, directive, value);
+        let text = match (keys.find_alternative_list_key(directive), section.later_lines) {
             _ if current.is_none() || is_default => {
                 plain + &self.format_reminder_to_keep_default_lines(default_lines, directive)
             }
@@ -179,15 +179,17 @@ impl ChartFix<'_> {
             return self.keys.section.directives.filter(|_| self.reads_only_config_maps_of_chart());
         }
         if is_in_container || (is_in_config_map && file.starts_with("start-")) {
-            return self.keys.section.source_of_options();
+            return self.keys.section.keys_for_command_line_options();
         }
-        self.keys.section.source_of_file(&file).filter(|_| self.reads_only_config_maps_of_chart())
+        self.keys.section.keys_for_config_file(&file).filter(|_| self.reads_only_config_maps_of_chart())
     }
 
     fn reads_only_config_maps_of_chart(&self) -> bool {
         let files = self.container.config.iter().flat_map(|config| &config.files);
         let mut config_maps = files.map(|file| &file.object).filter(|object| object.kind == "ConfigMap");
-        config_maps.all(|config_map| self.release.makes_config_map(&self.workload.object.name, &config_map.name))
+        config_maps.all(|config_map| {
+            self.release.is_config_map_rendered_by_chart(&self.workload.object.name, &config_map.name)
+        })
     }
 }
 

@@ -81,7 +81,9 @@ pub(crate) fn mark_fix_unsafe_if_data_exceeds_maxmemory(finding: &mut Violation,
         }
         let Some(bytes) = size::parse_redis_size(value) else { continue };
         let mut servers = workload.live.iter().filter(|server| server.container == *container);
-        let Some(server) = servers.find(|server| server.answers.counted_memory() > Some(bytes)) else { continue };
+        let Some(server) = servers.find(|server| server.answers.bytes_counted_for_maxmemory() > Some(bytes)) else {
+            continue;
+        };
         remarks.push(ViolationRemark::Detail(format!(
             "{} already holds more than the derived maxmemory {value}",
             server.name

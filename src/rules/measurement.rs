@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::kubernetes::field;
+use crate::kubernetes::string_in_map;
 
 /// The name of the annotation. It is on the workload and not on the Pod template, so writing it restarts no Pod.
 pub(crate) const MEASURED_ANNOTATION: &str = "plimsoll.dev/measured";
@@ -70,7 +70,7 @@ impl Measurement {
 
     /// Reads the annotation of an object; `None` if it is absent or malformed.
     pub(crate) fn read_from_annotation(object: &Value) -> Option<Self> {
-        let text = field(object, "/metadata/annotations", MEASURED_ANNOTATION)?;
+        let text = string_in_map(object, "/metadata/annotations", MEASURED_ANNOTATION)?;
         serde_json::from_str::<Self>(text).ok().filter(|measurement| measurement.v == VERSION)
     }
 

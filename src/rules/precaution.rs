@@ -2,7 +2,7 @@
 //! tests in `tests/it/node/rehearsals` run each precaution on a real node.
 
 use super::step::AdviceStep;
-use crate::kubernetes::{ObjectRef, shell_word};
+use crate::kubernetes::{ObjectRef, quote_for_shell};
 
 /// A step that the user must take before applying the edits of a suggestion to a running server.
 #[derive(Debug, Clone, PartialEq)]
@@ -131,10 +131,10 @@ fn format_delete_instruction(object: &ObjectRef, cascade: Cascade, is_brief: boo
 }
 
 fn format_kubectl_instruction(verb: &str, object: &ObjectRef, options: &str) -> String {
-    let name = shell_word(&object.name);
+    let name = quote_for_shell(&object.name);
     let kubectl = match object.namespace.as_str() {
         "" => "kubectl".to_owned(),
-        namespace => format!("kubectl -n {}", shell_word(namespace)),
+        namespace => format!("kubectl -n {}", quote_for_shell(namespace)),
     };
     // Without `--`, kubectl would parse an object name such as `--all` as an option.
     if object.name.starts_with('-') {

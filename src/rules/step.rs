@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::maxmemory::size;
-use crate::kubernetes::{ObjectRef, Place, Pointer, plain};
+use crate::kubernetes::{ObjectRef, Place, Pointer, scalar_to_string};
 use crate::operators::{CONTAINER, Component, Feature, Switch, field_name};
 use crate::purpose::{PURPOSE, Purpose};
 use crate::workload::ValueEdit;
@@ -314,7 +314,7 @@ fn to_flow_yaml(value: &Value) -> String {
         Value::String(text) if text.parse::<f64>().is_ok() || !text.chars().all(is_safe_in_unquoted_yaml) => {
             value.to_string()
         }
-        _ => plain(value),
+        _ => scalar_to_string(value),
     }
 }
 

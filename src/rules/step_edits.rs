@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::finding::Edit;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::step::{AdviceStep, preferred_anti_affinity_term};
-use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, list, text};
+use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, array_at, text_at};
 use crate::purpose::PURPOSE;
 use crate::workload::{Container, Role, Workload};
 
@@ -143,7 +143,7 @@ impl<'a> SuggestionTarget<'a> {
     fn edit_to_set_dragonfly_flag(&self, name: &str, value: &str) -> Edit {
         let args = self.server.at.key("args");
         let flag = format!("--{name}=");
-        let written = list(self.object, args.as_str());
+        let written = array_at(self.object, args.as_str());
         match written.iter().rposition(|word| word.as_str().is_some_and(|word| word.starts_with(&flag))) {
             Some(index) => set_workload_field_edit(args.key(index), flag + value),
             None => self.edit_to_append_to_list(args, (flag + value).into()),
@@ -154,7 +154,7 @@ impl<'a> SuggestionTarget<'a> {
     fn edits_to_add_data_claim(&self, size: &str) -> Option<Vec<Edit>> {
         let storage = self.server.storage.as_ref().filter(|_| self.server.role == Role::Server)?;
         let at = self.workload.template.join("spec/volumes");
-        let volumes = list(self.object, at.as_str());
+        let volumes = array_at(self.object, at.as_str());
         let mut edits = Vec::new();
         let name = if let Some(volume) = storage.volume.value() {
             volume.name.clone()
@@ -168,7 +168,7 @@ impl<'a> SuggestionTarget<'a> {
             ));
             name
         };
-        let index = volumes.iter().position(|volume| text(volume, "/name") == name);
+        let index = volumes.iter().position(|volume| text_at(volume, "/name") == name);
         let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}});
         if self.workload.object.kind == "StatefulSet" {
             edits.extend(index.map(|index| {
@@ -189,7 +189,7 @@ impl<'a> SuggestionTarget<'a> {
     }
 
     fn edit_to_append_to_list(&self, at: Pointer, item: Value) -> Edit {
-        if list(self.object, at.as_str()).is_empty() {
+        if array_at(self.object, at.as_str()).is_empty() {
             set_workload_field_edit(at, vec![item])
         } else {
             set_workload_field_edit(at.key("-"), item)

@@ -15,7 +15,8 @@ use super::rule::{ConfiguredRule, Described, SceneRule, SceneRuleAdapter};
 use super::scene::Scene;
 use super::violation::Violation;
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, index_clients, plain,
+    Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, index_clients_by_service,
+    scalar_to_string,
 };
 use crate::workload::{Answers, Fields, LiveServer, Surroundings, Workload};
 use crate::{operators, patch};
@@ -43,7 +44,9 @@ impl Fixture {
             documents.into_iter().map(|document| Arc::new(expand_example_to_statefulset(document))).collect();
         let mut inventory = Snapshot::complete(&objects);
         let running = objects.iter().filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::runs_pods));
-        for (key, clients) in index_clients(running.map(|object| NamedClient::read(object)), &inventory) {
+        for (key, clients) in
+            index_clients_by_service(running.map(|object| NamedClient::from_workload_or_summary(object)), &inventory)
+        {
             inventory.insert(Lookup::All(&Kind::CLIENTS, key), Seen::Found(clients));
         }
         Self { objects, live_servers: live, inventory }
@@ -165,14 +168,14 @@ pub(crate) fn in_cluster(objects: &str) -> String {
 /// config: {…}}`.
 fn parse_live_server(document: &Value) -> LiveServer {
     let fields = |value: &Value| -> Fields {
-        value.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), plain(value))).collect()
+        value.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), scalar_to_string(value))).collect()
     };
     let parse_slot_range = |slot_range: &Value| {
         let (first, last) = slot_range.as_str().unwrap().split_once('-').unwrap();
         first.parse().unwrap()..=last.parse().unwrap()
     };
     LiveServer {
-        name: plain(&document["live"]),
+        name: scalar_to_string(&document["live"]),
         container: "redis".to_owned(),
         limit_bytes: document["limit"].as_str().map(|limit| Quantity::parse(limit).unwrap().bytes().unwrap()),
         answers: Answers {

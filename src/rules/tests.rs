@@ -8,7 +8,7 @@ use super::finding::Applicability;
 use super::info::{FixSafety, Stage};
 use super::testing::{Fixture, read_example};
 use super::{all, entries};
-use crate::kubernetes::{KindRole, Recorder};
+use crate::kubernetes::{KindRole, LookupRecorder};
 
 const SECTIONS: [&str; 7] =
     ["What it checks", "Why it matters", "Fails", "Fixed", "Parameters", "Fix safety", "Sources"];
@@ -131,9 +131,9 @@ fn failing_examples_fail_and_fixed_examples_pass() {
 fn a_rule_lists_only_the_kinds_that_it_declares() {
     for entry in entries() {
         let fixture = Fixture::from_failing_example(entry.info.page);
-        let recorder = Recorder::new(&fixture.inventory);
+        let recorder = LookupRecorder::new(&fixture.inventory);
         fixture.findings_with_inventory(&*entry.build_configured_rule(None).unwrap(), &recorder);
-        for lookup in recorder.references() {
+        for lookup in recorder.list_needed_lookups() {
             let kind = lookup.kind().filter(|kind| kind.role == KindRole::Neighbour && kind.listed);
             assert!(kind.is_none_or(|kind| entry.info.needs.contains(&kind.name)), "{}: {lookup:?}", entry.info.id);
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, field};
+use crate::kubernetes::{ObjectRef, string_in_map};
 
 /// The tool that applies a workload's manifests.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -213,18 +213,18 @@ impl fmt::Display for Teardown {
 }
 
 fn has_helm_keep_annotation(object: &Value) -> bool {
-    field(object, "/metadata/annotations", "helm.sh/resource-policy") == Some("keep")
+    string_in_map(object, "/metadata/annotations", "helm.sh/resource-policy") == Some("keep")
 }
 
 fn has_flux_annotation_or_label(object: &Value, name: &str, value: &str) -> bool {
     let key = format!("kustomize.toolkit.fluxcd.io/{name}");
     let mut written =
-        ["/metadata/annotations", "/metadata/labels"].into_iter().filter_map(|map| field(object, map, &key));
+        ["/metadata/annotations", "/metadata/labels"].into_iter().filter_map(|map| string_in_map(object, map, &key));
     written.any(|written| written.eq_ignore_ascii_case(value))
 }
 
 fn has_argo_sync_option(object: &Value, option: &str) -> bool {
-    let options = field(object, "/metadata/annotations", "argocd.argoproj.io/sync-options").unwrap_or_default();
+    let options = string_in_map(object, "/metadata/annotations", "argocd.argoproj.io/sync-options").unwrap_or_default();
     options.split(',').any(|written| written.trim() == option)
 }
 

@@ -229,7 +229,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
             match reader {
                 // The webhook can't see that a master has replicas in another workload, so the advice for the master is
                 // attached to the replica's finding.
-                ClientClass::Replica if self.scene.workload().is_plain_replica(self.server) => {
+                ClientClass::Replica if self.scene.workload().is_permanent_replica_of_other_workload(self.server) => {
                     bounds = bounds.with_note("its master needs the same line");
                     limit = None;
                 }

@@ -11,7 +11,7 @@ use regex::Regex;
 use serde_json::{Value, json};
 
 use super::conditions::{CompiledCondition, MatchVariables};
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 
 const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 const HAS_PLAN: &str = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
@@ -22,13 +22,13 @@ const AFTER_DRAGONFLY: &str = "p.containerPort == 6379)) || ";
 fn terms_by_webhook() -> BTreeMap<String, Vec<String>> {
     let configurations: Vec<Value> = serde_saphyr::from_multiple(MANIFEST).unwrap();
     let mut webhooks = BTreeMap::new();
-    for webhook in configurations.iter().flat_map(|configuration| list(configuration, "/webhooks")) {
-        let conditions = list(webhook, "/matchConditions").iter();
+    for webhook in configurations.iter().flat_map(|configuration| array_at(configuration, "/webhooks")) {
+        let conditions = array_at(webhook, "/matchConditions").iter();
         let terms = conditions.flat_map(|condition| {
-            let expression = text(condition, "/expression");
+            let expression = text_at(condition, "/expression");
             split_terms(expression.split_once(AFTER_DRAGONFLY).map_or(expression, |(_, rest)| rest))
         });
-        webhooks.insert(text(webhook, "/name").trim_end_matches(".plimsoll.dev").to_owned(), terms.collect());
+        webhooks.insert(text_at(webhook, "/name").trim_end_matches(".plimsoll.dev").to_owned(), terms.collect());
     }
     webhooks
 }

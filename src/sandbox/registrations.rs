@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::conditions::{CompiledCondition, MatchVariables};
 use super::error::SandboxError;
 use crate::cel::EvalError;
-use crate::kubernetes::{Kind, ObjectRef, Operator};
+use crate::kubernetes::{Kind, ObjectRef, SelectorOperator};
 use crate::manifests::{Document, Manifests};
 use crate::policy::Labels;
 
@@ -69,7 +69,7 @@ struct Selector {
 #[derive(Deserialize)]
 struct Requirement {
     key: String,
-    operator: Operator,
+    operator: SelectorOperator,
     #[serde(default)]
     values: Vec<String>,
 }
@@ -220,7 +220,7 @@ fn lists(list: &[String], wanted: &str) -> bool {
 
 impl Requirement {
     fn is_met(&self, labels: &Labels) -> bool {
-        self.operator.holds(labels.get(&self.key).map(String::as_str), &self.values)
+        self.operator.matches_label(labels.get(&self.key).map(String::as_str), &self.values)
     }
 
     /// Explains why this requirement of the `namespaceSelector` excludes `namespace`.

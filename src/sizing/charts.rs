@@ -9,7 +9,7 @@ use super::sizes::{Sizes, quantity, sentinel_resources};
 use crate::kubernetes::Pointer;
 use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
 use crate::rules::{AdviceStep, ChartKeys};
-use crate::workload::{Chart, Mode, Section, Topology, ValueEdit, ValueSetting};
+use crate::workload::{ChartMode, ChartSection, KnownChart, Topology, ValueEdit, ValueSetting};
 
 const PROBE_SECONDS: i64 = 5;
 
@@ -23,8 +23,8 @@ pub(crate) enum ChartError {
 }
 
 pub(crate) fn chart_values(sizes: &Sizes, chart_id: &str, release_name: &str) -> Result<Document, ChartError> {
-    let Some(chart) = Chart::list().into_iter().find(|chart| chart.id == chart_id) else {
-        let ids = Chart::list().iter().map(|chart| chart.id).collect();
+    let Some(chart) = KnownChart::list_newest_versions().into_iter().find(|chart| chart.id == chart_id) else {
+        let ids = KnownChart::list_newest_versions().iter().map(|chart| chart.id).collect();
         return Err(ChartError::Unknown { name: chart_id.to_owned(), ids });
     };
     let Some(mode) = chart.modes.iter().find(|mode| mode.topology.name() == name_of(&sizes.load.topology)) else {
@@ -36,8 +36,8 @@ pub(crate) fn chart_values(sizes: &Sizes, chart_id: &str, release_name: &str) ->
 }
 
 struct NewRelease<'a> {
-    chart: &'static Chart,
-    mode: &'static Mode,
+    chart: &'static KnownChart,
+    mode: &'static ChartMode,
     sizes: &'a Sizes,
     values: Value,
     remarks: Vec<String>,
@@ -47,7 +47,7 @@ impl NewRelease<'_> {
     /// Returns the Helm values for a release named `release_name`, with explanatory comments.
     fn write(mut self, release_name: &str) -> Document {
         let Self { chart, mode, sizes, .. } = self;
-        let servers: Vec<&Section> = chart.sections_of(mode.topology).collect();
+        let servers: Vec<&ChartSection> = chart.list_server_sections_for_topology(mode.topology).collect();
         let sentinel = chart.sentinel.as_ref().filter(|_| mode.topology == Topology::Sentinel);
         self.select_mode();
         for server in &servers {
@@ -100,11 +100,17 @@ impl NewRelease<'_> {
         }
     }
 
-    fn add_directives(&mut self, server: &Section) {
-        let (supported, unsupported): (Vec<_>, Vec<_>) =
-            self.sizes.directives().into_iter().partition(|(name, _)| server.find_directives(name).is_some());
+    fn add_directives(&mut self, server: &ChartSection) {
+        let (supported, unsupported): (Vec<_>, Vec<_>) = self
+            .sizes
+            .directives()
+            .into_iter()
+            .partition(|(name, _)| server.find_keys_for_new_directive(name).is_some());
         if let Some(keys) = server.directives {
-            for (key, value) in keys.set_all(&supported, server.lines_replaced_by(&keys.key(""))) {
+            for (key, value) in keys.list_values_for_new_release(
+                &supported,
+                server.list_default_lines_replaced_by_key(&keys.values_key_for_directive("")),
+            ) {
                 self.set(key, value);
             }
         }
@@ -114,7 +120,7 @@ impl NewRelease<'_> {
         }
     }
 
-    fn add_sizes(&mut self, server: &'static Section) {
+    fn add_sizes(&mut self, server: &'static ChartSection) {
         self.set(server.resources, self.sizes.resources());
         match self.sizes.claim.map(quantity) {
             // The `Recreate` strategy keeps two Pods of a Deployment from using one claim at the same time.
@@ -132,14 +138,14 @@ impl NewRelease<'_> {
         }
     }
 
-    fn add_sentinels(&mut self, sentinel: &'static Section) {
+    fn add_sentinels(&mut self, sentinel: &'static ChartSection) {
         let pods = self.sizes.load.pods();
         self.set(sentinel.resources, sentinel_resources());
         self.take(sentinel, &AdviceStep::set_replicas(pods));
         self.set(self.chart.quorum, pods / 2 + 1);
     }
 
-    fn add_probes(&mut self, section: &'static Section) {
+    fn add_probes(&mut self, section: &'static ChartSection) {
         if !self.chart.has_patient_probes {
             let at = Pointer::new("/livenessProbe/timeoutSeconds");
             self.take(section, &AdviceStep::ProbeTiming { at, seconds: PROBE_SECONDS, command: None });
@@ -151,7 +157,7 @@ impl NewRelease<'_> {
     }
 
     /// Gives a server enough time to save at shutdown, and lets a node drain stop only one Pod at a time.
-    fn guard_shutdown(&mut self, server: &'static Section) {
+    fn guard_shutdown(&mut self, server: &'static ChartSection) {
         if self.sizes.grace_seconds > DEFAULT_GRACE_SECONDS {
             self.set(server.grace_period, self.sizes.grace_seconds);
         }
@@ -160,7 +166,7 @@ impl NewRelease<'_> {
         }
     }
 
-    fn spread(&mut self, server: &'static Section) {
+    fn spread(&mut self, server: &'static ChartSection) {
         if self.sizes.load.pods() > 1 && !self.chart.spreads_pods {
             let selector = json!({"matchLabels": {"app.kubernetes.io/name": self.chart.name}});
             self.take(server, &AdviceStep::Spread { at: Pointer::root(), selector });
@@ -168,7 +174,7 @@ impl NewRelease<'_> {
     }
 
     /// Enables the chart's NetworkPolicy, and adds a remark on which Pods may connect.
-    fn restrict_clients(&mut self, servers: &[&Section]) {
+    fn restrict_clients(&mut self, servers: &[&ChartSection]) {
         if !self.chart.namespace_policy.is_empty() {
             self.set_all(self.chart.namespace_policy);
             return self.remark("Only Pods of its namespace may connect.");
@@ -192,7 +198,7 @@ impl NewRelease<'_> {
         self.remark("Bitnami's free images are in bitnamilegacy, and get no updates: name your own if you can.");
     }
 
-    fn add_password(&mut self, server: &'static Section, secret_name: String) {
+    fn add_password(&mut self, server: &'static ChartSection, secret_name: String) {
         let instructions = ask_for_secret(&secret_name);
         if self.take(server, &AdviceStep::Password(Some(secret_name))) {
             self.remarks.extend(instructions);
@@ -204,7 +210,7 @@ impl NewRelease<'_> {
     }
 
     /// Sets the Helm values that implement `step`. Returns false if the chart has no values for the step.
-    fn take(&mut self, section: &'static Section, step: &AdviceStep) -> bool {
+    fn take(&mut self, section: &'static ChartSection, step: &AdviceStep) -> bool {
         let keys = ChartKeys {
             chart: self.chart,
             section,
@@ -230,7 +236,7 @@ impl NewRelease<'_> {
     }
 
     fn set_all(&mut self, settings: &[ValueSetting]) {
-        for (key, value) in settings.iter().filter_map(|setting| setting.fill(&Value::Null)) {
+        for (key, value) in settings.iter().filter_map(|setting| setting.to_key_and_json_value(&Value::Null)) {
             self.set(key, value);
         }
     }

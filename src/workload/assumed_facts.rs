@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use super::assumption::{AssumedFact, Assumption};
-use super::config::{Config, HiddenReading};
+use super::assumption::{AssumedFact, ModelAssumption};
+use super::config::{Config, SecretHiddenReading};
 use super::fact::Fact;
 use super::model::{Container, Workload};
 use super::reading::Reading;
 use super::role::Role;
 use super::topology::Topology;
-use super::unknown::{unknown_facts, unknown_facts_of};
+use super::unknown::{list_unknown_container_facts, list_unknown_facts};
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::needs::Needs;
 
@@ -17,23 +17,24 @@ use crate::needs::Needs;
 const DELIVERY: &str = "delivery";
 
 /// The assumptions that affect a whole configuration file: without them, no line of the file is proved.
-const OF_WHOLE_FILE: [Assumption; 3] = [Assumption::FirstStart, Assumption::Link, Assumption::LongPattern];
+const WHOLE_FILE_ASSUMPTIONS: [ModelAssumption; 3] =
+    [ModelAssumption::FirstStart, ModelAssumption::Link, ModelAssumption::LongPattern];
 
 impl Workload {
     /// Lists the facts of all containers that depend on assumptions.
-    pub(crate) fn assumed_facts(&self) -> impl Iterator<Item = &AssumedFact> {
+    pub(crate) fn list_assumed_facts(&self) -> impl Iterator<Item = &AssumedFact> {
         self.containers.iter().filter_map(|container| container.config.as_ref()).flat_map(|config| &config.assumed)
     }
 
     /// Returns true if a fact assumes that a symbolic link reads like a copy of its target.
-    pub(crate) fn rests_on_link(&self) -> bool {
-        self.assumed_facts().any(|assumed| assumed.assumptions.contains(&Assumption::Link))
+    pub(crate) fn has_fact_read_through_symlink(&self) -> bool {
+        self.list_assumed_facts().any(|assumed| assumed.assumptions.contains(&ModelAssumption::Link))
     }
 
     /// Lists each distinct pair of a model field's name and an assumption that the field depends on.
-    pub(crate) fn assumptions(&self) -> Vec<(&'static str, Assumption)> {
+    pub(crate) fn list_assumptions_by_field(&self) -> Vec<(&'static str, ModelAssumption)> {
         let mut pairs = Vec::new();
-        for assumed in self.assumed_facts() {
+        for assumed in self.list_assumed_facts() {
             pairs.extend(assumed.assumptions.iter().map(|assumption| (assumed.unknown.fact.field(), *assumption)));
         }
         pairs
@@ -49,13 +50,13 @@ impl Workload {
 
     /// Returns a copy of the model in which every assumed fact is unknown; `None` if no fact is assumed.
     pub(crate) fn without_assumptions(&self) -> Option<Self> {
-        self.assumed_facts().next()?;
+        self.list_assumed_facts().next()?;
         let mut proven = self.clone();
         for container in &mut proven.containers {
             let assumed = container.config.as_mut().map(|config| std::mem::take(&mut config.assumed));
             for AssumedFact { unknown, assumptions } in assumed.unwrap_or_default() {
-                if assumptions.iter().any(|assumption| OF_WHOLE_FILE.contains(assumption)) {
-                    forget_file(container, &unknown);
+                if assumptions.iter().any(|assumption| WHOLE_FILE_ASSUMPTIONS.contains(assumption)) {
+                    make_config_file_unknown(container, &unknown);
                 }
                 match (unknown.fact, &mut proven.sentinels) {
                     (FactName::Topology, _) => proven.topology = Topology::Unknown,
@@ -63,7 +64,7 @@ impl Workload {
                         sentinels.quorum = Fact::Unknown(unknown.needs.clone());
                         sentinels.masters.clear();
                     }
-                    _ => forget(container, &unknown),
+                    _ => make_fact_unknown(container, &unknown),
                 }
                 proven.unknown.push(unknown);
             }
@@ -76,25 +77,27 @@ impl Workload {
 
     /// Stores a second model, read as if a Secret made all files of its projected volume unknown, as rulesets before
     /// 0.7 do.
-    pub(super) fn keep_hidden_reading(&mut self, reading: Reading) {
+    pub(super) fn store_secret_hidden_reading(&mut self, reading: Reading) {
         self.is_cut_short |= reading.is_cut_short();
         let hidden = reading.workload();
-        let unknown = hidden.as_ref().map(|hidden| find_missing(&hidden.unknown, &self.unknown)).unwrap_or_default();
+        let unknown =
+            hidden.as_ref().map(|hidden| subtract_unknown_facts(&hidden.unknown, &self.unknown)).unwrap_or_default();
         for (index, container) in self.containers.iter_mut().enumerate() {
             let Some(config) = &mut container.config else { continue };
             let before = hidden.as_ref().and_then(|hidden| hidden.containers.get(index)?.config.clone());
-            config.hidden_reading = Some(Arc::new(HiddenReading { config: before, unknown: unknown.clone() }));
+            config.secret_hidden_reading =
+                Some(Arc::new(SecretHiddenReading { config: before, unknown: unknown.clone() }));
         }
     }
 
     /// Returns the model as read if a Secret made all files of its projected volume unknown; `None` if the Pod projects
     /// no Secret.
-    pub(crate) fn hidden_by_secrets(&self) -> Option<Self> {
-        self.containers.iter().find_map(|container| container.config.as_ref()?.hidden_reading.as_ref())?;
+    pub(crate) fn to_model_with_secret_volumes_unknown(&self) -> Option<Self> {
+        self.containers.iter().find_map(|container| container.config.as_ref()?.secret_hidden_reading.as_ref())?;
         let mut model = self.clone();
         for container in &mut model.containers {
             let Some(config) = &mut container.config else { continue };
-            let Some(hidden) = config.hidden_reading.take() else { continue };
+            let Some(hidden) = config.secret_hidden_reading.take() else { continue };
             match &hidden.config {
                 // Both readings used the same files, so keep the current configuration, which a caller may have
                 // amended.
@@ -123,9 +126,9 @@ impl Workload {
     /// Marks the configuration's facts as assumed, for a start script that fits the work budget only because of the
     /// interpreter's shortcuts. The budget limits what a released ruleset may deny, so an optimisation must not prove
     /// more facts.
-    pub(super) fn rest_on_shortcuts(&mut self) {
+    pub(super) fn mark_config_assumed_for_budget_shortcuts(&mut self) {
         use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Quorum, Storage};
-        let assumed: Vec<FactName> = self.assumed_facts().map(|assumed| assumed.unknown.fact).collect();
+        let assumed: Vec<FactName> = self.list_assumed_facts().map(|assumed| assumed.unknown.fact).collect();
         for container in &mut self.containers {
             let mut facts = match container.role {
                 Role::Sentinel => vec![Quorum],
@@ -136,60 +139,68 @@ impl Workload {
             }
             // A configuration that the server rejects leaves every fact unknown, but the rejection must not count as
             // proved either.
-            if !is_refused(container) {
+            if !has_certain_config_error(container) {
                 facts
                     .retain(|fact| !assumed.contains(fact) && self.unknown.iter().all(|unknown| unknown.fact != *fact));
             }
             let Some(config) = &mut container.config else { continue };
-            config.rests_on_shortcuts = true;
+            config.fits_budget_only_with_shortcuts = true;
             for fact in facts {
                 let unknown = UnknownFact { fact, needs: Needs::Budget, at: container.at.clone() };
-                config.assumed.push(AssumedFact { unknown, assumptions: vec![Assumption::LongPattern] });
+                config.assumed.push(AssumedFact { unknown, assumptions: vec![ModelAssumption::LongPattern] });
             }
         }
     }
 
     /// Returns `self`, a model read with `assumptions`, if it adds facts to the `proven` model and contradicts none;
     /// otherwise `None`.
-    pub(super) fn filling_in(mut self, proven: &Self, assumptions: &[Assumption]) -> Option<Self> {
+    pub(super) fn accept_if_it_extends_proven_model(
+        mut self,
+        proven: &Self,
+        assumptions: &[ModelAssumption],
+    ) -> Option<Self> {
         let mut adds_facts = false;
-        let is_first_start = assumptions.contains(&Assumption::FirstStart);
-        if is_first_start && proven.containers.iter().any(is_refused) {
+        let is_first_start = assumptions.contains(&ModelAssumption::FirstStart);
+        if is_first_start && proven.containers.iter().any(has_certain_config_error) {
             return None;
         }
         // A fatal line in a copied configuration file does not disprove the assumption that the volume is empty.
-        let may_refuse = is_first_start && !assumptions.contains(&Assumption::UndeclaredVariable);
+        let may_refuse = is_first_start && !assumptions.contains(&ModelAssumption::UndeclaredVariable);
         for (container, before) in self.containers.iter_mut().zip(&proven.containers) {
             if before.role == Role::Unknown && !container.role.is_redis() {
                 container.clone_from(before);
                 continue;
             }
             let is_new = before.role == Role::Unknown;
-            let (unknown, unknown_before) = (unknown_facts_of(container), unknown_facts_of(before));
-            let loses_facts = !is_new && !find_missing(&unknown, &unknown_before).is_empty();
+            let (unknown, unknown_before) =
+                (list_unknown_container_facts(container), list_unknown_container_facts(before));
+            let loses_facts = !is_new && !subtract_unknown_facts(&unknown, &unknown_before).is_empty();
             let is_other_role = !is_new && container.role != before.role;
-            if loses_facts || is_other_role || (is_refused(container) && !is_refused(before) && !may_refuse) {
+            if loses_facts
+                || is_other_role
+                || (has_certain_config_error(container) && !has_certain_config_error(before) && !may_refuse)
+            {
                 return None;
             }
-            let mut assumed = find_missing(&with_facts_of_role(unknown_before), &unknown);
+            let mut assumed = subtract_unknown_facts(&add_facts_hidden_by_unknown_role(unknown_before), &unknown);
             if is_first_start && assumed.is_empty() {
-                assumed.extend(find_fact_of_file(container, before));
+                assumed.extend(find_fact_for_newly_read_file(container, before));
             }
-            container.record_assumed(assumed, assumptions);
-            let gains_delivery = container.has_delivery() && before.lacks_delivery();
+            container.record_assumed_facts(assumed, assumptions);
+            let gains_delivery = container.has_writable_delivery() && before.is_unbounded_server_without_delivery();
             if gains_delivery && let Some(config) = &mut container.config {
                 config.delivery_assumptions.extend(assumptions);
                 adds_facts = true;
             }
         }
-        self.unknown = unknown_facts(&self);
-        let mut workload_facts = find_missing(&proven.unknown, &self.unknown);
+        self.unknown = list_unknown_facts(&self);
+        let mut workload_facts = subtract_unknown_facts(&proven.unknown, &self.unknown);
         workload_facts.retain(|unknown| matches!(unknown.fact, FactName::Topology | FactName::Quorum));
         self.containers
             .iter_mut()
             .find(|container| container.role.is_redis())?
-            .record_assumed(workload_facts, assumptions);
-        adds_facts |= self.assumed_facts().next().is_some();
+            .record_assumed_facts(workload_facts, assumptions);
+        adds_facts |= self.list_assumed_facts().next().is_some();
         adds_facts.then_some(self)
     }
 }
@@ -197,13 +208,13 @@ impl Workload {
 impl Container {
     /// Returns true if the container is a server whose configuration is known and sets no maxmemory above 0, and
     /// Plimsoll has no delivery through which to set one.
-    pub(super) fn lacks_delivery(&self) -> bool {
+    pub(super) fn is_unbounded_server_without_delivery(&self) -> bool {
         let is_bound = |config: &Config| config.maxmemory.value().is_some_and(|setting| setting.value > 0);
         let config = self.config.as_ref().filter(|config| config.unseen.is_none() && !is_bound(config));
-        self.role == Role::Server && config.is_some() && !self.has_delivery()
+        self.role == Role::Server && config.is_some() && !self.has_writable_delivery()
     }
 
-    pub(super) fn record_assumed(&mut self, facts: Vec<UnknownFact>, assumptions: &[Assumption]) {
+    pub(super) fn record_assumed_facts(&mut self, facts: Vec<UnknownFact>, assumptions: &[ModelAssumption]) {
         let Some(config) = &mut self.config else { return };
         for unknown in facts {
             config.assumed.push(AssumedFact { unknown, assumptions: assumptions.to_vec() });
@@ -212,7 +223,7 @@ impl Container {
 }
 
 /// Adds a server's facts to the unknown facts if the container's role is unknown, since they were then unknown too.
-fn with_facts_of_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
+fn add_facts_hidden_by_unknown_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     use FactName::{MaxmemoryBytes, MaxmemoryPolicy, Persistence, Storage};
     if let Some(role) = unknown.iter().find(|unknown| unknown.fact == FactName::Role).cloned() {
         unknown.extend(
@@ -222,7 +233,7 @@ fn with_facts_of_role(mut unknown: Vec<UnknownFact>) -> Vec<UnknownFact> {
     unknown
 }
 
-fn forget(container: &mut Container, unknown: &UnknownFact) {
+fn make_fact_unknown(container: &mut Container, unknown: &UnknownFact) {
     if matches!(unknown.fact, FactName::Role | FactName::Storage) {
         container.storage = None;
     }
@@ -231,13 +242,13 @@ fn forget(container: &mut Container, unknown: &UnknownFact) {
         container.config = None;
     }
     if let Some(config) = &mut container.config {
-        config.forget(unknown);
+        config.make_assumed_fact_unknown(unknown);
     }
 }
 
 /// Returns an unknown fact to represent a configuration file that is readable only with assumptions; `None` if the file
 /// was readable without them, or is still unreadable.
-fn find_fact_of_file(assumed: &Container, proven: &Container) -> Option<UnknownFact> {
+fn find_fact_for_newly_read_file(assumed: &Container, proven: &Container) -> Option<UnknownFact> {
     let needs = proven.config.as_ref()?.unseen.clone()?;
     let fact = if assumed.role == Role::Sentinel { FactName::Quorum } else { FactName::Persistence };
     assumed.config.as_ref()?.unseen.is_none().then(|| UnknownFact { fact, needs, at: assumed.at.clone() })
@@ -245,7 +256,7 @@ fn find_fact_of_file(assumed: &Container, proven: &Container) -> Option<UnknownF
 
 /// Makes a configuration file's directives unknown and drops its errors, since a persistent volume may contain another
 /// version of the file.
-fn forget_file(container: &mut Container, unknown: &UnknownFact) {
+fn make_config_file_unknown(container: &mut Container, unknown: &UnknownFact) {
     // Facts of the whole workload are recorded on its first Redis container, but may not concern that container.
     let is_own = match unknown.fact {
         FactName::Topology => false,
@@ -253,17 +264,17 @@ fn forget_file(container: &mut Container, unknown: &UnknownFact) {
         _ => true,
     };
     if is_own && let Some(config) = &mut container.config {
-        config.forget(unknown);
+        config.make_assumed_fact_unknown(unknown);
         config.problems.clear();
     }
 }
 
 /// Returns the entries of `facts` whose fact name does not occur in `excluded`.
-fn find_missing(facts: &[UnknownFact], excluded: &[UnknownFact]) -> Vec<UnknownFact> {
+fn subtract_unknown_facts(facts: &[UnknownFact], excluded: &[UnknownFact]) -> Vec<UnknownFact> {
     facts.iter().filter(|unknown| excluded.iter().all(|other| other.fact != unknown.fact)).cloned().collect()
 }
 
 /// Returns true if the server certainly rejects its configuration. An assumption that leads to this result is wrong.
-fn is_refused(container: &Container) -> bool {
+fn has_certain_config_error(container: &Container) -> bool {
     container.config.iter().flat_map(|config| &config.problems).any(|problem| problem.certain)
 }

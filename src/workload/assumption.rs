@@ -8,7 +8,7 @@ use super::unknown_fact::UnknownFact;
 
 /// A statement that is true for nearly every Redis workload, but that no manifest proves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Assumption {
+pub(crate) enum ModelAssumption {
     Password,
     Address,
     UndeclaredVariable,
@@ -20,9 +20,9 @@ pub(crate) enum Assumption {
     LongPattern,
 }
 
-impl Assumption {
+impl ModelAssumption {
     /// Returns the clause that follows "assuming that" in a message.
-    pub(crate) fn words(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
             Self::Password => "a password is one word",
             Self::Address => "an address is one word",
@@ -38,9 +38,9 @@ impl Assumption {
 }
 
 /// Joins the distinct assumptions into the text `assuming that … and …`.
-pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a Assumption>) -> String {
-    let distinct: BTreeSet<&Assumption> = assumptions.into_iter().collect();
-    let descriptions: Vec<&str> = distinct.into_iter().map(|assumption| assumption.words()).collect();
+pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a ModelAssumption>) -> String {
+    let distinct: BTreeSet<&ModelAssumption> = assumptions.into_iter().collect();
+    let descriptions: Vec<&str> = distinct.into_iter().map(|assumption| assumption.description()).collect();
     format!("assuming that {}", descriptions.join(" and "))
 }
 
@@ -49,76 +49,76 @@ pub(crate) fn describe_assumptions<'a>(assumptions: impl IntoIterator<Item = &'a
 pub(crate) struct AssumedFact {
     /// The unknown fact that the model has without the assumptions.
     pub(crate) unknown: UnknownFact,
-    pub(crate) assumptions: Vec<Assumption>,
+    pub(crate) assumptions: Vec<ModelAssumption>,
 }
 
 /// Records the assumptions used while one model is read. The default tracker allows none. Clones share their state.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Assumptions(Option<Rc<Record>>);
+pub(crate) struct AssumptionTracker(Option<Rc<TrackerState>>);
 
 #[derive(Debug, Default)]
-struct Record {
-    used: RefCell<BTreeSet<Assumption>>,
+struct TrackerState {
+    used: RefCell<BTreeSet<ModelAssumption>>,
     allows_link: bool,
     has_met_link: Cell<bool>,
 }
 
-impl Assumptions {
+impl AssumptionTracker {
     /// Returns a tracker that allows every assumption except that about symbolic links.
-    pub(crate) fn allowed() -> Self {
+    pub(crate) fn allowing_assumptions() -> Self {
         Self(Some(Rc::default()))
     }
 
     /// Returns a tracker that allows every assumption, including that a symbolic link reads like a copy of its target.
-    pub(crate) fn with_links() -> Self {
-        Self(Some(Rc::new(Record { allows_link: true, ..Record::default() })))
+    pub(crate) fn allowing_assumptions_and_symlinks() -> Self {
+        Self(Some(Rc::new(TrackerState { allows_link: true, ..TrackerState::default() })))
     }
 
     /// Records that a script creates a symbolic link. Returns true if the link may be treated as a copy of its target.
-    pub(crate) fn assume_link(&self) -> bool {
+    pub(crate) fn try_assume_symlink_is_copy(&self) -> bool {
         let Some(record) = &self.0 else { return false };
         record.has_met_link.set(true);
-        record.allows_link && self.assume(Assumption::Link)
+        record.allows_link && self.try_assume(ModelAssumption::Link)
     }
 
-    pub(crate) fn has_met_link(&self) -> bool {
+    pub(crate) fn has_encountered_symlink(&self) -> bool {
         self.0.as_ref().is_some_and(|record| record.has_met_link.get())
     }
 
     /// Records the use of an assumption. Returns false, and records nothing, if assumptions are not allowed.
-    pub(crate) fn assume(&self, assumption: Assumption) -> bool {
+    pub(crate) fn try_assume(&self, assumption: ModelAssumption) -> bool {
         let Some(record) = &self.0 else { return false };
         record.used.borrow_mut().insert(assumption);
         true
     }
 
-    pub(crate) fn are_allowed(&self) -> bool {
+    pub(crate) fn allows_assumptions(&self) -> bool {
         self.0.is_some()
     }
 
-    pub(crate) fn used(&self) -> Vec<Assumption> {
+    pub(crate) fn list_used_assumptions(&self) -> Vec<ModelAssumption> {
         self.0.as_ref().map_or_else(Vec::new, |record| record.used.borrow().iter().copied().collect())
     }
 }
 
 /// Returns true if the name of a variable or of its Secret key suggests a credential, and neither suggests
 /// configuration.
-pub(crate) fn is_credential(variable_name: &str, secret_key: &str) -> bool {
-    (names_credential(variable_name) || names_credential(secret_key))
-        && !names_configuration(variable_name)
-        && !names_configuration(secret_key)
+pub(crate) fn is_credential_variable(variable_name: &str, secret_key: &str) -> bool {
+    (is_credential_name(variable_name) || is_credential_name(secret_key))
+        && !is_configuration_name(variable_name)
+        && !is_configuration_name(secret_key)
 }
 
 /// Returns true if the name of a variable, key or file suggests a password or another credential.
-pub(crate) fn names_credential(name: &str) -> bool {
+pub(crate) fn is_credential_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let last =
         name.rsplit(|letter: char| !letter.is_ascii_alphabetic()).find(|word| !word.is_empty()).unwrap_or_default();
     let ends = ["pass", "pw", "pwd", "auth", "secret", "token", "key", "user", "username"];
-    !names_configuration(&name) && (name.contains("passw") || ends.iter().any(|end| last.ends_with(end)))
+    !is_configuration_name(&name) && (name.contains("passw") || ends.iter().any(|end| last.ends_with(end)))
 }
 
-fn names_configuration(name: &str) -> bool {
+fn is_configuration_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let mut words = name.split(|letter: char| !letter.is_ascii_alphabetic());
     words.any(|word| word.starts_with("conf") || matches!(word, "args" | "flags" | "opts" | "options" | "extra"))
@@ -132,10 +132,10 @@ mod tests {
     fn distinguishes_credential_names_from_configuration_names() {
         for name in ["REDIS_PASSWORD", "default-password", "REQUIREPASS", "AUTH", "redis-key", "SECRET_2", "REDIS_PWD"]
         {
-            assert!(names_credential(name), "{name}");
+            assert!(is_credential_name(name), "{name}");
         }
         for name in ["EXTRA", "AUTH_ARGS", "PASSWORD_FLAGS", "password.conf", "k", "KEYS_LIMIT", ""] {
-            assert!(!names_credential(name), "{name}");
+            assert!(!is_credential_name(name), "{name}");
         }
     }
 }

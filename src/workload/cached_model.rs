@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::model_diff::{Likeness, compare};
-use super::read::{follow_startups, read_workload};
+use super::model_diff::{ModelDifference, compare_object_versions};
+use super::read::{build_model_with_fallbacks, simulate_container_startups};
 use super::reading::Reading;
-use super::start::pod::Pod;
+use super::start::pod::PodContext;
 use super::start::script_cache::ScriptCache;
-use crate::kubernetes::{Inventory, Lookup, Recorder, Recording, json};
+use crate::kubernetes::{Inventory, Lookup, LookupRecorder, RecordedLookups, json};
 
 /// The largest size of a cached model's input objects. Larger inputs are rare, and would evict all other entries.
 const MAX_SOURCE_BYTES: usize = 256 << 10;
@@ -21,7 +21,7 @@ const COPIES_OF_SOURCES: usize = 2;
 pub(super) struct CachedModel {
     reading: Reading,
     object: Arc<Value>,
-    recording: Recording,
+    recording: RecordedLookups,
     /// The estimated memory of the whole cache entry.
     pub(super) bytes: usize,
 }
@@ -29,16 +29,18 @@ pub(super) struct CachedModel {
 impl CachedModel {
     /// Reads the model of an object, and builds its cache entry. The entry is `None` if the object is no workload, is
     /// too large, or was not read to the end.
-    pub(super) fn read(
+    pub(super) fn read_model_and_cache_entry(
         object: &Arc<Value>,
         inventory: &dyn Inventory,
         scripts: Option<&ScriptCache>,
     ) -> (Reading, Option<Self>) {
-        let recorder = Recorder::new(inventory);
-        let Some(pod) = Pod::of_workload(object, &recorder, scripts) else { return (Reading::NotRedis, None) };
-        let startups = follow_startups(&pod);
+        let recorder = LookupRecorder::new(inventory);
+        let Some(pod) = PodContext::from_workload_object(object, &recorder, scripts) else {
+            return (Reading::NotRedis, None);
+        };
+        let startups = simulate_container_startups(&pod);
         let free_bytes = pod.meter.room();
-        let reading = read_workload(&pod, startups);
+        let reading = build_model_with_fallbacks(&pod, startups);
         // Includes and scripts can expand a small input into a large configuration, so count the memory actually used.
         let config_bytes = free_bytes.saturating_sub(pod.meter.room());
         let ran_out = pod.meter.ran_out_with_cache();
@@ -47,12 +49,12 @@ impl CachedModel {
             // Read again without the script cache: an unknown fact is never denied, so earlier requests must not make
             // one unknown.
             drop((reading, recorder));
-            return Self::read(object, inventory, None);
+            return Self::read_model_and_cache_entry(object, inventory, None);
         }
 
         let recording = recorder.into_recording();
-        let spare_bytes =
-            json::left_after(object, MAX_SOURCE_BYTES).and_then(|spare_bytes| recording.left_after(spare_bytes));
+        let spare_bytes = json::left_after(object, MAX_SOURCE_BYTES)
+            .and_then(|spare_bytes| recording.subtract_size_from_budget(spare_bytes));
         let Some(spare_bytes) = spare_bytes.filter(|_| !reading.is_cut_short()) else { return (reading, None) };
         let model_bytes = if let Reading::Workload(workload) = &reading { workload.size() } else { 0 };
         let bytes = (MAX_SOURCE_BYTES - spare_bytes) * COPIES_OF_SOURCES + config_bytes.max(model_bytes);
@@ -61,23 +63,23 @@ impl CachedModel {
 
     /// Returns the cached model, updated for `object`; `None` if more than the resources, the probes or the governing
     /// Service changed.
-    pub(super) fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
+    pub(super) fn reuse_if_still_valid(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
         let mut is_service_changed = false;
-        for lookup in self.recording.find_changes(inventory) {
+        for lookup in self.recording.find_changed_lookups(inventory) {
             if !matches!(lookup, Lookup::Object(name) if name.kind == "Service") {
                 return None;
             }
             is_service_changed = true;
         }
-        let likeness = compare(&self.object, object);
-        if likeness == Likeness::Same && !is_service_changed {
+        let likeness = compare_object_versions(&self.object, object);
+        if likeness == ModelDifference::Same && !is_service_changed {
             return Some(self.reading.clone());
         }
-        let mut workload = self.reading.clone().workload().filter(|_| likeness != Likeness::Other)?;
+        let mut workload = self.reading.clone().workload().filter(|_| likeness != ModelDifference::Other)?;
         if is_service_changed {
-            Arc::make_mut(&mut workload).refresh_service(object, inventory);
+            Arc::make_mut(&mut workload).reread_governing_service(object, inventory);
         }
-        let is_current = likeness == Likeness::Same || Arc::make_mut(&mut workload).refresh_resources(object);
+        let is_current = likeness == ModelDifference::Same || Arc::make_mut(&mut workload).refresh_resources(object);
         is_current.then_some(Reading::Workload(workload))
     }
 }

@@ -7,7 +7,11 @@ use crate::kubernetes::{Kind, ObjectRef, Place};
 impl Workload {
     /// Names the model after an operator's custom resource, for reports. `to_resource_place` maps the origin of each
     /// value to its place in that resource.
-    pub(crate) fn put_under(&mut self, resource: ObjectRef, to_resource_place: &dyn Fn(&Place) -> Place) {
+    pub(crate) fn attribute_to_operator_resource(
+        &mut self,
+        resource: ObjectRef,
+        to_resource_place: &dyn Fn(&Place) -> Place,
+    ) {
         let mut places: Vec<&mut Place> = Vec::new();
         for config in self.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
             if let Fact::Set(setting) = &mut config.maxmemory {
@@ -28,7 +32,7 @@ impl Workload {
     }
 
     /// Returns true if the model is named after an operator's custom resource.
-    pub(crate) fn is_under_resource(&self) -> bool {
+    pub(crate) fn is_attributed_to_operator_resource(&self) -> bool {
         Kind::of(&self.object).is_some_and(Kind::is_operator_resource)
     }
 }

@@ -4,18 +4,18 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use super::assumption::Assumption;
-use super::config::LastWord;
-use super::config::read::Read;
-use super::flags::{find_variable, is_scripted};
+use super::assumption::ModelAssumption;
+use super::config::FinalOptionPlace;
+use super::config::read::ConfigReading;
+use super::flags::{find_flags_variable_for_delivery, takes_directives_through_script};
 use super::flavours;
 use super::flavours::variable::FlagsVariable;
 use super::inline_script::InlineScript;
 use super::model::{Container, Delivery};
-use super::overlay::overlay;
+use super::overlay::plan_overlay;
 use super::start::Startup;
-use super::start::entrypoint::Process;
-use crate::kubernetes::{list, text, words};
+use super::start::entrypoint::ContainerProcess;
+use crate::kubernetes::{array_at, strings_at, text_at};
 use crate::shell::{After, SEVERAL_SERVERS, base_name};
 
 impl Container {
@@ -24,7 +24,7 @@ impl Container {
     #[must_use]
     pub fn delivery_of(&self, directive: &str) -> Cow<'_, Delivery> {
         let is_file = matches!(self.delivery, Delivery::Overlay(_) | Delivery::Display(_));
-        if is_file && self.config.as_ref().is_some_and(|config| config.is_given_by_script(directive)) {
+        if is_file && self.config.as_ref().is_some_and(|config| config.is_set_on_script_command_line(directive)) {
             return Cow::Owned(Delivery::Display(format!(
                 "the start script gives {directive} itself: change it there"
             )));
@@ -33,71 +33,75 @@ impl Container {
     }
 
     /// Returns true if Plimsoll has a place where it can write directives for this container.
-    pub(super) fn has_delivery(&self) -> bool {
-        !matches!(self.delivery, Delivery::Display(_) | Delivery::Unknown(_)) || self.delivers_in_script("maxmemory")
+    pub(super) fn has_writable_delivery(&self) -> bool {
+        !matches!(self.delivery, Delivery::Display(_) | Delivery::Unknown(_))
+            || self.delivers_directive_in_inline_script("maxmemory")
     }
 
     /// Lists the assumptions that the container's delivery depends on.
-    pub(crate) fn delivery_assumptions(&self) -> &[Assumption] {
-        let config = self.config.as_ref().filter(|_| self.has_delivery());
+    pub(crate) fn delivery_assumptions(&self) -> &[ModelAssumption] {
+        let config = self.config.as_ref().filter(|_| self.has_writable_delivery());
         config.map_or(&[], |config| &config.delivery_assumptions)
     }
 }
 
 /// Finds the place where an option can be appended to the end of a server's command line, even if its files are
 /// unknown.
-pub(crate) fn find_last_word(start: &Startup, reading: &Read) -> Option<LastWord> {
-    if reading.fails_to_start() || !reading.ways.iter().all(|path_config| path_config.takes_options) {
+pub(crate) fn find_final_option_place(start: &Startup, reading: &ConfigReading) -> Option<FinalOptionPlace> {
+    if reading.fails_to_start() || !reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options)
+    {
         return None;
     }
-    if !is_scripted(start) && reading.ways.iter().all(|path_config| path_config.hidden.is_none()) {
-        match find_delivery(start, reading, 1) {
-            Delivery::Args => return Some(LastWord::Args),
-            Delivery::Env(name) => return Some(LastWord::Env(name)),
+    if !takes_directives_through_script(start)
+        && reading.path_configs.iter().all(|path_config| path_config.missing_input.is_none())
+    {
+        match choose_delivery_ignoring_unread_config(start, reading, 1) {
+            Delivery::Args => return Some(FinalOptionPlace::Args),
+            Delivery::Env(name) => return Some(FinalOptionPlace::Env(name)),
             _ => {}
         }
     }
-    let script = start.process.scripted.then(|| InlineScript::of(start.container))??;
-    (!may_run_several(start, reading, &script)).then_some(LastWord::Script)
+    let script = start.process.is_scripted.then(|| InlineScript::find_in_container(start.container))??;
+    (!may_run_several_servers(start, reading, &script)).then_some(FinalOptionPlace::Script)
 }
 
 /// Returns true if the script may run several servers at once. Each would get a maxmemory derived from the whole memory
 /// limit.
-fn may_run_several(start: &Startup, reading: &Read, script: &InlineScript) -> bool {
-    let has_single_known_path = reading.ways.len() == 1 && reading.config.unseen.is_none();
-    let runs_in_background = reading.ways.iter().any(|path_config| path_config.after == After::IsBeside)
+fn may_run_several_servers(start: &Startup, reading: &ConfigReading, script: &InlineScript) -> bool {
+    let has_single_known_path = reading.path_configs.len() == 1 && reading.config.unseen.is_none();
+    let runs_in_background = reading.path_configs.iter().any(|path_config| path_config.after == After::IsBeside)
         || script.text.contains("daemonize yes");
     (runs_in_background && !has_single_known_path) || start.process.unseen == Some(SEVERAL_SERVERS)
 }
 
 /// Chooses the delivery of directives for one server container. The delivery is unknown if the configuration is
 /// unreadable.
-pub(crate) fn delivery(start: &Startup, reading: &Read, server_count: usize) -> Delivery {
+pub(crate) fn choose_delivery(start: &Startup, reading: &ConfigReading, server_count: usize) -> Delivery {
     match &reading.config.unseen {
         Some(needs) => Delivery::Unknown(needs.clone()),
-        None => find_delivery(start, reading, server_count),
+        None => choose_delivery_ignoring_unread_config(start, reading, server_count),
     }
 }
 
-fn find_delivery(start: &Startup, reading: &Read, server_count: usize) -> Delivery {
+fn choose_delivery_ignoring_unread_config(start: &Startup, reading: &ConfigReading, server_count: usize) -> Delivery {
     let Startup { mounts, process, .. } = start;
-    let takes_options = reading.ways.iter().all(|path_config| path_config.takes_options);
-    if !takes_options && !process.scripted {
+    let takes_options = reading.path_configs.iter().all(|path_config| path_config.accepts_appended_options);
+    if !takes_options && !process.is_scripted {
         return Delivery::Display(
             "redis-server may take what is added for a value of the last option: first split that option into separate arguments"
                 .to_owned(),
         );
     }
-    if let Some(variable) = find_variable(start) {
-        return deliver_by_env(start, variable);
+    if let Some(variable) = find_flags_variable_for_delivery(start) {
+        return choose_env_delivery_if_safe(start, variable);
     }
-    if let Some(name) = flavours::doubtful_flags_variable(start) {
+    if let Some(name) = flavours::find_possibly_ignored_flags_variable(start) {
         return Delivery::Display(format!(
             "this version of the image may not read {name}: write the line into the configuration of the chart"
         ));
     }
-    if process.scripted {
-        return match overlay(start, reading, server_count) {
+    if process.is_scripted {
+        return match plan_overlay(start, reading, server_count) {
             Ok(overlay) => Delivery::Overlay(overlay),
             Err(why) => Delivery::Display(why.to_string()),
         };
@@ -105,55 +109,57 @@ fn find_delivery(start: &Startup, reading: &Read, server_count: usize) -> Delive
     if reading.config.image_command.is_some() {
         return Delivery::Args;
     }
-    deliver_by_args(mounts.container, process)
+    choose_args_delivery_if_safe(mounts.container, process)
 }
 
 /// Returns true if the container's `args` reach the server, directly or through the image's entrypoint.
-pub(crate) fn hands_on_args(container: &Value, process: &Process) -> bool {
+pub(crate) fn passes_args_to_server(container: &Value, process: &ContainerProcess) -> bool {
     let is_server = process.argv.first().is_some_and(|program| base_name(program).ends_with("-server"));
     is_server
         || flavours::runs_server_script(process)
-        || flavours::takes_arguments(text(container, "/image"))
-        || !words(container, "/args").is_empty()
+        || flavours::entrypoint_passes_options_to_server(text_at(container, "/image"))
+        || !strings_at(container, "/args").is_empty()
 }
 
-fn deliver_by_args(container: &Value, process: &Process) -> Delivery {
+fn choose_args_delivery_if_safe(container: &Value, process: &ContainerProcess) -> Delivery {
     // A final `-` makes the server read its configuration from standard input, but only while it is the last argument.
     if process.argv.last().is_some_and(|word| word == "-") {
         return Delivery::Display("it reads its configuration from standard input: write the line there".to_owned());
     }
-    if let Some(file) = flavours::default_file(text(container, "/image")).filter(|_| process.argv.is_empty()) {
+    if let Some(file) =
+        flavours::find_default_config_file(text_at(container, "/image")).filter(|_| process.argv.is_empty())
+    {
         return Delivery::Display(format!("`args` would take {file} from the server: write the line there"));
     }
-    if hands_on_args(container, process) {
+    if passes_args_to_server(container, process) {
         return Delivery::Args;
     }
     Delivery::Display(format!(
         "the entrypoint of image {} is not known: write the line into its configuration",
-        super::image::image_name(text(container, "/image"))
+        super::image::image_name(text_at(container, "/image"))
     ))
 }
 
 /// Returns the delivery through the entrypoint's flags variable, or advice if a value written to `env` would not work.
-fn deliver_by_env(start: &Startup, variable: FlagsVariable) -> Delivery {
-    let FlagsVariable { name, file, reads_first_line_only: is_one_line, .. } = variable;
-    if let Some(file) =
-        file.filter(|file| start.environment.get(file) != Some("") && start.environment.contains_key(file))
+fn choose_env_delivery_if_safe(start: &Startup, variable: FlagsVariable) -> Delivery {
+    let FlagsVariable { name, file_variable: file, reads_first_line_only: is_one_line, .. } = variable;
+    if let Some(file) = file
+        .filter(|file| start.environment.get_known_value(file) != Some("") && start.environment.declares_variable(file))
     {
         return Delivery::Display(format!(
             "the file that env {file} names comes in place of {name}: add the option there"
         ));
     }
-    let entry = list(start.container, "/env").iter().rfind(|entry| text(entry, "/name") == name);
+    let entry = array_at(start.container, "/env").iter().rfind(|entry| text_at(entry, "/name") == name);
     let is_from_elsewhere = match entry {
         Some(entry) => entry.get("valueFrom").is_some_and(|from| !from.is_null()),
         // Adding an `env` entry would override a value that `envFrom` provides.
-        None => start.environment.may_hold(name),
+        None => start.environment.may_declare_variable(name),
     };
     if is_from_elsewhere {
         return Delivery::Display(format!("env {name} comes from elsewhere: add the option there"));
     }
-    let value = entry.map_or("", |entry| text(entry, "/value"));
+    let value = entry.map_or("", |entry| text_at(entry, "/value"));
     if is_one_line && value.trim_end().contains('\n') {
         return Delivery::Display(format!("the image reads only the first line of env {name}: add the option there"));
     }
@@ -230,7 +236,8 @@ mod tests {
 
     #[test]
     fn detects_an_include_pattern_that_matches_folders() {
-        let finds = |text: &str| super::super::overlay::includes_folders(&json!({"data": {"redis.conf": text}}));
+        let finds =
+            |text: &str| super::super::overlay::has_include_with_folder_glob(&json!({"data": {"redis.conf": text}}));
         assert!(finds("include /c/*/redis.conf\n") && finds("port 1\n INCLUDE \"/c/[a-z]*/x.conf\""));
         assert!(!finds("include /c/conf.d/*.conf\n") && !finds("# /c/*/x\nport 1"));
     }

@@ -6,13 +6,13 @@ use serde_json::Value;
 use super::flavours;
 use super::image::image_name;
 use super::role::Role;
-use super::start::entrypoint::Process;
-use crate::kubernetes::{list, said, text};
+use super::start::entrypoint::ContainerProcess;
+use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::needs::Needs;
 use crate::shell::{base_name, is_server, mentions_server};
 
 /// Images that are related to Redis but are not Redis servers.
-const OTHER_IMAGES: [&str; 8] =
+const NON_SERVER_IMAGES: [&str; 8] =
     ["redis-commander", "redisinsight", "redis-operator", "redis-shake", "envoy", "haproxy", "twemproxy", "dragonfly"];
 
 /// The programs shipped with Redis and its forks that are not servers.
@@ -82,33 +82,33 @@ const SERVER_WORDS: [&str; 36] = [
 ];
 
 /// Detects the role of a container, such as server, Sentinel or exporter.
-pub(crate) fn detect_role(container: &Value, process: &Process) -> Role {
-    match find_role(container, process) {
+pub(crate) fn detect_role(container: &Value, process: &ContainerProcess) -> Role {
+    match find_role_from_image_and_program(container, process) {
         role @ (Role::Exporter | Role::Proxy) => role,
-        _ if process.is_unfinished => role_of_unfinished(container),
-        Role::Client if process.missing_script.is_some() && declares_port(container) => Role::Unknown,
+        _ if process.is_unfinished => guess_role_of_over_budget_script(container),
+        Role::Client if process.missing_script.is_some() && declares_redis_port(container) => Role::Unknown,
         role => role,
     }
 }
 
 /// Guesses the role of a container whose script is too large to interpret. A known image counts as a server if the
 /// script has a command that starts one, or if the container declares port 6379 and runs no client.
-fn role_of_unfinished(container: &Value) -> Role {
-    let words: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
-    let has_port = |number: i64| list(container, "/ports").iter().any(|port| port["containerPort"] == number);
+fn guess_role_of_over_budget_script(container: &Value) -> Role {
+    let words: Vec<_> = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")).collect();
+    let has_port = |number: i64| array_at(container, "/ports").iter().any(|port| port["containerPort"] == number);
     let is_sentinel = |program: &str| program.ends_with("-sentinel");
-    let may_be_sentinel =
-        has_port(26379) || words.iter().any(|word| word.contains("--sentinel") || runs(word, is_sentinel));
-    let runs_client = words.iter().any(|word| runs(word, |program| program.ends_with("-cli")));
-    let serves = (has_port(6379) && !runs_client) || words.iter().any(|word| runs_server(word));
-    let is_known = flavours::role_of_image(text(container, "/image")) == Some(Role::Server);
+    let may_be_sentinel = has_port(26379)
+        || words.iter().any(|word| word.contains("--sentinel") || script_runs_program(word, is_sentinel));
+    let runs_client = words.iter().any(|word| script_runs_program(word, |program| program.ends_with("-cli")));
+    let serves = (has_port(6379) && !runs_client) || words.iter().any(|word| script_runs_server(word));
+    let is_known = flavours::default_role_of_image(text_at(container, "/image")) == Some(Role::Server);
     if is_known && serves && !may_be_sentinel { Role::Server } else { Role::Unknown }
 }
 
 /// Returns the missing input that would determine the role of a container whose role is unknown.
-pub(crate) fn needs_of_role(container: &Value, process: &Process) -> Needs {
-    let is_run = process.has_command || flavours::takes_arguments(text(container, "/image"));
-    let program = process.argv.first().filter(|_| is_run && !process.scripted);
+pub(crate) fn missing_input_for_unknown_role(container: &Value, process: &ContainerProcess) -> Needs {
+    let is_run = process.has_command || flavours::entrypoint_passes_options_to_server(text_at(container, "/image"));
+    let program = process.argv.first().filter(|_| is_run && !process.is_scripted);
     match program.and_then(|program| program.split_once(' ')) {
         Some((name, _)) if is_server(base_name(name)) => {
             let needs =
@@ -122,16 +122,16 @@ pub(crate) fn needs_of_role(container: &Value, process: &Process) -> Needs {
 }
 
 /// Returns true if the image is an exporter, a proxy or a tool, even if its name contains "redis".
-pub(crate) fn is_other_program(image: &str) -> bool {
+pub(crate) fn is_exporter_proxy_or_tool_image(image: &str) -> bool {
     let name = image_name(image);
     name.contains("exporter")
         || name.ends_with("-proxy")
         || name.starts_with("redisinsight")
-        || OTHER_IMAGES.contains(&name)
+        || NON_SERVER_IMAGES.contains(&name)
 }
 
-fn find_role(container: &Value, process: &Process) -> Role {
-    let image = text(container, "/image");
+fn find_role_from_image_and_program(container: &Value, process: &ContainerProcess) -> Role {
+    let image = text_at(container, "/image");
     let name = image_name(image);
     let program = process.argv.first().map(String::as_str);
     if name.contains("exporter") || program.is_some_and(|program| base_name(program).contains("redis_exporter")) {
@@ -141,60 +141,65 @@ fn find_role(container: &Value, process: &Process) -> Role {
         return if is_redis { Role::Exporter } else { Role::Other };
     }
     if name.ends_with("-proxy") || matches!(name, "envoy" | "haproxy" | "twemproxy") {
-        return if mentions_redis(container) { Role::Proxy } else { Role::Other };
+        return if has_redis_name_or_port(container) { Role::Proxy } else { Role::Other };
     }
-    if is_other_program(image) || flavours::dragonfly::runs_dragonfly(container, process) {
+    if is_exporter_proxy_or_tool_image(image) || flavours::dragonfly::runs_dragonfly(container, process) {
         return Role::Other;
     }
     if flavours::runs_server_script(process) {
-        return role_by_arguments(process);
+        return server_or_sentinel_from_arguments(process);
     }
     match program.map(base_name) {
-        Some("redis-server" | "valkey-server" | "keydb-server") => role_by_arguments(process),
+        Some("redis-server" | "valkey-server" | "keydb-server") => server_or_sentinel_from_arguments(process),
         Some("redis-sentinel" | "valkey-sentinel" | "keydb-sentinel") => Role::Sentinel,
-        Some(_) if !process.scripted => role_of_command(image, container, process),
+        Some(_) if !process.is_scripted => find_role_of_non_server_command(image, container, process),
         Some(_) => Role::Other,
-        None if process.scripted => role_of_scripted(image, container, process),
-        None => flavours::role_of_image(image).unwrap_or_else(|| guess_role(container)),
+        None if process.is_scripted => find_role_of_script_without_seen_server(image, container, process),
+        None => flavours::default_role_of_image(image).unwrap_or_else(|| guess_role_of_unknown_image(container)),
     }
 }
 
-fn role_by_arguments(process: &Process) -> Role {
+fn server_or_sentinel_from_arguments(process: &ContainerProcess) -> Role {
     if process.argv.iter().any(|word| word == "--sentinel") { Role::Sentinel } else { Role::Server }
 }
 
 /// Returns the role of a container whose `command` or `args` do not begin with a server program.
-fn role_of_command(image: &str, container: &Value, process: &Process) -> Role {
+fn find_role_of_non_server_command(image: &str, container: &Value, process: &ContainerProcess) -> Role {
     let first = process.argv.first().map_or("", String::as_str);
-    let role_of_image = flavours::role_of_image(image);
+    let role_of_image = flavours::default_role_of_image(image);
     if !process.has_command && (first.starts_with('-') || first.ends_with(".conf")) {
         // The image's entrypoint passes options and configuration files to the server.
         match role_of_image {
-            Some(Role::Server) => return role_by_arguments(process),
+            Some(Role::Server) => return server_or_sentinel_from_arguments(process),
             Some(role) => return role,
             None => {}
         }
     }
-    if let Some(role) = process.argv.iter().chain(&process.runs).find_map(|word| flavours::role_of_script(word)) {
+    if let Some(role) = process
+        .argv
+        .iter()
+        .chain(&process.unknown_programs)
+        .find_map(|word| flavours::role_started_by_image_script(word))
+    {
         return role;
     }
     if CLIENTS.contains(&base_name(first)) {
         return Role::Client;
     }
-    if role_of_image.is_some() || names_server(&process.argv) {
+    if role_of_image.is_some() || has_server_program_in_arguments(&process.argv) {
         return if process.unfollowed.is_some() { Role::Unknown } else { Role::Client };
     }
     if !process.has_command {
-        return guess_role(container);
+        return guess_role_of_unknown_image(container);
     }
     // A program such as supervisord may start a server, if the container's name suggests one.
-    let may_start_server = process.unfollowed.is_some() && is_server_name(text(container, "/name"));
+    let may_start_server = process.unfollowed.is_some() && looks_like_server_name(text_at(container, "/name"));
     if may_start_server { Role::Unknown } else { Role::Other }
 }
 
 /// Returns true if an argument names a server program, alone or in a line of code. After an option, such a name is
 /// taken for a host name.
-fn names_server(argv: &[String]) -> bool {
+fn has_server_program_in_arguments(argv: &[String]) -> bool {
     let mut before = "-";
     for word in argv {
         let is_code = word.contains([' ', '(']) && mentions_server(word);
@@ -207,22 +212,26 @@ fn names_server(argv: &[String]) -> bool {
 }
 
 /// Returns the role of a container in whose script the interpreter found no start of a server.
-fn role_of_scripted(image: &str, container: &Value, process: &Process) -> Role {
-    if let Some(role) = process.runs.iter().rev().find_map(|path| flavours::role_of_script(path)) {
+fn find_role_of_script_without_seen_server(image: &str, container: &Value, process: &ContainerProcess) -> Role {
+    if let Some(role) =
+        process.unknown_programs.iter().rev().find_map(|path| flavours::role_started_by_image_script(path))
+    {
         return role;
     }
-    match (&process.unseen, flavours::role_of_image(image)) {
+    match (&process.unseen, flavours::default_role_of_image(image)) {
         // The script is unreadable, and a Redis image without a Redis port or probe may just as well run a backup.
-        (Some(_), Some(_)) if !declares_port(container) && !is_pinged(container) => Role::Unknown,
+        (Some(_), Some(_)) if !declares_redis_port(container) && !has_redis_cli_probe(container) => Role::Unknown,
         (Some(_), Some(role)) => {
-            let mut words = said(container, "/command").chain(said(container, "/args"));
+            let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
             if words.any(|word| word.contains("sentinel")) { Role::Sentinel } else { role }
         }
-        (Some(_), None) => guess_role(container),
+        (Some(_), None) => guess_role_of_unknown_image(container),
         // The script names a server, but the interpreter stopped before it: a command fails, or a wait never ends.
         (None, Some(_))
-            if sets_directives(container)
-                || said(container, "/command").chain(said(container, "/args")).any(|script| runs_server(&script)) =>
+            if has_redis_server_option(container)
+                || iter_strings_at(container, "/command")
+                    .chain(iter_strings_at(container, "/args"))
+                    .any(|script| script_runs_server(&script)) =>
         {
             Role::Unknown
         }
@@ -233,11 +242,11 @@ fn role_of_scripted(image: &str, container: &Value, process: &Process) -> Role {
 
 /// Returns true if a command of the script runs a server program. A mere mention, as in a client's arguments, does not
 /// count.
-fn runs_server(script: &str) -> bool {
-    runs(script, is_server)
+fn script_runs_server(script: &str) -> bool {
+    script_runs_program(script, is_server)
 }
 
-fn runs(script: &str, is_wanted_program: impl Fn(&str) -> bool) -> bool {
+fn script_runs_program(script: &str, is_wanted_program: impl Fn(&str) -> bool) -> bool {
     const BEFORE: [&str; 6] = ["exec", "then", "do", "else", "nohup", "nice"];
     script.split(['\n', ';', '|', '&', '(', '{']).any(|command| {
         let program = command.split_whitespace().find(|word| !BEFORE.contains(word) && !word.contains('='));
@@ -247,14 +256,14 @@ fn runs(script: &str, is_wanted_program: impl Fn(&str) -> bool) -> bool {
 
 /// Guesses the role for an unknown image: `Role::Unknown` if its names, ports, probes or options suggest a Redis
 /// server, and otherwise `Role::Other`.
-fn guess_role(container: &Value) -> Role {
-    let [name, image] = [text(container, "/name"), image_name(text(container, "/image"))];
+fn guess_role_of_unknown_image(container: &Value) -> Role {
+    let [name, image] = [text_at(container, "/name"), image_name(text_at(container, "/image"))];
     let looks_like_server = MODULE_IMAGES.contains(&image)
-        || is_server_name(image)
-        || (names_redis(image) && is_server_name(name))
-        || is_pinged(container);
-    let is_named = names_redis(name) || names_redis(image);
-    if looks_like_server || (is_named && (declares_port(container) || sets_directives(container))) {
+        || looks_like_server_name(image)
+        || (contains_redis_product_name(image) && looks_like_server_name(name))
+        || has_redis_cli_probe(container);
+    let is_named = contains_redis_product_name(name) || contains_redis_product_name(image);
+    if looks_like_server || (is_named && (declares_redis_port(container) || has_redis_server_option(container))) {
         Role::Unknown
     } else {
         Role::Other
@@ -262,14 +271,14 @@ fn guess_role(container: &Value) -> Role {
 }
 
 /// Returns true if the container declares the port of Redis (6379) or of Sentinel (26379).
-fn declares_port(container: &Value) -> bool {
-    let mut ports = list(container, "/ports").iter().map(|port| port.get("containerPort").and_then(Value::as_i64));
+fn declares_redis_port(container: &Value) -> bool {
+    let mut ports = array_at(container, "/ports").iter().map(|port| port.get("containerPort").and_then(Value::as_i64));
     ports.any(|port| matches!(port, Some(6379 | 26379)))
 }
 
 /// Returns true if a name denotes a Redis server and nothing else, such as `redis-7`, `mirrored-library-redis` or
 /// `valkey-bundle`.
-pub(super) fn is_server_name(name: &str) -> bool {
+pub(super) fn looks_like_server_name(name: &str) -> bool {
     let mut is_server = false;
     for word in name.split(['-', '_', '.']) {
         match word.trim_end_matches(|letter: char| letter.is_ascii_digit()) {
@@ -284,31 +293,33 @@ pub(super) fn is_server_name(name: &str) -> bool {
 }
 
 /// Returns true if an argument or an environment variable contains an option that only Redis servers have.
-fn sets_directives(container: &Value) -> bool {
-    let variables = list(container, "/env").iter().map(|entry| text(entry, "/value"));
+fn has_redis_server_option(container: &Value) -> bool {
+    let variables = array_at(container, "/env").iter().map(|entry| text_at(entry, "/value"));
     let mut options = variables.flat_map(str::split_whitespace);
-    said(container, "/args").any(|word| is_directive_option(&word)) || options.any(is_directive_option)
+    iter_strings_at(container, "/args").any(|word| is_redis_server_option(&word)) || options.any(is_redis_server_option)
 }
 
-fn is_directive_option(word: &str) -> bool {
+fn is_redis_server_option(word: &str) -> bool {
     let name = word.strip_prefix("--");
     name.is_some_and(|name| name.contains("maxmemory") || name.starts_with("append") || name == "replicaof")
 }
 
-fn names_redis(text: &str) -> bool {
+fn contains_redis_product_name(text: &str) -> bool {
     ["redis", "valkey", "keydb"].iter().any(|name| text.contains(name))
 }
 
 /// Returns true if the liveness or readiness probe runs `redis-cli` or `valkey-cli`.
-fn is_pinged(container: &Value) -> bool {
+fn has_redis_cli_probe(container: &Value) -> bool {
     let commands = ["/livenessProbe/exec/command", "/readinessProbe/exec/command"];
-    let mut words = commands.iter().flat_map(|command| said(container, command));
+    let mut words = commands.iter().flat_map(|command| iter_strings_at(container, command));
     words.any(|word| word.contains("redis-cli") || word.contains("valkey-cli"))
 }
 
-fn mentions_redis(container: &Value) -> bool {
-    ["/image", "/name"].iter().any(|at| text(container, at).contains("redis"))
-        || list(container, "/ports").iter().any(|port| port.get("containerPort").and_then(Value::as_i64) == Some(6379))
+fn has_redis_name_or_port(container: &Value) -> bool {
+    ["/image", "/name"].iter().any(|at| text_at(container, at).contains("redis"))
+        || array_at(container, "/ports")
+            .iter()
+            .any(|port| port.get("containerPort").and_then(Value::as_i64) == Some(6379))
 }
 
 #[cfg(test)]
@@ -316,12 +327,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::kubernetes::words;
+    use crate::kubernetes::strings_at;
 
     fn detect(container: &Value) -> Role {
-        let argv: Vec<String> = words(container, "/command").into_iter().chain(words(container, "/args")).collect();
+        let argv: Vec<String> =
+            strings_at(container, "/command").into_iter().chain(strings_at(container, "/args")).collect();
         let has_command = container.get("command").is_some();
-        detect_role(container, &Process { argv, has_command, ..Process::default() })
+        detect_role(container, &ContainerProcess { argv, has_command, ..ContainerProcess::default() })
     }
 
     #[test]
@@ -370,7 +382,8 @@ mod tests {
 
     #[test]
     fn an_unreadable_script_is_a_server_only_with_a_port_or_probe() {
-        let process = Process { scripted: true, unseen: Some(Needs::Budget), ..Process::default() };
+        let process =
+            ContainerProcess { is_scripted: true, unseen: Some(Needs::Budget), ..ContainerProcess::default() };
         for (container, role) in [
             (json!({"image": "redis:7.4", "command": ["sh", "/scripts/backup.sh"]}), Role::Unknown),
             (json!({"image": "redis:7.4", "ports": [{"containerPort": 6379}]}), Role::Server),
@@ -390,7 +403,7 @@ mod tests {
             ("if true; then PORT=1 /usr/local/bin/valkey-server; fi", true),
             ("echo 'redis-server is ready'; redis-cli -h redis-server ping", false),
         ] {
-            assert_eq!(runs_server(script), runs, "{script}");
+            assert_eq!(script_runs_server(script), runs, "{script}");
         }
     }
 
@@ -398,7 +411,10 @@ mod tests {
     fn reports_a_command_line_written_as_one_string() {
         let needs = |argv: &[&str]| {
             let argv = argv.iter().map(|word| (*word).to_owned()).collect();
-            needs_of_role(&json!({"image": "redis"}), &Process { argv, has_command: true, ..Process::default() })
+            missing_input_for_unknown_role(
+                &json!({"image": "redis"}),
+                &ContainerProcess { argv, has_command: true, ..ContainerProcess::default() },
+            )
         };
         let message = needs(&["redis-server --requirepass x"]).to_string();
         assert!(

@@ -1,29 +1,29 @@
 //! Encodes two facts as [`Delivery::Display`], since the public model has no variant for them: that a container runs
 //! Dragonfly, and that a directive is delivered in an inline script. No other file depends on this encoding.
 
-use super::config::LastWord;
+use super::config::FinalOptionPlace;
 use super::model::{Container, Delivery, Workload};
 use super::role::Role;
 
 const NO_SERVER: &str = "it runs no Redis server";
 
 impl Delivery {
-    pub(super) fn for_no_server() -> Self {
+    pub(super) fn for_non_server_container() -> Self {
         Self::Display(NO_SERVER.to_owned())
     }
 
-    pub(super) fn for_dragonfly() -> Self {
+    pub(super) fn for_dragonfly_container() -> Self {
         Self::Display("Dragonfly derives its own maxmemory".to_owned())
     }
 
-    pub(super) fn in_script() -> Self {
+    pub(super) fn for_inline_script() -> Self {
         Self::Display("add the option to the server's command in the script".to_owned())
     }
 }
 
 impl Workload {
     /// Lists the containers that run Dragonfly. The list is empty if the Pod also runs Redis.
-    pub(crate) fn dragonflies(&self) -> impl Iterator<Item = &Container> {
+    pub(crate) fn list_dragonfly_containers(&self) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(|container| self.is_dragonfly() && container.is_dragonfly())
     }
 }
@@ -36,13 +36,14 @@ impl Container {
     }
 
     /// Returns the role to show to users, in which Dragonfly counts as a server.
-    pub(crate) fn shown_role(&self) -> Role {
+    pub(crate) fn role_for_display(&self) -> Role {
         if self.is_dragonfly() { Role::Server } else { self.role }
     }
 
     /// Returns true if this directive is appended to the server's command in an inline script.
-    pub(crate) fn delivers_in_script(&self, directive: &str) -> bool {
-        let has_script = self.config.as_ref().is_some_and(|config| config.last_word == Some(LastWord::Script));
+    pub(crate) fn delivers_directive_in_inline_script(&self, directive: &str) -> bool {
+        let has_script =
+            self.config.as_ref().is_some_and(|config| config.final_option_place == Some(FinalOptionPlace::Script));
         has_script && matches!(*self.delivery_of(directive), Delivery::Display(_))
     }
 }

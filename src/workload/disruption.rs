@@ -5,16 +5,16 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::fact::Fact;
-use super::start::pod::Pod;
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, json, selects};
+use super::start::pod::PodContext;
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, json, selector_matches_labels};
 use crate::needs::Needs;
 
 /// The PodDisruptionBudget API version that Kubernetes 1.25 removed (kubernetes.io, "Deprecated API Migration Guide").
-const FORMER: &str = "policy/v1beta1";
+const REMOVED_API_VERSION: &str = "policy/v1beta1";
 
 /// Returns the PodDisruptionBudgets that select the workload's Pods; unset if there are none. No look-up is made for a
 /// workload with a single Pod, since a node drain evicts that Pod in any case.
-pub(crate) fn read_disruption_budgets(pod: &Pod, replicas: Option<u64>) -> Fact<Vec<ObjectRef>> {
+pub(crate) fn read_disruption_budgets(pod: &PodContext, replicas: Option<u64>) -> Fact<Vec<ObjectRef>> {
     if replicas.is_none_or(|replicas| replicas < 2) {
         return Fact::Unset;
     }
@@ -25,15 +25,15 @@ pub(crate) fn read_disruption_budgets(pod: &Pod, replicas: Option<u64>) -> Fact<
         Seen::Unknown(_) => return Fact::Unknown(Needs::Lookup(Arc::new(lookup))),
     };
     let labels = json::at(pod.template, "/metadata/labels").and_then(Value::as_object);
-    let selecting = budgets.iter().filter(|budget| selects(json::at(budget, "/spec/selector"), labels));
+    let selecting = budgets.iter().filter(|budget| selector_matches_labels(json::at(budget, "/spec/selector"), labels));
     let (covering, outdated): (Vec<ObjectRef>, Vec<ObjectRef>) =
-        selecting.map(|budget| ObjectRef::of(budget)).partition(|budget| budget.api_version != FORMER);
+        selecting.map(|budget| ObjectRef::of(budget)).partition(|budget| budget.api_version != REMOVED_API_VERSION);
     match outdated.first() {
         Some(outdated) if covering.is_empty() => Fact::Unknown(
             Needs::thing("{} as policy/v1, since no API server serves {} any more")
                 .because("{} uses {}, which Kubernetes no longer serves; use policy/v1")
                 .with(Needs::object(outdated.clone()))
-                .with_own(&FORMER),
+                .with_own(&REMOVED_API_VERSION),
         ),
         _ if covering.is_empty() => Fact::Unset,
         _ => Fact::Set(covering),

@@ -4,7 +4,7 @@
 
 use super::fact::Fact;
 use super::model::{Container, Workload};
-use super::unknown::unknown_facts;
+use super::unknown::list_unknown_facts;
 use crate::kubernetes::{Lookup, Quantity};
 use crate::needs::Needs;
 
@@ -35,7 +35,7 @@ impl Workload {
     /// ConfigMap.
     #[must_use]
     pub fn outside_facts(&self) -> Vec<ExternalSetting> {
-        let reads_config_maps = self.references.iter().any(is_config_map);
+        let reads_config_maps = self.references.iter().any(is_config_map_lookup);
         let mut facts = Vec::new();
         for server in self.servers() {
             for name in DIRECTIVES.iter().filter(|_| reads_config_maps) {
@@ -45,7 +45,7 @@ impl Workload {
                     facts.push(ExternalSetting::new(server, name, value));
                 }
             }
-            if takes_default_limit(server) {
+            if has_known_limit_range_default(server) {
                 let value = server.memory.default_limit.map(|limit| Quantity::of_bytes(limit).to_string());
                 facts.push(ExternalSetting::new(server, LIMIT, value));
             }
@@ -61,14 +61,14 @@ impl Workload {
             let place = crate::kubernetes::Place::new(object.clone(), server.at.clone());
             if setting.name != LIMIT {
                 if let Some(config) = &mut server.config {
-                    config.assume(&setting.name, setting.value.as_deref(), &place);
+                    config.override_directive(&setting.name, setting.value.as_deref(), &place);
                 }
-            } else if takes_default_limit(server) {
+            } else if has_known_limit_range_default(server) {
                 let limit = setting.value.as_deref().and_then(|value| Quantity::parse(value).ok()?.bytes());
                 server.memory.default_limit = limit;
             }
         }
-        self.unknown = unknown_facts(self);
+        self.unknown = list_unknown_facts(self);
     }
 
     /// Fills unknown facts from a later state of the workload, so that a value that may have been the same does not
@@ -78,7 +78,7 @@ impl Workload {
             let Some(now) = later.containers.iter().find(|now| now.name == server.name) else { continue };
             let (Some(config), Some(known)) = (&mut server.config, &now.config) else { continue };
             // Copy the memory limit along with maxmemory, so that their ratio does not mix the two states.
-            if config.fill_unknown(known) || server.memory.default_unseen.is_some() {
+            if config.copy_unknown_maxmemory_settings_from(known) || server.memory.default_unseen.is_some() {
                 server.memory = now.memory.clone();
             }
         }
@@ -88,22 +88,22 @@ impl Workload {
     /// `needs` names that source.
     pub fn leave_configuration_open(&mut self, needs: &Needs) {
         for config in self.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
-            config.leave_open(needs);
+            config.mark_all_values_unknown(needs);
         }
         // The Spotahome operator writes a placeholder quorum into the file, and replaces it on the running Sentinels.
         if let Some(sentinels) = &mut self.sentinels {
             sentinels.quorum = Fact::Unknown(needs.clone());
         }
-        self.unknown = unknown_facts(self);
+        self.unknown = list_unknown_facts(self);
     }
 }
 
-fn is_config_map(lookup: &Lookup) -> bool {
+fn is_config_map_lookup(lookup: &Lookup) -> bool {
     matches!(lookup, Lookup::Object(object) if object.kind == "ConfigMap")
 }
 
 /// Returns true if the server's memory limit depends only on a LimitRange default, and that default is known.
-fn takes_default_limit(server: &Container) -> bool {
+fn has_known_limit_range_default(server: &Container) -> bool {
     let memory = &server.memory;
     memory.limit.is_none()
         && memory.pod_limit.is_none()

@@ -8,7 +8,7 @@ pub(crate) fn image_name(image: &str) -> &str {
 }
 
 /// Splits an image reference into its repository and its tag, and drops the digest.
-pub(crate) fn split_image(image: &str) -> (&str, Option<&str>) {
+pub(crate) fn split_repository_and_tag(image: &str) -> (&str, Option<&str>) {
     let path = image.split('@').next().unwrap_or(image);
     match path.rsplit_once(':') {
         Some((repository, tag)) if !tag.contains('/') => (repository, Some(tag)),
@@ -17,7 +17,7 @@ pub(crate) fn split_image(image: &str) -> (&str, Option<&str>) {
 }
 
 /// Returns the version numbers at the start of an image's tag, such as 7, 4 and 2 for `redis:7.4.2-alpine`.
-pub(crate) fn tag_numbers(image: &str) -> impl Iterator<Item = u16> {
+pub(crate) fn parse_tag_version_numbers(image: &str) -> impl Iterator<Item = u16> {
     let path = image.split('@').next().unwrap_or(image);
     let name = path.rsplit('/').next().unwrap_or(path);
     let tag = name.split_once(':').map_or("", |(_, tag)| tag);

@@ -5,40 +5,43 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::detect::{is_other_program, is_server_name};
+use super::detect::{is_exporter_proxy_or_tool_image, looks_like_server_name};
 use super::flavours::is_known_image;
-use super::image::{image_name, split_image, tag_numbers};
+use super::image::{image_name, parse_tag_version_numbers, split_repository_and_tag};
 use super::model::{Container, Workload};
 use super::reading::Reading;
 use super::role::Role;
-use crate::kubernetes::{Kind, ObjectRef, Pointer, json, list, text};
+use crate::kubernetes::{Kind, ObjectRef, Pointer, array_at, json, text_at};
 
 /// A source of image aliases, implemented by the active policies.
 pub(crate) trait ImageAliases {
     /// Returns the public image that `image` is declared to behave like in this workload.
-    fn find_alias(&self, object: &Value, image: &str) -> Option<String>;
+    fn find_public_alias_for_image(&self, object: &Value, image: &str) -> Option<String>;
 }
 
 /// Publishers that build their own Redis images, whose entrypoints differ from those of the known images.
-const OTHER_MAKERS: [&str; 4] = ["opstree", "chainguard", "dhi.io", "ubuntu"];
+const PUBLISHERS_WITH_OWN_ENTRYPOINTS: [&str; 4] = ["opstree", "chainguard", "dhi.io", "ubuntu"];
 
 /// Guesses the public image of which a server's or Sentinel's private image is a copy. The user has to confirm the
 /// guess.
-pub(crate) fn guess_original(container: &Container, object: &Value) -> Option<String> {
+pub(crate) fn guess_public_original_of_image(container: &Container, object: &Value) -> Option<String> {
     let may_serve = match container.role {
         Role::Server | Role::Sentinel => true,
-        Role::Unknown => is_server_name(image_name(&container.image)),
+        Role::Unknown => looks_like_server_name(image_name(&container.image)),
         _ => false,
     };
     if !may_serve {
         return None;
     }
-    guess_by_signs(container.at.find(object)?)
+    guess_public_image_from_container_spec(container.at.find(object)?)
 }
 
-fn guess_by_signs(container: &Value) -> Option<String> {
-    let image = text(container, "/image");
-    if is_known_image(image) || is_other_program(image) || image.split('/').any(|part| OTHER_MAKERS.contains(&part)) {
+fn guess_public_image_from_container_spec(container: &Value) -> Option<String> {
+    let image = text_at(container, "/image");
+    if is_known_image(image)
+        || is_exporter_proxy_or_tool_image(image)
+        || image.split('/').any(|part| PUBLISHERS_WITH_OWN_ENTRYPOINTS.contains(&part))
+    {
         return None;
     }
     let words: Vec<&str> = image_name(image).split(['-', '_', '.']).collect();
@@ -47,7 +50,7 @@ fn guess_by_signs(container: &Value) -> Option<String> {
     };
     let product = ["redis", "valkey", "keydb"].into_iter().find(|product| has(product))?;
     let original = match product {
-        _ if has_signs_of_bitnami(container) => {
+        _ if looks_like_bitnami_container(container) => {
             let part = ["cluster", "sentinel"].into_iter().find(|part| has(part));
             format!("bitnami/{product}{}", part.map(|part| format!("-{part}")).unwrap_or_default())
         }
@@ -61,28 +64,31 @@ fn guess_by_signs(container: &Value) -> Option<String> {
         _ => "eqalpha/keydb".to_owned(),
     };
     // A company's own version number must not be mistaken for an old Redis version with known flaws.
-    let has_own_number = tag_numbers(image).next().is_some_and(|major| !(5..100).contains(&major));
+    let has_own_number = parse_tag_version_numbers(image).next().is_some_and(|major| !(5..100).contains(&major));
     let original = if has_own_number { format!("{original}:latest") } else { original };
-    (is_known_image(&original) && split_image(image).0 != split_image(&original).0).then_some(original)
+    (is_known_image(&original) && split_repository_and_tag(image).0 != split_repository_and_tag(&original).0)
+        .then_some(original)
 }
 
-fn has_signs_of_bitnami(container: &Value) -> bool {
+fn looks_like_bitnami_container(container: &Value) -> bool {
     // Bitnami's image tags end in a suffix such as `-debian-12-r0`.
-    let tag = split_image(text(container, "/image")).1.unwrap_or_default();
+    let tag = split_repository_and_tag(text_at(container, "/image")).1.unwrap_or_default();
     let has_bitnami_tag = tag.split_once("-debian-").is_some_and(|(_, end)| end.contains("-r"));
-    has_bitnami_tag || json::mentions_any(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
+    has_bitnami_tag || json::contains_any_substring(container, &["bitnami", "BITNAMI_", "ALLOW_EMPTY_PASSWORD"])
 }
 
 /// Reads the model of an object with `read_model`, after replacing each image by its alias.
-pub(super) fn read_with_aliases(
+pub(super) fn read_model_with_image_aliases(
     object: &Arc<Value>,
     aliases: &dyn ImageAliases,
     read_model: &dyn Fn(&Arc<Value>) -> Reading,
 ) -> Reading {
-    let Some(aliased) = replace_images(object, aliases) else { return read_model(object) };
+    let Some(aliased) = copy_with_aliased_images(object, aliases) else { return read_model(object) };
     match (read_model(object), read_model(&Arc::new(aliased))) {
-        (Reading::Workload(original), Reading::Workload(aliased)) if !hides_anything(&original, &aliased) => {
-            restore_images(aliased, object)
+        (Reading::Workload(original), Reading::Workload(aliased))
+            if !aliases_hide_server_or_maxmemory(&original, &aliased) =>
+        {
+            restore_manifest_image_names(aliased, object)
         }
         // An alias must never exempt a workload, so keep the original model. Add the aliased reading's look-ups, since
         // their results may reveal more.
@@ -93,25 +99,25 @@ pub(super) fn read_with_aliases(
             references.dedup();
             Reading::Workload(original)
         }
-        (_, Reading::Workload(aliased)) => restore_images(aliased, object),
+        (_, Reading::Workload(aliased)) => restore_manifest_image_names(aliased, object),
         (original, Reading::NotRedis) => original,
         (_, undecided) => undecided,
     }
 }
 
 /// Returns a copy of a workload object with each image replaced by its alias; `None` if no image has an alias.
-fn replace_images(object: &Value, aliases: &dyn ImageAliases) -> Option<Value> {
+fn copy_with_aliased_images(object: &Value, aliases: &dyn ImageAliases) -> Option<Value> {
     let template = Pointer::new(Kind::of(&ObjectRef::of(object))?.template?);
     let mut copy: Option<Value> = None;
     for field in ["/spec/containers", "/spec/initContainers"] {
-        for (index, container) in list(template.find(object)?, field).iter().enumerate() {
-            let image = text(container, "/image");
+        for (index, container) in array_at(template.find(object)?, field).iter().enumerate() {
+            let image = text_at(container, "/image");
             // An alias pattern such as `team/redis*` matches the exporter too, which Plimsoll's server options would
             // break.
-            if is_known_image(image) || is_other_program(image) {
+            if is_known_image(image) || is_exporter_proxy_or_tool_image(image) {
                 continue;
             }
-            let Some(alias) = aliases.find_alias(object, image) else { continue };
+            let Some(alias) = aliases.find_public_alias_for_image(object, image) else { continue };
             let at = template.join(field).key(index).key("image");
             *copy.get_or_insert_with(|| object.clone()).pointer_mut(at.as_str())? = alias.into();
         }
@@ -120,7 +126,7 @@ fn replace_images(object: &Value, aliases: &dyn ImageAliases) -> Option<Value> {
 }
 
 /// Returns true if the aliased model lacks a server, a Sentinel or a maxmemory that the original model has.
-fn hides_anything(original: &Workload, aliased: &Workload) -> bool {
+fn aliases_hide_server_or_maxmemory(original: &Workload, aliased: &Workload) -> bool {
     let has_maxmemory =
         |container: &Container| container.config.as_ref().is_some_and(|config| config.maxmemory.value().is_some());
     original.containers.iter().zip(&aliased.containers).any(|(original, aliased)| {
@@ -130,10 +136,10 @@ fn hides_anything(original: &Workload, aliased: &Workload) -> bool {
 }
 
 /// Replaces the aliases in the model with the image names from the manifest.
-fn restore_images(mut workload: Arc<Workload>, object: &Value) -> Reading {
+fn restore_manifest_image_names(mut workload: Arc<Workload>, object: &Value) -> Reading {
     for container in &mut Arc::make_mut(&mut workload).containers {
         if let Some(written) = container.at.find(object) {
-            text(written, "/image").clone_into(&mut container.image);
+            text_at(written, "/image").clone_into(&mut container.image);
         }
     }
     Reading::Workload(workload)
@@ -163,7 +169,7 @@ mod tests {
             ("images.example.com/cache:7", "/data", None),
         ] {
             let container = json!({"image": image, "volumeMounts": [{"mountPath": mount}]});
-            assert_eq!(guess_by_signs(&container).as_deref(), expected, "{image}");
+            assert_eq!(guess_public_image_from_container_spec(&container).as_deref(), expected, "{image}");
         }
     }
 }

@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::flavours::role_of_script;
+use super::flavours::role_started_by_image_script;
 use super::role::Role;
-use crate::kubernetes::list;
+use crate::kubernetes::array_at;
 use crate::shell::{Dialect, Word, base_name, find_commands, is_server, is_wrapper};
 
 /// The size of the longest script to which Plimsoll adds options. An update parses the script several times, outside
@@ -30,24 +30,24 @@ pub(crate) struct InlineScript<'a> {
 
 impl<'a> InlineScript<'a> {
     /// Finds the inline script of a container; `None` if there is none, or if none of its commands starts a server.
-    pub(crate) fn of(container: &'a Value) -> Option<Self> {
-        let (command, args) = (list(container, "/command"), list(container, "/args"));
+    pub(crate) fn find_in_container(container: &'a Value) -> Option<Self> {
+        let (command, args) = (array_at(container, "/command"), array_at(container, "/args"));
         let words: Vec<&str> = command.iter().chain(args).take(MAX_WORDS).map_while(Value::as_str).collect();
-        let (position, dialect) = find_script(&words)?;
+        let (position, dialect) = find_script_index_and_dialect(&words)?;
         let text = *words.get(position).filter(|text| text.len() <= MAX_BYTES)?;
-        let commands = find_commands(text, dialect, starts_server).filter(|commands| !commands.is_empty())?;
+        let commands = find_commands(text, dialect, is_server_start_command).filter(|commands| !commands.is_empty())?;
         let (field, index) = position.checked_sub(command.len()).map_or(("command", position), |index| ("args", index));
         Some(Self { field, index, text, commands })
     }
 
     /// Lists the texts of the commands that start a server.
-    pub(crate) fn command_texts(&self) -> impl Iterator<Item = &'a str> {
+    pub(crate) fn list_server_command_texts(&self) -> impl Iterator<Item = &'a str> {
         self.commands.iter().filter_map(|command| self.text.get(command.clone()))
     }
 }
 
 /// Returns the index of the argument that a shell runs as its `-c` script, and the shell's dialect.
-fn find_script(words: &[&str]) -> Option<(usize, Dialect)> {
+fn find_script_index_and_dialect(words: &[&str]) -> Option<(usize, Dialect)> {
     let shell = words.iter().position(|word| is_shell(word))?;
     let dialect = if base_name(words.get(shell)?) == "bash" { Dialect::Bash } else { Dialect::Posix };
     let mut is_inline = false;
@@ -72,21 +72,22 @@ fn is_shell(word: &str) -> bool {
 
 /// Returns true if a command starts a server, directly or through wrappers, so that appended arguments reach the
 /// server.
-fn starts_server(words: &[Word]) -> bool {
+fn is_server_start_command(words: &[Word]) -> bool {
     let words: Vec<&str> = words.iter().map(|word| word.literal().unwrap_or_default()).collect();
     let Some(position) = words.iter().position(|word| is_server_program(word)) else { return false };
     let (before, command) = words.split_at(position);
-    let is_run = before.first().is_none_or(|first| hands_on_words(first)) && !before.iter().any(|word| is_shell(word));
+    let is_run = before.first().is_none_or(|first| is_wrapper_that_runs_its_arguments(first))
+        && !before.iter().any(|word| is_shell(word));
     let is_other_job = |word: &&str| matches!(*word, "--sentinel" | "--version" | "-v" | "--help" | "-h");
     is_run && !command.iter().any(is_other_job)
 }
 
 fn is_server_program(word: &str) -> bool {
     let name = base_name(word);
-    (is_server(name) && name.ends_with("-server")) || role_of_script(word) == Some(Role::Server)
+    (is_server(name) && name.ends_with("-server")) || role_started_by_image_script(word) == Some(Role::Server)
 }
 
-fn hands_on_words(program: &str) -> bool {
+fn is_wrapper_that_runs_its_arguments(program: &str) -> bool {
     program == "exec" || program.ends_with("entrypoint.sh") || is_wrapper(base_name(program))
 }
 
@@ -98,9 +99,9 @@ mod tests {
 
     fn commands(script: &str) -> Vec<String> {
         let container = json!({"command": ["tini", "--", "/bin/bash", "-eo", "pipefail", "-c"], "args": [script]});
-        let Some(inline_script) = InlineScript::of(&container) else { return Vec::new() };
+        let Some(inline_script) = InlineScript::find_in_container(&container) else { return Vec::new() };
         assert_eq!((inline_script.field, inline_script.index), ("args", 0));
-        inline_script.command_texts().map(str::to_owned).collect()
+        inline_script.list_server_command_texts().map(str::to_owned).collect()
     }
 
     #[test]
@@ -129,6 +130,6 @@ mod tests {
         ] {
             assert!(commands(script).is_empty(), "{script}");
         }
-        assert!(InlineScript::of(&json!({"command": ["sh", "redis-server"]})).is_none());
+        assert!(InlineScript::find_in_container(&json!({"command": ["sh", "redis-server"]})).is_none());
     }
 }

@@ -38,7 +38,7 @@ pub struct Answers {
 }
 
 /// A server that started less than this many seconds ago may not have found its peers yet.
-const FRESH_SECONDS: u64 = 10;
+const JUST_STARTED_SECONDS: u64 = 10;
 /// The seconds without an acknowledgement after which a replica counts as silent. A healthy replica acknowledges each
 /// second.
 const SILENT_SECONDS: u64 = 10;
@@ -56,14 +56,14 @@ pub(crate) struct LaggingReplica {
 }
 
 impl LaggingReplica {
-    pub(crate) fn is_silent(self) -> bool {
+    pub(crate) fn has_stopped_acknowledging(self) -> bool {
         self.seconds >= SILENT_SECONDS
     }
 }
 
 impl Answers {
     /// Returns the replies of a server that refused the connection with `max number of clients reached`.
-    pub(crate) fn out_of_connections() -> Self {
+    pub(crate) fn for_maxclients_refusal() -> Self {
         Self { info: Fields::from_iter([(OUT_OF_CONNECTIONS.to_owned(), String::new())]), ..Self::default() }
     }
 
@@ -72,19 +72,19 @@ impl Answers {
     }
 
     /// Returns true if the server may still be looking for its master or its peers.
-    pub(crate) fn is_fresh(&self) -> bool {
-        self.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < FRESH_SECONDS)
+    pub(crate) fn has_just_started(&self) -> bool {
+        self.info.number("uptime_in_seconds").is_some_and(|seconds| seconds < JUST_STARTED_SECONDS)
     }
 
     /// Returns the bytes that Redis compares with maxmemory. Replica and AOF buffers do not count.
-    pub(crate) fn counted_memory(&self) -> Option<u64> {
+    pub(crate) fn bytes_counted_for_maxmemory(&self) -> Option<u64> {
         Some(
             self.info.number("used_memory")?.saturating_sub(self.info.number("mem_not_counted_for_evict").unwrap_or(0)),
         )
     }
 
     /// Returns true for a replica whose link is down while it neither syncs nor loads its own file.
-    pub(crate) fn is_link_down(&self) -> bool {
+    pub(crate) fn is_master_link_down(&self) -> bool {
         self.info.text("master_link_status") == Some("down")
             && self.info.number("master_sync_in_progress") == Some(0)
             && self.info.number("loading").unwrap_or(0) == 0
@@ -93,31 +93,33 @@ impl Answers {
     /// Returns true for a replica whose link has never been up. Redis then reports `master_link_down_since_seconds` as
     /// -1.
     pub(crate) fn has_never_synced(&self) -> bool {
-        self.is_link_down() && self.info.number("master_link_down_since_seconds").is_none()
+        self.is_master_link_down() && self.info.number("master_link_down_since_seconds").is_none()
     }
 
     /// Returns true for `slave0`, `slave1` and so on.
-    pub(crate) fn is_replica_field(name: &str) -> bool {
+    pub(crate) fn is_replica_info_field(name: &str) -> bool {
         name.strip_prefix("slave").is_some_and(|number| number.parse::<u32>().is_ok())
     }
 
     /// Lists a master's replicas in this state, each as `ip=10.0.0.7,port=6379,state=online,offset=14,lag=0`.
-    pub(crate) fn replicas_in(&self, state: &str) -> Vec<&str> {
-        let replicas = self.info.iter().filter(|(name, _)| Self::is_replica_field(name)).map(|(_, replica)| replica);
-        replicas.filter(|replica| find_part(replica, "state") == Some(state)).collect()
+    pub(crate) fn list_replicas_in_state(&self, state: &str) -> Vec<&str> {
+        let replicas =
+            self.info.iter().filter(|(name, _)| Self::is_replica_info_field(name)).map(|(_, replica)| replica);
+        replicas.filter(|replica| find_replica_attribute(replica, "state") == Some(state)).collect()
     }
 
     /// Lists the online replicas that have stopped acknowledging, or that lag by more than the replication backlog.
-    pub(crate) fn lagging_replicas(&self) -> Vec<LaggingReplica> {
+    pub(crate) fn list_lagging_replicas(&self) -> Vec<LaggingReplica> {
         let sizes = self.info.number("master_repl_offset").zip(self.info.number("repl_backlog_size"));
         let Some((sent, backlog)) = sizes else { return Vec::new() };
         let mut lagging = Vec::new();
-        for replica in self.replicas_in("online") {
-            let [offset, lag] = ["offset", "lag"].map(|name| find_part(replica, name)?.parse::<u64>().ok());
+        for replica in self.list_replicas_in_state("online") {
+            let [offset, lag] =
+                ["offset", "lag"].map(|name| find_replica_attribute(replica, name)?.parse::<u64>().ok());
             let (Some(offset), Some(seconds)) = (offset, lag) else { continue };
             // The offset stays 0 while a replica loads its first copy.
             let replica = LaggingReplica { seconds, bytes: if offset == 0 { 0 } else { sent.saturating_sub(offset) } };
-            if replica.is_silent() || replica.bytes > backlog {
+            if replica.has_stopped_acknowledging() || replica.bytes > backlog {
                 lagging.push(replica);
             }
         }
@@ -125,7 +127,7 @@ impl Answers {
     }
 }
 
-fn find_part<'a>(replica_info: &'a str, attribute: &str) -> Option<&'a str> {
+fn find_replica_attribute<'a>(replica_info: &'a str, attribute: &str) -> Option<&'a str> {
     replica_info.split(',').find_map(|pair| pair.strip_prefix(attribute)?.strip_prefix('='))
 }
 

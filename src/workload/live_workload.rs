@@ -11,15 +11,15 @@ use crate::kubernetes::{ObjectRef, Pointer};
 use crate::needs::Needs;
 
 /// The pseudo-kind of a workload that stands for a server known only by its address.
-pub(crate) const LONE_SERVER: &str = "Server";
+pub(crate) const ADDRESS_ONLY_KIND: &str = "Server";
 
 impl Workload {
     /// Returns an empty model for a server that is known only by its address, without a Kubernetes object.
     #[must_use]
     pub fn of_address(address: &str) -> Self {
         Self {
-            object: ObjectRef::new("", LONE_SERVER, "", address),
-            flavour: Flavour::of_container(None),
+            object: ObjectRef::new("", ADDRESS_ONLY_KIND, "", address),
+            flavour: Flavour::detect_from_server_startup(None),
             topology: Topology::Unknown,
             replicas: Fact::Unset,
             template: Pointer::root(),

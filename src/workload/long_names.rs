@@ -7,27 +7,27 @@ use serde_json::Value;
 const MAX_BYTES: usize = 1024;
 
 /// Returns true if the spec of a Pod template contains a name, an image or a path longer than `MAX_BYTES`.
-pub(super) fn has_long_name(template: &Value) -> bool {
-    template.get("spec").is_some_and(|spec| holds_long_name("spec", spec))
+pub(super) fn has_overlong_name(template: &Value) -> bool {
+    template.get("spec").is_some_and(|spec| field_contains_long_name("spec", spec))
 }
 
 /// Truncates a name from another object to the length that a model keeps.
-pub(super) fn shorten_name(name: &str) -> String {
+pub(super) fn truncate_long_name(name: &str) -> String {
     name[..name.floor_char_boundary(MAX_BYTES)].to_owned()
 }
 
-fn holds_long_name(field: &str, value: &Value) -> bool {
+fn field_contains_long_name(field: &str, value: &Value) -> bool {
     match value {
-        Value::String(text) => text.len() > MAX_BYTES && is_name(field),
-        Value::Array(items) => items.iter().any(|item| holds_long_name(field, item)),
+        Value::String(text) => text.len() > MAX_BYTES && is_name_or_path_field(field),
+        Value::Array(items) => items.iter().any(|item| field_contains_long_name(field, item)),
         // The path of an HTTP probe is a URL, not a file, so its length is not checked.
         Value::Object(_) if field == "httpGet" => false,
-        Value::Object(fields) => fields.iter().any(|(field, value)| holds_long_name(field, value)),
+        Value::Object(fields) => fields.iter().any(|(field, value)| field_contains_long_name(field, value)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
 
-fn is_name(field: &str) -> bool {
+fn is_name_or_path_field(field: &str) -> bool {
     matches!(field, "name" | "image" | "path" | "key" | "prefix" | "workingDir")
         || field.ends_with("Name")
         || field.contains("Path")

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::model::Container;
 use super::probe_timeout::InnerTimeout;
 use super::probes::Probe;
-use crate::kubernetes::{Pointer, json, list, text};
+use crate::kubernetes::{Pointer, array_at, json, text_at};
 
 const ISTIO: &str = "Istio";
 const KUMA: &str = "Kuma";
@@ -22,9 +22,9 @@ const KUMA_TIMEOUT: &str = "x-kuma-probes-timeout";
 
 impl Probe {
     /// Returns the name of the service mesh that has rewritten this probe, if any.
-    pub(crate) fn mesh(&self) -> Option<&'static str> {
+    pub(crate) fn find_rewriting_mesh(&self) -> Option<&'static str> {
         let get = json::at(&self.declared, "/httpGet")?;
-        let first = text(get, "/path").split('/').nth(1).unwrap_or_default();
+        let first = text_at(get, "/path").split('/').nth(1).unwrap_or_default();
         match (first, get.get("port").and_then(Value::as_u64)) {
             ("app-health", _) | (_, Some(15020)) => Some(ISTIO),
             ("tcp" | "grpc", _) => Some(KUMA),
@@ -37,16 +37,20 @@ impl Probe {
 }
 
 /// Sets the inner timeout of each rewritten probe to the timeout that its mesh uses, if that can be read.
-pub(super) fn add_mesh_timeouts(containers: &mut [Container], object: &Value) {
-    if !containers.iter().flat_map(|container| container.probes.declared()).any(|(_, probe)| probe.mesh().is_some()) {
+pub(super) fn add_mesh_timeouts_to_probes(containers: &mut [Container], object: &Value) {
+    if !containers
+        .iter()
+        .flat_map(|container| container.probes.declared())
+        .any(|(_, probe)| probe.find_rewriting_mesh().is_some())
+    {
         return;
     }
-    let istio = read_istio_probes(containers, object);
+    let istio = read_original_probes_from_istio(containers, object);
     for Container { probes, .. } in containers {
         for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
-            let mesh_timeout = match probe.mesh() {
-                Some(ISTIO) => istio.as_ref().and_then(|(originals, at)| istio_timeout(probe, originals, at)),
-                Some(KUMA) => kuma_timeout(probe),
+            let mesh_timeout = match probe.find_rewriting_mesh() {
+                Some(ISTIO) => istio.as_ref().and_then(|(originals, at)| read_istio_timeout(probe, originals, at)),
+                Some(KUMA) => read_kuma_timeout(probe),
                 _ => continue,
             };
             probe.inner = mesh_timeout.map(|(seconds, at)| InnerTimeout {
@@ -60,29 +64,30 @@ pub(super) fn add_mesh_timeouts(containers: &mut [Container], object: &Value) {
 }
 
 /// Returns the original probes that Istio saved, and the path of the environment variable that contains them.
-fn read_istio_probes(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
+fn read_original_probes_from_istio(containers: &[Container], object: &Value) -> Option<(Value, Pointer)> {
     for container in containers {
-        let variables = list(container.at.find(object)?, "/env");
-        let Some(index) = variables.iter().position(|entry| text(entry, "/name") == ISTIO_PROBES) else { continue };
-        let value = variables.get(index).map(|entry| text(entry, "/value")).filter(|value| value.len() <= MAX_BYTES)?;
+        let variables = array_at(container.at.find(object)?, "/env");
+        let Some(index) = variables.iter().position(|entry| text_at(entry, "/name") == ISTIO_PROBES) else { continue };
+        let value =
+            variables.get(index).map(|entry| text_at(entry, "/value")).filter(|value| value.len() <= MAX_BYTES)?;
         return Some((serde_json::from_str(value).ok()?, container.at.join("env").key(index).key("value")));
     }
     None
 }
 
-fn istio_timeout(probe: &Probe, original_probes: &Value, variable_at: &Pointer) -> Option<(i64, Pointer)> {
-    let seconds = original_probes.get(text(&probe.declared, "/httpGet/path"))?.get("timeoutSeconds")?.as_i64()?;
+fn read_istio_timeout(probe: &Probe, original_probes: &Value, variable_at: &Pointer) -> Option<(i64, Pointer)> {
+    let seconds = original_probes.get(text_at(&probe.declared, "/httpGet/path"))?.get("timeoutSeconds")?.as_i64()?;
     (seconds > 0).then(|| (seconds, variable_at.clone()))
 }
 
-fn kuma_timeout(probe: &Probe) -> Option<(i64, Pointer)> {
-    let mut headers = list(&probe.declared, "/httpGet/httpHeaders").iter();
-    let header = headers.find(|header| text(header, "/name").eq_ignore_ascii_case(KUMA_TIMEOUT));
+fn read_kuma_timeout(probe: &Probe) -> Option<(i64, Pointer)> {
+    let mut headers = array_at(&probe.declared, "/httpGet/httpHeaders").iter();
+    let header = headers.find(|header| text_at(header, "/name").eq_ignore_ascii_case(KUMA_TIMEOUT));
     let seconds = match header {
-        Some(header) => text(header, "/value").parse::<u16>().ok()?,
+        Some(header) => text_at(header, "/value").parse::<u16>().ok()?,
         // Without the header, Kuma's probe proxy waits one second. An HTTP probe may instead go through Kuma's older
         // listener, which has no such timeout.
-        None if text(&probe.declared, "/httpGet/path").starts_with("/tcp/") => 1,
+        None if text_at(&probe.declared, "/httpGet/path").starts_with("/tcp/") => 1,
         None => return None,
     };
     Some((seconds.into(), probe.at.join("httpGet/httpHeaders")))

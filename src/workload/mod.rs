@@ -57,11 +57,11 @@ mod view;
 
 pub(crate) use self::assumption::describe_assumptions;
 pub(crate) use self::charts::{
-    Chart, ChartRelease, DirectiveEdit, DirectiveForm, Directives, ForeignValue, Intent, Mode, ParentChart,
-    ReleaseValues, Section, ValueEdit, ValueSetting, find_preset,
+    ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, Directives, IntendedEffect, KnownChart,
+    MisplacedValue, ParentChart, UserReleaseValues, ValueEdit, ValueSetting, find_matching_resources_preset,
 };
-pub(crate) use self::config::LastWord;
-pub(crate) use self::config::load::LoadedWay;
+pub(crate) use self::config::FinalOptionPlace;
+pub(crate) use self::config::load::ExecutionPathConfig;
 pub use self::config::{Config, ConfigProblem, Persistence};
 pub(crate) use self::dragonfly_flags::DragonflyFlags;
 pub use self::external_settings::ExternalSetting;
@@ -69,26 +69,27 @@ pub use self::fact::{Fact, Setting};
 pub use self::fields::WorkloadView;
 pub use self::flavours::Flavour;
 pub(crate) use self::flavours::{
-    changes_user_blindly, is_known_image, is_path_of_image, keeps_capability, starts_as_root,
+    entrypoint_switches_user_unchecked, image_starts_as_root, is_default_path_of_known_image, is_known_image,
+    keeps_default_capability,
 };
-pub(crate) use self::image::{split_image, tag_numbers};
-pub(crate) use self::image_alias::{ImageAliases, guess_original};
+pub(crate) use self::image::{parse_tag_version_numbers, split_repository_and_tag};
+pub(crate) use self::image_alias::{ImageAliases, guess_public_original_of_image};
 pub(crate) use self::inline_script::InlineScript;
 pub use self::live::{Answers, Fields, LiveServer, SLOTS};
-pub(crate) use self::live_workload::LONE_SERVER;
-pub(crate) use self::missing::{Absence, MissingFile, NeededBy, find_missing_files, is_busybox};
+pub(crate) use self::live_workload::ADDRESS_ONLY_KIND;
+pub(crate) use self::missing::{AbsenceReason, MissingFile, NeededBy, find_missing_files, is_busybox_or_alpine_image};
 pub use self::model::*;
 pub use self::model_cache::ModelCache;
 pub use self::network::{GoverningService, Service};
 pub use self::operators::is_operators;
-pub(crate) use self::operators::{CustomOwner, is_enterprise_server};
+pub(crate) use self::operators::{CustomOwner, is_redis_enterprise_server};
 pub use self::overlay::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, is_overlay_volume, overlay_volume_name};
-pub(crate) use self::placeholder::is_to_be_filled_in;
+pub(crate) use self::placeholder::is_template_placeholder;
 pub use self::pod_memory::declared_limit;
 pub use self::probe_timeout::InnerTimeout;
 pub use self::probes::{Probe, Probes};
 pub use self::reading::Reading;
-pub(crate) use self::rendering::{HELM_VALUES, RenderingFacts, SecretKey, UndefinedVariable};
+pub(crate) use self::rendering::{HELM_VALUES, RandomSecretKey, RenderingFacts, UndefinedVariable};
 pub use self::resources::{Amount, Malformed, Memory, PodLimit, PodMemory, Wrong};
 pub use self::role::Role;
 pub use self::storage::{Claim, Obstacle, Storage, Volume, VolumeSource};

@@ -62,7 +62,7 @@ pub struct Workload {
 
 impl Workload {
     /// Frees the data that only rules read, because a report keeps the models of thousands of workloads in memory.
-    pub(crate) fn shrink_for_report(&mut self) {
+    pub(crate) fn drop_probes_and_config_files(&mut self) {
         for container in &mut self.containers {
             container.probes = Probes::default();
             if let Some(config) = &mut container.config {
@@ -92,8 +92,10 @@ impl Workload {
     pub fn size(&self) -> usize {
         const SERVER: usize = 8 << 10;
         let configs = self.containers.iter().filter_map(|container| container.config.as_ref());
-        let servers: usize = configs.map(|config| SERVER + config.size()).sum();
-        servers + 2 * size_of_val(&*self.containers) + self.references.iter().map(Lookup::size).sum::<usize>()
+        let servers: usize = configs.map(|config| SERVER + config.estimate_memory_bytes()).sum();
+        servers
+            + 2 * size_of_val(&*self.containers)
+            + self.references.iter().map(Lookup::estimate_memory_bytes).sum::<usize>()
     }
 
     /// Returns the place at path `at` in the workload's own object.

@@ -17,18 +17,18 @@ use crate::kubernetes::{Inventory, ObjectRef};
 const MAX_BYTES: usize = 5 << 20;
 /// The maximum number of models cached for one object: stored and received, before and after its look-ups, with and
 /// without fixes.
-const MAX_OF_OBJECT: usize = 8;
+const MAX_MODELS_PER_OBJECT: usize = 8;
 
 /// A least-recently-used cache of workload models, bounded in memory.
 #[derive(Debug, Default)]
 pub struct ModelCache {
-    entries: Mutex<Entries>,
+    entries: Mutex<CacheEntries>,
     scripts: ScriptCache,
 }
 
 #[derive(Debug, Default)]
-struct Entries {
-    objects: HashMap<ObjectRef, OfObject>,
+struct CacheEntries {
+    objects: HashMap<ObjectRef, ObjectModels>,
     bytes: usize,
     /// Counts accesses: the most recently used object has the highest number.
     clock: u64,
@@ -36,52 +36,52 @@ struct Entries {
 
 /// The cached models of one object, newest first.
 #[derive(Debug, Default)]
-struct OfObject {
+struct ObjectModels {
     models: Vec<Arc<CachedModel>>,
-    used: u64,
+    last_used: u64,
 }
 
 impl ModelCache {
     /// Returns the result of reading `object` if a cached model is still valid for it.
-    pub(super) fn recall(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
-        let models = self.lock().models_of(&ObjectRef::of(object));
-        models.iter().find_map(|model| model.recall(object, inventory))
+    pub(super) fn find_cached_reading(&self, object: &Value, inventory: &dyn Inventory) -> Option<Reading> {
+        let models = self.lock().get_models_and_mark_used(&ObjectRef::of(object));
+        models.iter().find_map(|model| model.reuse_if_still_valid(object, inventory))
     }
 
     /// Reads an object, and caches its model.
-    pub(super) fn read(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
-        let (reading, model) = CachedModel::read(object, inventory, Some(&self.scripts));
+    pub(super) fn read_and_cache(&self, object: &Arc<Value>, inventory: &dyn Inventory) -> Reading {
+        let (reading, model) = CachedModel::read_model_and_cache_entry(object, inventory, Some(&self.scripts));
         if let Some(model) = model {
-            self.lock().insert(ObjectRef::of(object), model);
+            self.lock().insert_and_evict(ObjectRef::of(object), model);
         }
         reading
     }
 
-    fn lock(&self) -> MutexGuard<'_, Entries> {
+    fn lock(&self) -> MutexGuard<'_, CacheEntries> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Entries {
-    fn models_of(&mut self, name: &ObjectRef) -> Vec<Arc<CachedModel>> {
+impl CacheEntries {
+    fn get_models_and_mark_used(&mut self, name: &ObjectRef) -> Vec<Arc<CachedModel>> {
         self.clock += 1;
         let Some(entry) = self.objects.get_mut(name) else { return Vec::new() };
-        entry.used = self.clock;
+        entry.last_used = self.clock;
         entry.models.clone()
     }
 
     /// Adds a model, evicting the least recently used objects.
-    fn insert(&mut self, name: ObjectRef, model: CachedModel) {
+    fn insert_and_evict(&mut self, name: ObjectRef, model: CachedModel) {
         self.bytes += model.bytes;
         self.clock += 1;
         let entry = self.objects.entry(name).or_default();
-        entry.used = self.clock;
+        entry.last_used = self.clock;
         entry.models.insert(0, Arc::new(model));
-        if entry.models.len() > MAX_OF_OBJECT {
+        if entry.models.len() > MAX_MODELS_PER_OBJECT {
             self.bytes -= entry.models.pop().map_or(0, |oldest| oldest.bytes);
         }
         while self.bytes > MAX_BYTES {
-            let oldest = self.objects.iter().min_by_key(|(_, entry)| entry.used).map(|(name, _)| name.clone());
+            let oldest = self.objects.iter().min_by_key(|(_, entry)| entry.last_used).map(|(name, _)| name.clone());
             let Some(removed) = oldest.and_then(|name| self.objects.remove(&name)) else { return };
             self.bytes -= removed.models.iter().map(|model| model.bytes).sum::<usize>();
         }
@@ -124,11 +124,11 @@ mod tests {
     fn reuses_a_model_while_its_inputs_are_unchanged() {
         let cache = ModelCache::default();
         let (object, config) = (stateful_set("a", "1Gi"), snapshot_with_config("maxmemory 1mb"));
-        assert!(cache.recall(&object, &config).is_none());
+        assert!(cache.find_cached_reading(&object, &config).is_none());
         let read = Surroundings::new(&config, &cache).read(&object);
         assert!(matches!(read, Reading::Workload(_)));
-        assert!(cache.recall(&object, &snapshot_with_config("maxmemory 1mb")).is_some());
-        assert!(cache.recall(&stateful_set("a", "2Gi"), &config).is_some());
+        assert!(cache.find_cached_reading(&object, &snapshot_with_config("maxmemory 1mb")).is_some());
+        assert!(cache.find_cached_reading(&stateful_set("a", "2Gi"), &config).is_some());
         let mut scaled = object.clone();
         Arc::make_mut(&mut scaled)["spec"]["replicas"] = json!(2);
         for (object, inventory) in [
@@ -137,7 +137,7 @@ mod tests {
             (&object, &snapshot_with_config("maxmemory 2mb")),
             (&object, &Snapshot::new()),
         ] {
-            assert!(cache.recall(object, inventory).is_none(), "{object}");
+            assert!(cache.find_cached_reading(object, inventory).is_none(), "{object}");
         }
     }
 
@@ -150,9 +150,9 @@ mod tests {
         budget.end();
         late.draw_on(budget);
         assert!(Surroundings::new(&late, &cache).read(&object).is_cut_short());
-        assert!(cache.recall(&object, &config).is_none());
+        assert!(cache.find_cached_reading(&object, &config).is_none());
         assert!(!Surroundings::new(&config, &cache).read(&object).is_cut_short());
-        assert!(cache.recall(&object, &late).is_some());
+        assert!(cache.find_cached_reading(&object, &late).is_some());
     }
 
     #[test]
@@ -163,11 +163,11 @@ mod tests {
         let first = stateful_set("0", "1Gi");
         for index in 0..200 {
             let _ = surroundings.read(&stateful_set(&index.to_string(), "1Gi"));
-            assert!(cache.recall(&first, &config).is_some(), "{index}");
+            assert!(cache.find_cached_reading(&first, &config).is_some(), "{index}");
         }
-        assert!(cache.recall(&stateful_set("1", "1Gi"), &config).is_none());
-        assert!(cache.recall(&stateful_set("199", "1Gi"), &config).is_some());
-        let Entries { objects, bytes, .. } = &*cache.lock();
+        assert!(cache.find_cached_reading(&stateful_set("1", "1Gi"), &config).is_none());
+        assert!(cache.find_cached_reading(&stateful_set("199", "1Gi"), &config).is_some());
+        let CacheEntries { objects, bytes, .. } = &*cache.lock();
         assert!((MAX_BYTES / 2..=MAX_BYTES).contains(bytes), "{bytes}");
         let kept = objects.values().flat_map(|entry| &entry.models);
         assert_eq!(kept.map(|model| model.bytes).sum::<usize>(), *bytes);
@@ -206,7 +206,7 @@ mod tests {
                 "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "config", "namespace": "a"},
                 "binaryData": {"a": "eHh4".repeat(length)},
             })));
-            let workload = cache.read(&object, &snapshot).workload().unwrap();
+            let workload = cache.read_and_cache(&object, &snapshot).workload().unwrap();
             let config = workload.containers[0].config.as_ref();
             assert!(config.is_some_and(|config| config.maxmemory.is_known()), "{length}");
         }

@@ -2,42 +2,46 @@
 
 use serde_json::{Map, Value};
 
-use crate::kubernetes::{json, list, text};
+use crate::kubernetes::{array_at, json, text_at};
 
 /// The container fields that don't affect how the server starts. The exception is a probe's command, in which only
 /// numbers may change.
 pub(super) const RESOURCE_FIELDS: [&str; 4] = ["resources", "livenessProbe", "readinessProbe", "startupProbe"];
 
 /// The metadata fields that the API server sets between the two webhooks, or changes with every update.
-const BOOKKEEPING: [&str; 5] = ["creationTimestamp", "generation", "managedFields", "resourceVersion", "uid"];
+const SERVER_SET_METADATA: [&str; 5] = ["creationTimestamp", "generation", "managedFields", "resourceVersion", "uid"];
 
 /// The extent to which two versions of an object differ, from least to most.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Likeness {
+pub(super) enum ModelDifference {
     /// No field that the model reads differs.
     Same,
     /// Only the resources of containers and the settings of their probes, such as timing, differ.
-    Amounts,
+    ResourcesOrProbes,
     /// Other fields differ too, so the model has to be built again.
     Other,
 }
 
 /// Returns the extent to which two versions of an object differ in the fields that the model reads.
-pub(super) fn compare(before: &Value, after: &Value) -> Likeness {
+pub(super) fn compare_object_versions(before: &Value, after: &Value) -> ModelDifference {
     if std::ptr::eq(before, after) {
-        return Likeness::Same;
+        return ModelDifference::Same;
     }
-    compare_at(if text(after, "/kind") == "Pod" { Level::Pod } else { Level::Object }, before, after)
+    compare_values(
+        if text_at(after, "/kind") == "Pod" { ObjectSection::Pod } else { ObjectSection::Object },
+        before,
+        after,
+    )
 }
 
 /// Returns true if an environment variable of the container is set from a `resourceFieldRef`.
-pub(super) fn has_resource_field(container: &Value) -> bool {
-    list(container, "/env").iter().any(|entry| json::at(entry, "/valueFrom/resourceFieldRef").is_some())
+pub(super) fn has_resource_field_ref_variable(container: &Value) -> bool {
+    array_at(container, "/env").iter().any(|entry| json::at(entry, "/valueFrom/resourceFieldRef").is_some())
 }
 
 /// The section of an object in which two compared values lie.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Level {
+enum ObjectSection {
     Object,
     Metadata,
     /// The annotations of a workload. Plimsoll's own are ignored, because every patch changes the mark.
@@ -46,98 +50,105 @@ enum Level {
     Pod,
     PodMetadata,
     Container,
-    Amount,
+    ResourcesOrProbe,
     ProbeCommand,
-    Below,
+    Other,
 }
 
-impl Level {
+impl ObjectSection {
     /// Returns true if the field `key` of this section has no effect on the model.
-    fn leaves_out(self, key: &str) -> bool {
+    fn ignores_field(self, key: &str) -> bool {
         match self {
             Self::Object | Self::Pod => key == "status",
-            Self::Metadata | Self::PodMetadata => BOOKKEEPING.contains(&key),
+            Self::Metadata | Self::PodMetadata => SERVER_SET_METADATA.contains(&key),
             Self::Annotations => key.starts_with("plimsoll.dev/"),
-            Self::Container | Self::Amount | Self::ProbeCommand | Self::Below => false,
+            Self::Container | Self::ResourcesOrProbe | Self::ProbeCommand | Self::Other => false,
         }
     }
 
     /// Returns the section that the value of the field `key` belongs to.
-    fn of_field(self, key: &str, value: &Value) -> Self {
+    fn section_of_child_field(self, key: &str, value: &Value) -> Self {
         match (self, key) {
             (Self::Object, "metadata") => Self::Metadata,
             (Self::Pod, "metadata") => Self::PodMetadata,
             (Self::Metadata, "annotations") => Self::Annotations,
-            (Self::Container, _) if RESOURCE_FIELDS.contains(&key) => Self::Amount,
+            (Self::Container, _) if RESOURCE_FIELDS.contains(&key) => Self::ResourcesOrProbe,
             // A probe's command may change the server's configuration.
-            (Self::Amount, "exec") | (Self::ProbeCommand, _) => Self::ProbeCommand,
-            (Self::Container, _) => Self::Below,
-            (Self::Amount, _) => Self::Amount,
+            (Self::ResourcesOrProbe, "exec") | (Self::ProbeCommand, _) => Self::ProbeCommand,
+            (Self::Container, _) => Self::Other,
+            (Self::ResourcesOrProbe, _) => Self::ResourcesOrProbe,
             (_, "containers" | "initContainers") if value.is_array() => Self::Container,
-            _ => Self::Below,
+            _ => Self::Other,
         }
     }
 
     /// Classifies a value of this section that only one of the two versions has.
-    fn difference(self, value: &Value) -> Likeness {
+    fn classify_changed_value(self, value: &Value) -> ModelDifference {
         if let (Self::Annotations, Value::Object(annotations)) = (self, value) {
             return compare_maps(self, annotations, &Map::new());
         }
         let runs_command = value.as_object().is_some_and(|probe| json::get(probe, "exec").is_some());
-        if self == Self::Amount && !runs_command { Likeness::Amounts } else { Likeness::Other }
+        if self == Self::ResourcesOrProbe && !runs_command {
+            ModelDifference::ResourcesOrProbes
+        } else {
+            ModelDifference::Other
+        }
     }
 }
 
-fn compare_at(section: Level, before: &Value, after: &Value) -> Likeness {
+fn compare_values(section: ObjectSection, before: &Value, after: &Value) -> ModelDifference {
     match (before, after) {
         (Value::Object(before), Value::Object(after)) => compare_maps(section, before, after),
         (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
-            pick_strongest(before.iter().zip(after).map(|(before, after)| compare_at(section, before, after)))
+            max_difference(before.iter().zip(after).map(|(before, after)| compare_values(section, before, after)))
         }
-        _ if before == after => Likeness::Same,
+        _ if before == after => ModelDifference::Same,
         (Value::String(before), Value::String(after))
-            if section == Level::ProbeCommand && say_the_same(before, after) =>
+            if section == ObjectSection::ProbeCommand && differ_only_in_numbers(before, after) =>
         {
-            Likeness::Amounts
+            ModelDifference::ResourcesOrProbes
         }
-        _ => section.difference(before).max(section.difference(after)),
+        _ => section.classify_changed_value(before).max(section.classify_changed_value(after)),
     }
 }
 
 /// Returns true if two probe commands differ only in numbers, such as a timeout or a retry count.
-fn say_the_same(before: &str, after: &str) -> bool {
+fn differ_only_in_numbers(before: &str, after: &str) -> bool {
     let is_number = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
     let mut pairs = before.split(' ').zip(after.split(' '));
     before.split(' ').count() == after.split(' ').count()
         && pairs.all(|(before, after)| before == after || is_number(before) && is_number(after))
 }
 
-fn compare_maps(section: Level, before: &Map<String, Value>, after: &Map<String, Value>) -> Likeness {
+fn compare_maps(section: ObjectSection, before: &Map<String, Value>, after: &Map<String, Value>) -> ModelDifference {
     let difference =
-        pick_strongest(json::pairs(before, after).map(|(key, value, other)| compare_field(section, key, value, other)));
+        max_difference(json::pairs(before, after).map(|(key, value, other)| compare_field(section, key, value, other)));
     // If every field of `before` is in `after` and both have as many fields, no field was added.
-    let has_same_fields = section == Level::Below && before.len() == after.len();
-    if difference == Likeness::Other || has_same_fields {
+    let has_same_fields = section == ObjectSection::Other && before.len() == after.len();
+    if difference == ModelDifference::Other || has_same_fields {
         return difference;
     }
     let added = json::pairs(after, before).filter(|(_, _, other)| other.is_none());
-    difference.max(pick_strongest(added.map(|(key, value, _)| compare_field(section, key, value, None))))
+    difference.max(max_difference(added.map(|(key, value, _)| compare_field(section, key, value, None))))
 }
 
 /// Compares the field `key` of one version with `other`, its value in the other version, which is `None` if absent.
-fn compare_field(section: Level, key: &str, value: &Value, other: Option<&Value>) -> Likeness {
-    if section.leaves_out(key) || (!value.is_object() && !value.is_array() && other == Some(value)) {
-        return Likeness::Same;
+fn compare_field(section: ObjectSection, key: &str, value: &Value, other: Option<&Value>) -> ModelDifference {
+    if section.ignores_field(key) || (!value.is_object() && !value.is_array() && other == Some(value)) {
+        return ModelDifference::Same;
     }
-    let child_section = section.of_field(key, value);
-    other.map_or_else(|| child_section.difference(value), |other| compare_at(child_section, value, other))
+    let child_section = section.section_of_child_field(key, value);
+    other.map_or_else(
+        || child_section.classify_changed_value(value),
+        |other| compare_values(child_section, value, other),
+    )
 }
 
-fn pick_strongest(differences: impl Iterator<Item = Likeness>) -> Likeness {
-    let mut largest = Likeness::Same;
+fn max_difference(differences: impl Iterator<Item = ModelDifference>) -> ModelDifference {
+    let mut largest = ModelDifference::Same;
     for difference in differences {
         largest = largest.max(difference);
-        if largest == Likeness::Other {
+        if largest == ModelDifference::Other {
             break;
         }
     }
@@ -166,26 +177,33 @@ mod tests {
         for (container, likeness) in [
             (
                 json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}, "timeoutSeconds": 1}}),
-                Likeness::Same,
+                ModelDifference::Same,
             ),
-            (json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}}}), Likeness::Amounts),
+            (
+                json!({"name": "a", "readinessProbe": {"exec": {"command": ["ping"]}}}),
+                ModelDifference::ResourcesOrProbes,
+            ),
             (
                 json!({"name": "a", "resources": {}, "readinessProbe": {"exec": {"command": ["ping"]}}}),
-                Likeness::Amounts,
+                ModelDifference::ResourcesOrProbes,
             ),
             (
                 json!({"name": "a", "readinessProbe": {"exec": {"command": ["set"]}, "timeoutSeconds": 1}}),
-                Likeness::Other,
+                ModelDifference::Other,
             ),
-            (json!({"name": "a", "readinessProbe": {"timeoutSeconds": 1}}), Likeness::Other),
-            (json!({"name": "a"}), Likeness::Other),
+            (json!({"name": "a", "readinessProbe": {"timeoutSeconds": 1}}), ModelDifference::Other),
+            (json!({"name": "a"}), ModelDifference::Other),
             (
                 json!({"name": "b", "readinessProbe": {"exec": {"command": ["ping"]}, "timeoutSeconds": 1}}),
-                Likeness::Other,
+                ModelDifference::Other,
             ),
         ] {
             let after = stateful_set(&container);
-            assert_eq!((compare(&before, &after), compare(&after, &before)), (likeness, likeness), "{container}");
+            assert_eq!(
+                (compare_object_versions(&before, &after), compare_object_versions(&after, &before)),
+                (likeness, likeness),
+                "{container}"
+            );
         }
     }
 
@@ -193,13 +211,13 @@ mod tests {
     fn treats_numbers_in_a_probe_command_as_probe_settings() {
         let probe = |words: &str| stateful_set(&json!({"livenessProbe": {"exec": {"command": ["sh", "-c", words]}}}));
         for (before, after, likeness) in [
-            ("/health/ping.sh 1", "/health/ping.sh 5", Likeness::Amounts),
-            ("timeout 1 redis-cli ping", "timeout 15 redis-cli ping", Likeness::Amounts),
-            ("/health/ping.sh 1", "/health/ping.sh", Likeness::Other),
-            ("/health/ping.sh 1", "/health/ping.sh x", Likeness::Other),
-            ("/health/ping1.sh", "/health/ping2.sh", Likeness::Other),
+            ("/health/ping.sh 1", "/health/ping.sh 5", ModelDifference::ResourcesOrProbes),
+            ("timeout 1 redis-cli ping", "timeout 15 redis-cli ping", ModelDifference::ResourcesOrProbes),
+            ("/health/ping.sh 1", "/health/ping.sh", ModelDifference::Other),
+            ("/health/ping.sh 1", "/health/ping.sh x", ModelDifference::Other),
+            ("/health/ping1.sh", "/health/ping2.sh", ModelDifference::Other),
         ] {
-            assert_eq!(compare(&probe(before), &probe(after)), likeness, "{before} and {after}");
+            assert_eq!(compare_object_versions(&probe(before), &probe(after)), likeness, "{before} and {after}");
         }
     }
 
@@ -210,27 +228,31 @@ mod tests {
         after["metadata"]["generation"] = json!(2);
         after["metadata"]["managedFields"] = json!([{"manager": "kubectl"}]);
         after["status"] = json!({"readyReplicas": 1});
-        assert_eq!(compare(&before, &after), Likeness::Same);
+        assert_eq!(compare_object_versions(&before, &after), ModelDifference::Same);
         // This version has as many metadata fields as `before`, but different ones.
         let mut other = before.clone();
         other["metadata"].as_object_mut().unwrap().remove("generation");
         other["metadata"]["labels"] = json!({"helm.toolkit.fluxcd.io/name": "a"});
-        assert_eq!(compare(&before, &other), Likeness::Other);
+        assert_eq!(compare_object_versions(&before, &other), ModelDifference::Other);
         after = before.clone();
         after["spec"]["template"]["metadata"]["annotations"]["generation"] = json!("y");
-        assert_eq!(compare(&before, &after), Likeness::Other);
+        assert_eq!(compare_object_versions(&before, &after), ModelDifference::Other);
     }
 
     #[test]
     fn ignores_plimsoll_annotations_except_on_a_pod() {
         for (kind, key, likeness) in [
-            ("StatefulSet", "plimsoll.dev/applied", Likeness::Same),
-            ("StatefulSet", "argocd.argoproj.io/tracking-id", Likeness::Other),
-            ("Pod", "plimsoll.dev/applied", Likeness::Other),
+            ("StatefulSet", "plimsoll.dev/applied", ModelDifference::Same),
+            ("StatefulSet", "argocd.argoproj.io/tracking-id", ModelDifference::Other),
+            ("Pod", "plimsoll.dev/applied", ModelDifference::Other),
         ] {
             let before = json!({"kind": kind, "metadata": {}});
             let after = json!({"kind": kind, "metadata": {"annotations": {key: "a"}}});
-            assert_eq!((compare(&before, &after), compare(&after, &before)), (likeness, likeness), "{kind} {key}");
+            assert_eq!(
+                (compare_object_versions(&before, &after), compare_object_versions(&after, &before)),
+                (likeness, likeness),
+                "{kind} {key}"
+            );
         }
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::fact::Fact;
-use super::long_names::shorten_name;
-use crate::kubernetes::{Inventory, ObjectRef, Seen, json, list, member, text};
+use super::long_names::truncate_long_name;
+use crate::kubernetes::{Inventory, ObjectRef, Seen, array_at, json, json_member, text_at};
 use crate::needs::Needs;
 
 /// The maximum number of remapped or unresolved ports that are recorded. One is enough to rule out a headless Service.
@@ -46,10 +46,10 @@ pub(crate) fn read_governing_service(
     namespace: &str,
     inventory: &dyn Inventory,
 ) -> Option<GoverningService> {
-    if text(object, "/kind") != "StatefulSet" {
+    if text_at(object, "/kind") != "StatefulSet" {
         return None;
     }
-    let name = text(object, "/spec/serviceName").to_owned();
+    let name = text_at(object, "/spec/serviceName").to_owned();
     if name.is_empty() {
         return Some(GoverningService { name, service: Fact::Unset, other_headless: None });
     }
@@ -63,26 +63,27 @@ pub(crate) fn read_governing_service(
 }
 
 fn read_service(reference: ObjectRef, manifest: &Value, workload: &Value) -> Service {
-    let ip = text(manifest, "/spec/clusterIP");
+    let ip = text_at(manifest, "/spec/clusterIP");
     let mut service = Service {
         object: reference,
         headless: ip == "None",
         allocated: !ip.is_empty() && ip != "None",
-        exposed: describe_exposure(manifest).or_else(|| variable_in_use(manifest, workload)),
+        exposed: describe_external_exposure(manifest)
+            .or_else(|| describe_use_of_service_host_variable(manifest, workload)),
         mapped_ports: Vec::new(),
         unresolved_ports: Vec::new(),
     };
-    let named = read_named_ports(workload);
-    for port in list(manifest, "/spec/ports") {
+    let named = read_container_ports_by_name(workload);
+    for port in array_at(manifest, "/spec/ports") {
         if service.mapped_ports.len() + service.unresolved_ports.len() == MAX_PORTS {
             break;
         }
-        let Some(number) = member(port, "port").and_then(Value::as_i64) else { continue };
-        match member(port, "targetPort") {
+        let Some(number) = json_member(port, "port").and_then(Value::as_i64) else { continue };
+        match json_member(port, "targetPort") {
             Some(Value::String(name)) if !name.is_empty() => match named.get(name.as_str()).copied() {
                 Some(target) if target == number => {}
                 Some(target) => service.mapped_ports.push(format!("{number} -> {target}")),
-                None => service.unresolved_ports.push(shorten_name(name)),
+                None => service.unresolved_ports.push(truncate_long_name(name)),
             },
             Some(Value::Number(target)) if target.as_i64().is_some_and(|target| target != number && target != 0) => {
                 service.mapped_ports.push(format!("{number} -> {target}"));
@@ -94,26 +95,29 @@ fn read_service(reference: ObjectRef, manifest: &Value, workload: &Value) -> Ser
 }
 
 /// Describes how a Service is exposed outside the cluster, which a headless Service can't be; `None` if it is not.
-fn describe_exposure(service: &Value) -> Option<String> {
-    match text(service, "/spec/type") {
-        "" | "ClusterIP" if list(service, "/spec/externalIPs").is_empty() => None,
+fn describe_external_exposure(service: &Value) -> Option<String> {
+    match text_at(service, "/spec/type") {
+        "" | "ClusterIP" if array_at(service, "/spec/externalIPs").is_empty() => None,
         "" | "ClusterIP" => Some("has externalIPs".to_owned()),
-        name => Some(format!("is of type {}", shorten_name(name))),
+        name => Some(format!("is of type {}", truncate_long_name(name))),
     }
 }
 
 /// Describes the workload's use of the Service's `…_SERVICE_HOST` variable, if any. The kubelet does not set that
 /// variable for a headless Service.
-fn variable_in_use(service: &Value, workload: &Value) -> Option<String> {
-    let ip = text(service, "/spec/clusterIP");
-    let variable = format!("{}_SERVICE_HOST", text(service, "/metadata/name").to_uppercase().replace('-', "_"));
+fn describe_use_of_service_host_variable(service: &Value, workload: &Value) -> Option<String> {
+    let ip = text_at(service, "/spec/clusterIP");
+    let variable = format!("{}_SERVICE_HOST", text_at(service, "/metadata/name").to_uppercase().replace('-', "_"));
     (ip != "None" && json::mentions(workload, &variable)).then(|| format!("gives its Pods ${variable}"))
 }
 
 /// Returns the container ports of the Pod template by name. If a name repeats, the first port wins.
-fn read_named_ports(workload: &Value) -> BTreeMap<&str, i64> {
-    let containers = list(workload, "/spec/template/spec/containers").iter();
-    let containers = containers.chain(list(workload, "/spec/template/spec/initContainers"));
-    let ports = containers.flat_map(|container| list(container, "/ports"));
-    ports.rev().filter_map(|port| Some((text(port, "/name"), member(port, "containerPort")?.as_i64()?))).collect()
+fn read_container_ports_by_name(workload: &Value) -> BTreeMap<&str, i64> {
+    let containers = array_at(workload, "/spec/template/spec/containers").iter();
+    let containers = containers.chain(array_at(workload, "/spec/template/spec/initContainers"));
+    let ports = containers.flat_map(|container| array_at(container, "/ports"));
+    ports
+        .rev()
+        .filter_map(|port| Some((text_at(port, "/name"), json_member(port, "containerPort")?.as_i64()?)))
+        .collect()
 }

@@ -5,12 +5,12 @@
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use super::config::read::Read;
+use super::config::read::ConfigReading;
 use super::model::Overlay;
 use super::start::Startup;
-use super::start::concurrent_writers::reads_beside;
-use super::start::filesystem::Mounts;
-use crate::kubernetes::{Seen, field, list, text};
+use super::start::concurrent_writers::find_probe_or_hook_that_may_read;
+use super::start::filesystem::ContainerMounts;
+use crate::kubernetes::{Seen, array_at, string_in_map, text_at};
 use crate::shell::{ANY_FILE, Dialect, Fragment, Pattern, Text};
 
 /// The Pod template annotation that contains the overlay's configuration file, which the server reads last.
@@ -30,7 +30,7 @@ pub(crate) enum OverlayError {
     #[error("the start script gives the server no configuration file: add the option to the command there")]
     NoFile,
     #[error("a start script decides: write the line into the file that it reads last")]
-    Elsewhere,
+    NotInConfigMapFolder,
     #[error("two servers in one Pod: write the line into the configuration of each")]
     SeveralServers,
     #[error("the start script may read {path} itself: write the line there")]
@@ -59,8 +59,8 @@ pub fn overlay_volume_name(volume: &str) -> String {
 #[must_use]
 pub fn is_overlay_volume(volume: &Value) -> bool {
     let path = format!("metadata.annotations['{OVERLAY_ANNOTATION}']");
-    for source in list(volume, "/projected/sources") {
-        if list(source, "/downwardAPI/items").iter().any(|item| text(item, "/fieldRef/fieldPath") == path) {
+    for source in array_at(volume, "/projected/sources") {
+        if array_at(source, "/downwardAPI/items").iter().any(|item| text_at(item, "/fieldRef/fieldPath") == path) {
             return true;
         }
     }
@@ -69,43 +69,48 @@ pub fn is_overlay_volume(volume: &Value) -> bool {
 
 /// Returns the overlay for a server, or the reason why none is possible. The Pod must have one server, and the file
 /// that is read last must be in a ConfigMap that is mounted as a whole folder. That folder may already be an overlay.
-pub(crate) fn overlay(startup: &Startup, reading: &Read, server_count: usize) -> Result<Overlay, OverlayError> {
+pub(crate) fn plan_overlay(
+    startup: &Startup,
+    reading: &ConfigReading,
+    server_count: usize,
+) -> Result<Overlay, OverlayError> {
     let Startup { mounts, at, .. } = startup;
     if server_count > 1 {
         return Err(OverlayError::SeveralServers);
     }
-    let path = last_file(startup, reading)?;
-    if startup.process.searched.iter().any(|searched| finds_overlay(searched, &path)) {
+    let path = find_last_loaded_config_file(startup, reading)?;
+    if startup.process.files_read_by_scripts.iter().any(|searched| would_script_read_overlay(searched, &path)) {
         return Err(OverlayError::ReadByScript { path });
     }
     // The file that the server loads may be a copy of the mounted file, so both paths are checked.
-    let loaded_files = reading.ways.iter().filter_map(|path_config| path_config.loaded.files.last());
+    let loaded_files = reading.path_configs.iter().filter_map(|path_config| path_config.loaded.files.last());
     for path in loaded_files.chain([&path]) {
-        if let Some(who) = reads_beside(&startup.world(), path) {
+        if let Some(who) = find_probe_or_hook_that_may_read(&startup.to_container_context(), path) {
             return Err(OverlayError::ReadByOther { who, path: path.clone() });
         }
     }
-    let (index, mount, rest) = mounts.mount(&path).ok_or(OverlayError::Elsewhere)?;
-    if !text(mount, "/subPath").is_empty() || !text(mount, "/subPathExpr").is_empty() {
-        return Err(OverlayError::Elsewhere);
+    let (index, mount, rest) = mounts.find_mount_containing(&path).ok_or(OverlayError::NotInConfigMapFolder)?;
+    if !text_at(mount, "/subPath").is_empty() || !text_at(mount, "/subPathExpr").is_empty() {
+        return Err(OverlayError::NotInConfigMapFolder);
     }
-    let (volume, key) = winning_file(mounts, text(mount, "/name"), rest).ok_or(OverlayError::Elsewhere)?;
-    let name = text(volume, "/configMap/name");
+    let (volume, key) =
+        find_user_volume_and_key(mounts, text_at(mount, "/name"), rest).ok_or(OverlayError::NotInConfigMapFolder)?;
+    let name = text_at(volume, "/configMap/name");
     if name.is_empty() {
-        return Err(OverlayError::Elsewhere);
+        return Err(OverlayError::NotInConfigMapFolder);
     }
-    match mounts.pod.config_map(name) {
-        Seen::Found(config_map) if includes_folders(config_map) => {
+    match mounts.pod.look_up_config_map(name) {
+        Seen::Found(config_map) if has_include_with_folder_glob(config_map) => {
             return Err(OverlayError::IncludesFolders { name: name.to_owned() });
         }
-        Seen::Found(config_map) if field(config_map, "/data", key).is_some() => {}
+        Seen::Found(config_map) if string_in_map(config_map, "/data", key).is_some() => {}
         _ => return Err(OverlayError::MissingKey { name: name.to_owned(), key: key.to_owned() }),
     }
     Ok(Overlay {
-        volume: text(volume, "/name").to_owned(),
+        volume: text_at(volume, "/name").to_owned(),
         source: volume.clone(),
         mount: at.join("volumeMounts").key(index),
-        mount_path: text(mount, "/mountPath").to_owned(),
+        mount_path: text_at(mount, "/mountPath").to_owned(),
         config_map: name.to_owned(),
         key: key.to_owned(),
     })
@@ -113,7 +118,7 @@ pub(crate) fn overlay(startup: &Startup, reading: &Read, server_count: usize) ->
 
 /// Returns true if a file of the ConfigMap has an `include` with a glob in its folder, which may match the overlay's
 /// folder.
-pub(super) fn includes_folders(config_map: &Value) -> bool {
+pub(super) fn has_include_with_folder_glob(config_map: &Value) -> bool {
     let files = config_map.get("data").and_then(Value::as_object).into_iter().flatten();
     let mut lines = files.filter_map(|(_, file)| file.as_str()).flat_map(str::lines);
     lines.any(|line| {
@@ -125,39 +130,44 @@ pub(super) fn includes_folders(config_map: &Value) -> bool {
 
 /// Returns true if a script that reads the path or glob `read_by_script` would get a different result once an overlay
 /// replaces `config_file`. The overlay changes the file's text and adds a folder beside it.
-fn finds_overlay(read_by_script: &str, config_file: &str) -> bool {
+fn would_script_read_overlay(read_by_script: &str, config_file: &str) -> bool {
     let folder = config_file.rsplit_once('/').map_or("/", |(folder, _)| folder);
     // The kubelet also exposes each mounted file under `..data`.
     let direct = read_by_script.replace("/..data", "");
     let is_around = direct == ANY_FILE || folder.strip_prefix(&direct).is_some_and(|rest| rest.starts_with('/'));
-    direct == config_file || direct == folder || is_around || matches_overlay_folder(&direct, folder)
+    direct == config_file || direct == folder || is_around || may_glob_match_overlay_folder(&direct, folder)
 }
 
 /// Returns true if `glob` may match the folder that an overlay adds inside `config_folder`.
-fn matches_overlay_folder(glob: &str, config_folder: &str) -> bool {
+fn may_glob_match_overlay_folder(glob: &str, config_folder: &str) -> bool {
     let Some((within, name)) = glob.rsplit_once('/') else { return false };
     let pattern = Pattern::new(&[Fragment::bare(name)], Dialect::Posix);
     within == config_folder && pattern.matches(&Text::from(OVERLAY_FOLDER)) != Some(false)
 }
 
 /// Returns the path of the mounted file that the server loads last. It must be the same for all start commands.
-fn last_file(startup: &Startup, reading: &Read) -> Result<String, OverlayError> {
+fn find_last_loaded_config_file(startup: &Startup, reading: &ConfigReading) -> Result<String, OverlayError> {
     let mut last: Option<String> = None;
-    for (start_command, loaded) in startup.process.ways.iter().zip(&reading.ways) {
+    for (start_command, loaded) in startup.process.start_commands.iter().zip(&reading.path_configs) {
         let path = loaded.loaded.files.last().ok_or(OverlayError::NoFile)?;
-        let origin = startup.origin_of(start_command, path).ok_or(OverlayError::Elsewhere)?;
+        let origin =
+            startup.find_original_path_of_file(start_command, path).ok_or(OverlayError::NotInConfigMapFolder)?;
         if last.as_ref().is_some_and(|last| *last != origin) {
             return Err(OverlayError::SeveralFiles);
         }
         last = Some(origin);
     }
-    last.ok_or(OverlayError::Elsewhere)
+    last.ok_or(OverlayError::NotInConfigMapFolder)
 }
 
 /// Returns the user's volume and the ConfigMap key of a mounted file. If the mounted volume is an overlay, returns the
 /// volume that the overlay replaced.
-fn winning_file<'r>(mounts: &'r Mounts, volume_name: &str, path_in_volume: &'r str) -> Option<(&'r Value, &'r str)> {
-    let volume = mounts.volume(volume_name)?;
+fn find_user_volume_and_key<'r>(
+    mounts: &'r ContainerMounts,
+    volume_name: &str,
+    path_in_volume: &'r str,
+) -> Option<(&'r Value, &'r str)> {
+    let volume = mounts.volume_by_name(volume_name)?;
     if is_overlay_volume(volume) {
         let (_, user_volume) = mounts.pod.volumes.iter().find(|(name, _)| overlay_volume_name(name) == volume_name)?;
         let key = path_in_volume.strip_prefix(OVERLAY_FOLDER)?.strip_prefix('/')?;
@@ -166,9 +176,9 @@ fn winning_file<'r>(mounts: &'r Mounts, volume_name: &str, path_in_volume: &'r s
     if path_in_volume.is_empty() || path_in_volume.contains('/') {
         return None;
     }
-    let items = list(volume, "/configMap/items");
-    match items.iter().find(|item| text(item, "/path") == path_in_volume) {
-        Some(item) => Some((volume, text(item, "/key"))),
+    let items = array_at(volume, "/configMap/items");
+    match items.iter().find(|item| text_at(item, "/path") == path_in_volume) {
+        Some(item) => Some((volume, text_at(item, "/key"))),
         None if items.is_empty() => Some((volume, path_in_volume)),
         None => None,
     }

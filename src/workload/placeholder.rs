@@ -4,7 +4,7 @@ use crate::redis::has_placeholder;
 
 /// Returns true if a text is a placeholder: `${MEMORY}`, `$MEMORY`, `$(MEMORY)`, `{{ memory }}`, `<memory>` or
 /// `@MEMORY@`. A mistyped number does not contain these characters.
-pub(crate) fn is_to_be_filled_in(text: &str) -> bool {
+pub(crate) fn is_template_placeholder(text: &str) -> bool {
     let text = text.trim();
     let is_between = |open: char, close: char| text.len() > 2 && text.starts_with(open) && text.ends_with(close);
     text.contains('$') || is_between('<', '>') || is_between('@', '@') || has_placeholder(text.as_bytes())
@@ -19,10 +19,10 @@ mod tests {
         for placeholder in
             ["${MEM}", "${MEM:=1Gi}", "$MEM", "$(MEM)Mi", "{{ .Values.memory }}", "%MEM%", "__MEM__", "<mem>", "@MEM@"]
         {
-            assert!(is_to_be_filled_in(placeholder), "{placeholder}");
+            assert!(is_template_placeholder(placeholder), "{placeholder}");
         }
         for wrong in ["1GB", "lots", "", "-1", "1 Gi", "<>", "@", "512m"] {
-            assert!(!is_to_be_filled_in(wrong), "{wrong}");
+            assert!(!is_template_placeholder(wrong), "{wrong}");
         }
     }
 }

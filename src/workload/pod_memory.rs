@@ -6,13 +6,14 @@
 use serde_json::Value;
 
 use super::model::{Container, Workload};
-use super::resources::{PodLimit, PodMemory, read_memory, read_pod_memory};
-use crate::kubernetes::{Pointer, text};
+use super::resources::{PodLimit, PodMemory, read_declared_memory, read_pod_level_memory};
+use crate::kubernetes::{Pointer, text_at};
 
 /// Records in each container the Pod-level memory limit and the sum of the other containers' limits.
-pub(crate) fn share_pod_limit(containers: &mut [Container], pod: &PodMemory) {
+pub(crate) fn record_pod_limit_in_containers(containers: &mut [Container], pod: &PodMemory) {
     let Some(limit) = &pod.limit else { return };
-    let declared: Vec<Option<u64>> = containers.iter().map(|container| container.memory.own_limit()).collect();
+    let declared: Vec<Option<u64>> =
+        containers.iter().map(|container| container.memory.container_limit_bytes()).collect();
     for (index, container) in containers.iter_mut().enumerate() {
         let mut others = declared.iter().enumerate().filter(|(other, _)| *other != index);
         let others = others.try_fold(0_u64, |sum, (_, limit)| Some(sum.saturating_add((*limit)?)));
@@ -31,19 +32,20 @@ pub fn declared_limit(object: &Value, template: &Pointer, container: &str) -> Op
         let list = spec.key(field);
         let declared = list.find(object).and_then(Value::as_array);
         for (index, value) in declared.into_iter().flatten().enumerate() {
-            if field == "initContainers" && text(value, "/restartPolicy") != "Always" {
+            if field == "initContainers" && text_at(value, "/restartPolicy") != "Always" {
                 continue;
             }
-            let container_memory = read_memory(value, &list.key(index));
-            if text(value, "/name") == container {
+            let container_memory = read_declared_memory(value, &list.key(index));
+            if text_at(value, "/name") == container {
                 memory = Some(container_memory);
             } else {
-                others = others.zip(container_memory.own_limit()).map(|(sum, limit)| sum.saturating_add(limit));
+                others =
+                    others.zip(container_memory.container_limit_bytes()).map(|(sum, limit)| sum.saturating_add(limit));
             }
         }
     }
     let mut memory = memory?;
-    let pod = read_pod_memory(object, template);
+    let pod = read_pod_level_memory(object, template);
     memory.pod_limit = pod.limit.map(|amount| PodLimit { amount, others });
     memory.limit_bytes()
 }
@@ -59,7 +61,7 @@ impl Workload {
         }
         let requested = self.containers.iter().map(|container| {
             let request = container.memory.request.as_ref().map(|request| request.bytes);
-            request.or_else(|| container.memory.own_limit()).unwrap_or(0)
+            request.or_else(|| container.memory.container_limit_bytes()).unwrap_or(0)
         });
         let limit = limit.as_ref()?.bytes;
         let requested = requested.fold(0, u64::saturating_add);
@@ -75,7 +77,7 @@ impl Workload {
             return Some(limit.bytes);
         }
         self.pod_memory.request.as_ref()?;
-        let mut limits = self.containers.iter().map(|container| container.memory.own_limit());
+        let mut limits = self.containers.iter().map(|container| container.memory.container_limit_bytes());
         limits.try_fold(0_u64, |sum, limit| Some(sum.saturating_add(limit?)))
     }
 }

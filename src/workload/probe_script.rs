@@ -2,37 +2,40 @@
 
 use serde_json::Value;
 
-use super::probe_timeout::{InnerTimeout, MAX_BYTES, Token, find_duration, has_loop, is_ping_script, read_tokens};
+use super::probe_timeout::{
+    CommandToken, InnerTimeout, MAX_BYTES, find_duration_argument, has_shell_loop, is_bitnami_ping_script,
+    tokenize_command,
+};
 use super::probes::Probes;
-use super::start::filesystem::{Found, Mounts};
-use crate::kubernetes::{Pointer, json, member, words};
+use super::start::filesystem::{ContainerMounts, MountLookup};
+use crate::kubernetes::{Pointer, json, json_member, strings_at};
 use crate::shell::base_name;
 
 /// The maximum number of scripts that are read for one probe, including scripts called by other scripts.
 const MAX_SCRIPTS: usize = 8;
 /// The work charged to the budget for each byte of a script that is split into words.
-const WORK_OF_BYTE: usize = 16;
+const WORK_PER_BYTE: usize = 16;
 
 /// The duration that a script gives to `timeout`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Limit {
+enum ScriptTimeout {
     /// The script's positional parameter with this number, such as 1 for `$1`.
     Argument(usize),
     Seconds(i64),
 }
 
 /// Sets each probe's inner timeout from the mounted scripts that it runs, unless its command has a shorter timeout.
-pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
+pub(super) fn add_script_timeouts_to_probes(probes: &mut Probes, mounts: &ContainerMounts) {
     for probe in [&mut probes.liveness, &mut probes.readiness, &mut probes.startup].into_iter().flatten() {
-        let command = words(&probe.declared, "/exec/command");
-        let tokens = read_bounded(&command);
-        let mut reader = ScriptReader { mounts, remaining_scripts: MAX_SCRIPTS };
-        for (index, path) in find_scripts(&tokens) {
-            for limit in reader.read_limits(path) {
+        let command = strings_at(&probe.declared, "/exec/command");
+        let tokens = tokenize_unless_too_long(&command);
+        let mut reader = ProbeScriptReader { mounts, remaining_scripts: MAX_SCRIPTS };
+        for (index, path) in find_called_scripts(&tokens) {
+            for limit in reader.read_timeouts_in_script(path) {
                 let timeout = match limit {
-                    Limit::Argument(number) => find_argument(&tokens, index, number)
-                        .and_then(|token| token.read_timeout(&command, &probe.at.join("exec/command"))),
-                    Limit::Seconds(seconds) => Some(InnerTimeout::in_script(path, seconds)),
+                    ScriptTimeout::Argument(number) => nth_argument_of_program(&tokens, index, number)
+                        .and_then(|token| token.parse_as_timeout(&command, &probe.at.join("exec/command"))),
+                    ScriptTimeout::Seconds(seconds) => Some(InnerTimeout::from_mounted_script(path, seconds)),
                 };
                 let shortest = probe.inner.as_ref().map_or(i64::MAX, |inner| inner.seconds);
                 if timeout.as_ref().is_some_and(|timeout| (1..shortest).contains(&timeout.seconds)) {
@@ -45,56 +48,63 @@ pub(super) fn add_script_limits(probes: &mut Probes, mounts: &Mounts) {
 }
 
 /// Returns true if a probe of `container` differs from `previous` and runs a script, which then has to be read again.
-pub(super) fn has_changed_script_probe(previous: &Probes, container: &Value) -> bool {
+pub(super) fn has_changed_probe_that_runs_script(previous: &Probes, container: &Value) -> bool {
     previous.declared().any(|(field, probe)| {
-        let Some(current) = member(container, field).filter(|current| !json::equal(current, &probe.declared)) else {
+        let Some(current) = json_member(container, field).filter(|current| !json::equal(current, &probe.declared))
+        else {
             return false;
         };
-        find_scripts(&read_bounded(&words(current, "/exec/command"))).next().is_some()
+        find_called_scripts(&tokenize_unless_too_long(&strings_at(current, "/exec/command"))).next().is_some()
     })
 }
 
-fn read_bounded(command: &[String]) -> Vec<Token<'_>> {
+fn tokenize_unless_too_long(command: &[String]) -> Vec<CommandToken<'_>> {
     let bytes: usize = command.iter().map(|word| 1 + word.len()).sum();
-    if bytes > MAX_BYTES { Vec::new() } else { read_tokens(command) }
+    if bytes > MAX_BYTES { Vec::new() } else { tokenize_command(command) }
 }
 
 /// Returns the token index and path of each script that a command runs by an absolute path. Bitnami's ping scripts are
 /// skipped, since they are recognised by name without a look-up.
-fn find_scripts<'t, 'a>(tokens: &'t [Token<'a>]) -> impl Iterator<Item = (usize, &'a str)> + 't {
-    let programs = (0..tokens.len()).filter_map(|index| Some((index, find_program(tokens, index)?)));
-    programs.filter(|(_, path)| path.starts_with('/') && !is_shell(path) && !is_ping_script(base_name(path)))
+fn find_called_scripts<'t, 'a>(tokens: &'t [CommandToken<'a>]) -> impl Iterator<Item = (usize, &'a str)> + 't {
+    let programs = (0..tokens.len()).filter_map(|index| Some((index, program_at_index(tokens, index)?)));
+    programs.filter(|(_, path)| {
+        path.starts_with('/') && !is_shell_program(path) && !is_bitnami_ping_script(base_name(path))
+    })
 }
 
 /// Returns the token at `index` if it is executed, either as a command or as a shell's script file.
-fn find_program<'a>(tokens: &[Token<'a>], index: usize) -> Option<&'a str> {
+fn program_at_index<'a>(tokens: &[CommandToken<'a>], index: usize) -> Option<&'a str> {
     let token = tokens.get(index)?;
     let before = index.checked_sub(1).and_then(|before| tokens.get(before));
-    (token.is_command || before.is_some_and(|before| is_shell(before.text))).then_some(token.text)
+    (token.is_command || before.is_some_and(|before| is_shell_program(before.text))).then_some(token.text)
 }
 
-fn is_shell(path: &str) -> bool {
+fn is_shell_program(path: &str) -> bool {
     matches!(base_name(path), "sh" | "bash" | "dash" | "ash")
 }
 
 /// Returns the argument at `position`, counted from 1, of the program at `program_index`.
-fn find_argument<'t, 'a>(tokens: &'t [Token<'a>], program_index: usize, position: usize) -> Option<&'t Token<'a>> {
+fn nth_argument_of_program<'t, 'a>(
+    tokens: &'t [CommandToken<'a>],
+    program_index: usize,
+    position: usize,
+) -> Option<&'t CommandToken<'a>> {
     tokens.iter().skip(program_index + 1).take_while(|token| !token.is_command).nth(position.checked_sub(1)?)
 }
 
-struct ScriptReader<'m, 'a> {
-    mounts: &'m Mounts<'a>,
+struct ProbeScriptReader<'m, 'a> {
+    mounts: &'m ContainerMounts<'a>,
     remaining_scripts: usize,
 }
 
-impl ScriptReader<'_, '_> {
+impl ProbeScriptReader<'_, '_> {
     /// Returns the timeouts in a script, and in the scripts of the same folder that it calls.
-    fn read_limits(&mut self, path: &str) -> Vec<Limit> {
-        let Some(text) = self.read_script(path) else { return Vec::new() };
+    fn read_timeouts_in_script(&mut self, path: &str) -> Vec<ScriptTimeout> {
+        let Some(text) = self.read_mounted_script(path) else { return Vec::new() };
         let command = [text];
         let [text] = &command;
-        let tokens = read_tokens(&command);
-        if has_loop(&tokens) {
+        let tokens = tokenize_command(&command);
+        if has_shell_loop(&tokens) {
             return Vec::new();
         }
         // Inside a function, and after `shift`, `$1` is no longer the script's first argument.
@@ -103,62 +113,62 @@ impl ScriptReader<'_, '_> {
         let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         let mut limits = Vec::new();
         for (index, token) in tokens.iter().enumerate() {
-            let Some(program) = find_program(&tokens, index) else { continue };
+            let Some(program) = program_at_index(&tokens, index) else { continue };
             let following = tokens.get(index + 1..).unwrap_or_default();
             if base_name(token.text) == "timeout" {
-                let limit = find_duration(following).and_then(|duration| read_limit(duration, &command));
+                let limit =
+                    find_duration_argument(following).and_then(|duration| parse_timeout_duration(duration, &command));
                 // A fixed timeout counts only if it wraps a Redis client. Otherwise it may limit a DNS query or a
                 // clean-up.
                 let runs_client =
                     following.iter().take_while(|next| !next.is_command).any(|next| next.text.ends_with("-cli"));
-                limits.extend(limit.filter(|limit| runs_client || matches!(limit, Limit::Argument(_))));
+                limits.extend(limit.filter(|limit| runs_client || matches!(limit, ScriptTimeout::Argument(_))));
             } else if program.contains('/') && program.ends_with(".sh") {
-                for limit in self.read_limits(&format!("{folder}/{}", base_name(program))) {
+                for limit in self.read_timeouts_in_script(&format!("{folder}/{}", base_name(program))) {
                     limits.extend(match limit {
-                        Limit::Argument(number) => {
-                            find_argument(&tokens, index, number).and_then(|argument| read_limit(argument, &command))
-                        }
-                        Limit::Seconds(_) => Some(limit),
+                        ScriptTimeout::Argument(number) => nth_argument_of_program(&tokens, index, number)
+                            .and_then(|argument| parse_timeout_duration(argument, &command)),
+                        ScriptTimeout::Seconds(_) => Some(limit),
                     });
                 }
             }
         }
-        limits.retain(|limit| keeps_arguments || matches!(limit, Limit::Seconds(_)));
+        limits.retain(|limit| keeps_arguments || matches!(limit, ScriptTimeout::Seconds(_)));
         limits
     }
 
     /// Returns the text of a mounted script, with continued lines joined.
-    fn read_script(&mut self, path: &str) -> Option<String> {
+    fn read_mounted_script(&mut self, path: &str) -> Option<String> {
         self.remaining_scripts = self.remaining_scripts.checked_sub(1)?;
-        let Found::File(source) = self.mounts.find(path) else { return None };
-        let fits = source.text.len() <= MAX_BYTES && self.mounts.pod.meter.work(WORK_OF_BYTE * source.text.len());
+        let MountLookup::File(source) = self.mounts.look_up_path(path) else { return None };
+        let fits = source.text.len() <= MAX_BYTES && self.mounts.pod.meter.work(WORK_PER_BYTE * source.text.len());
         fits.then(|| source.text.replace("\\\n", " "))
     }
 }
 
 /// Parses the duration given to `timeout`: a literal, a positional parameter, or a variable that the script assigns
 /// once.
-fn read_limit(token: &Token, script: &[String; 1]) -> Option<Limit> {
-    if let Some(timeout) = token.read_timeout(script, &Pointer::root()) {
-        return Some(Limit::Seconds(timeout.seconds));
+fn parse_timeout_duration(token: &CommandToken, script: &[String; 1]) -> Option<ScriptTimeout> {
+    if let Some(timeout) = token.parse_as_timeout(script, &Pointer::root()) {
+        return Some(ScriptTimeout::Seconds(timeout.seconds));
     }
     let [text] = script;
-    let name = read_parameter(text.get(token.start..)?)?;
+    let name = parse_shell_parameter_name(text.get(token.start..)?)?;
     if let Ok(number) = name.parse() {
-        return Some(Limit::Argument(number));
+        return Some(ScriptTimeout::Argument(number));
     }
     let assignment = format!("{name}=");
     let mut values = text.split_whitespace().filter_map(|word| word.strip_prefix(&assignment));
     let (Some(value), None) = (values.next(), values.next()) else { return None };
     let value = value.trim_matches(['"', ';']);
-    match read_parameter(value) {
-        Some(number) => number.parse().ok().map(Limit::Argument),
-        None => value.parse().ok().map(Limit::Seconds),
+    match parse_shell_parameter_name(value) {
+        Some(number) => number.parse().ok().map(ScriptTimeout::Argument),
+        None => value.parse().ok().map(ScriptTimeout::Seconds),
     }
 }
 
 /// Returns the name of the shell parameter at the start of `text`: `1` for `$1`, `${1}` and `${1:-5}`.
-fn read_parameter(text: &str) -> Option<&str> {
+fn parse_shell_parameter_name(text: &str) -> Option<&str> {
     let rest = text.strip_prefix('$')?;
     let rest = rest.strip_prefix('{').unwrap_or(rest);
     rest.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').next().filter(|name| !name.is_empty())
@@ -186,7 +196,7 @@ mod tests {
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": spec});
         let mut workload = Workload::read(&pod, &Snapshot::complete([&Arc::new(map)]))?;
         let inner = workload.containers.remove(0).probes.readiness?.inner?;
-        Some((inner.seconds, inner.script().map_or_else(|| inner.raised(5), |path| format!("in {path}"))))
+        Some((inner.seconds, inner.mounted_script_path().map_or_else(|| inner.raised(5), |path| format!("in {path}"))))
     }
 
     #[test]

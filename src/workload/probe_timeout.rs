@@ -10,7 +10,7 @@ const OPERATORS: &str = ";|&(){}`\n";
 /// which is repeated after each fix.
 pub(super) const MAX_BYTES: usize = 64 << 10;
 /// The maximum number of timeouts that are compared in one command, since each costs a copy of the command.
-const MAX_LIMITS: usize = 16;
+const MAX_TIMEOUTS: usize = 16;
 
 /// A timeout inside a probe's command, as opposed to the probe's `timeoutSeconds`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,50 +33,50 @@ impl InnerTimeout {
     }
 
     /// Returns a timeout that is written in a mounted script, so that no patch of the workload can raise it.
-    pub(super) fn in_script(path: &str, seconds: i64) -> Self {
+    pub(super) fn from_mounted_script(path: &str, seconds: i64) -> Self {
         Self { seconds, at: Pointer::root(), before: path.to_owned(), after: String::new() }
     }
 
     /// Returns the path of the mounted script that contains the timeout; `None` if the probe's command contains it.
-    pub(crate) fn script(&self) -> Option<&str> {
+    pub(crate) fn mounted_script_path(&self) -> Option<&str> {
         (self.at == Pointer::root()).then_some(&self.before)
     }
 }
 
 /// The result of searching a probe's command for a timeout.
-pub(super) enum Inner {
+pub(super) enum CommandTimeout {
     /// The command contains no timeout.
     Unlimited,
     /// The shortest timeout in the command.
     Limited(InnerTimeout),
     /// The command may have a timeout, but its value can't be determined.
-    Unread,
+    Unreadable,
 }
 
 /// Finds the shortest timeout in a probe's command. `command_at` is the command's path in the object.
-pub(super) fn find_inner_timeout(command: &[String], command_at: &Pointer) -> Inner {
+pub(super) fn find_timeout_in_command(command: &[String], command_at: &Pointer) -> CommandTimeout {
     if command.iter().map(|word| 1 + word.len()).sum::<usize>() > MAX_BYTES {
-        return Inner::Unread;
+        return CommandTimeout::Unreadable;
     }
-    let tokens = read_tokens(command);
+    let tokens = tokenize_command(command);
     // A loop may run `timeout` many times, so the total time is unknown.
-    if has_loop(&tokens) && tokens.iter().any(|token| base_name(token.text) == "timeout") {
-        return Inner::Unread;
+    if has_shell_loop(&tokens) && tokens.iter().any(|token| base_name(token.text) == "timeout") {
+        return CommandTimeout::Unreadable;
     }
     let mut shortest: Option<InnerTimeout> = None;
     let (mut is_unread, mut timeout_count) = (false, 0);
     for (index, token) in tokens.iter().enumerate().filter(|(_, token)| token.is_command) {
         let following = tokens.get(index + 1..).unwrap_or_default();
         let limit = match base_name(token.text) {
-            "timeout" => find_duration(following),
-            script if is_ping_script(script) => following.first(),
+            "timeout" => find_duration_argument(following),
+            script if is_bitnami_ping_script(script) => following.first(),
             _ => continue,
         };
         timeout_count += 1;
-        if timeout_count > MAX_LIMITS {
-            return Inner::Unread;
+        if timeout_count > MAX_TIMEOUTS {
+            return CommandTimeout::Unreadable;
         }
-        match limit.filter(|limit| !limit.is_command).and_then(|limit| limit.read_timeout(command, command_at)) {
+        match limit.filter(|limit| !limit.is_command).and_then(|limit| limit.parse_as_timeout(command, command_at)) {
             None => is_unread = true,
             Some(limit) if limit.seconds == 0 => {} // A duration of 0 disables the timeout.
             Some(limit) if shortest.as_ref().is_some_and(|shortest| shortest.seconds <= limit.seconds) => {}
@@ -84,24 +84,26 @@ pub(super) fn find_inner_timeout(command: &[String], command_at: &Pointer) -> In
         }
     }
     match shortest {
-        Some(limit) => Inner::Limited(limit),
-        None if is_unread => Inner::Unread,
-        None => Inner::Unlimited,
+        Some(limit) => CommandTimeout::Limited(limit),
+        None if is_unread => CommandTimeout::Unreadable,
+        None => CommandTimeout::Unlimited,
     }
 }
 
-pub(super) fn has_loop(tokens: &[Token]) -> bool {
+pub(super) fn has_shell_loop(tokens: &[CommandToken]) -> bool {
     tokens.iter().any(|token| token.is_command && matches!(token.text, "for" | "while" | "until"))
 }
 
 /// Returns true if a script is named like Bitnami's ping scripts, whose only argument is the timeout.
-pub(super) fn is_ping_script(name: &str) -> bool {
+pub(super) fn is_bitnami_ping_script(name: &str) -> bool {
     name.starts_with("ping_") && name.ends_with(".sh")
 }
 
 /// Returns the duration among the arguments of `timeout`, skipping its options. Old Busybox versions take it after
 /// `-t`.
-pub(super) fn find_duration<'t, 'a>(timeout_arguments: &'t [Token<'a>]) -> Option<&'t Token<'a>> {
+pub(super) fn find_duration_argument<'t, 'a>(
+    timeout_arguments: &'t [CommandToken<'a>],
+) -> Option<&'t CommandToken<'a>> {
     let mut timeout_arguments = timeout_arguments.iter();
     loop {
         let word = timeout_arguments.next()?;
@@ -115,19 +117,19 @@ pub(super) fn find_duration<'t, 'a>(timeout_arguments: &'t [Token<'a>]) -> Optio
 }
 
 /// A shell word of a probe's command, or of an inline script in one of the command's arguments.
-pub(super) struct Token<'a> {
+pub(super) struct CommandToken<'a> {
     pub(super) text: &'a str,
     /// The index of the command's argument that contains this token.
-    word: usize,
+    argument_index: usize,
     /// The token's byte offset within its argument.
     pub(super) start: usize,
     /// True if the token is a program name rather than an argument.
     pub(super) is_command: bool,
 }
 
-impl Token<'_> {
+impl CommandToken<'_> {
     /// Parses this token as a duration: a number of seconds, or a number with the unit `s`, `m` or `h`.
-    pub(super) fn read_timeout(&self, command: &[String], command_at: &Pointer) -> Option<InnerTimeout> {
+    pub(super) fn parse_as_timeout(&self, command: &[String], command_at: &Pointer) -> Option<InnerTimeout> {
         let unit = self.text.chars().next_back().filter(char::is_ascii_alphabetic);
         let number = self.text.strip_suffix(|last: char| Some(last) == unit).unwrap_or(self.text);
         let factor = match unit {
@@ -140,14 +142,14 @@ impl Token<'_> {
             return None;
         }
         let seconds = number.parse::<f64>().ok()? * factor;
-        let (before, from_token) = command.get(self.word)?.split_at_checked(self.start)?;
+        let (before, from_token) = command.get(self.argument_index)?.split_at_checked(self.start)?;
         let rest = from_token.get(self.text.len()..)?;
         let unit = if unit == Some('s') { "s" } else { "" };
         #[expect(clippy::cast_possible_truncation, reason = "more seconds than fit are as good as the most that do")]
         let seconds = seconds.ceil() as i64;
         Some(InnerTimeout {
             seconds,
-            at: command_at.key(self.word),
+            at: command_at.key(self.argument_index),
             before: before.to_owned(),
             after: format!("{unit}{rest}"),
         })
@@ -155,38 +157,40 @@ impl Token<'_> {
 }
 
 /// Splits a command into tokens, including the words of inline scripts.
-pub(super) fn read_tokens(command: &[String]) -> Vec<Token<'_>> {
-    let mut tokens: Vec<Token> = Vec::new();
+pub(super) fn tokenize_command(command: &[String]) -> Vec<CommandToken<'_>> {
+    let mut tokens: Vec<CommandToken> = Vec::new();
     for (word, text) in command.iter().enumerate() {
-        let expects_command = tokens.last().is_none_or(|last| leads_to_command(last.text));
+        let expects_command = tokens.last().is_none_or(|last| is_followed_by_command(last.text));
         if expects_command && text.contains(char::is_whitespace) {
-            add_script(&mut tokens, word, text);
+            append_script_tokens(&mut tokens, word, text);
         } else {
-            tokens.push(Token { text, argument_index: word, start: 0, is_command: expects_command });
+            tokens.push(CommandToken { text, argument_index: word, start: 0, is_command: expects_command });
         }
     }
     tokens
 }
 
-fn add_script<'a>(tokens: &mut Vec<Token<'a>>, argument_index: usize, script: &'a str) {
+fn append_script_tokens<'a>(tokens: &mut Vec<CommandToken<'a>>, argument_index: usize, script: &'a str) {
     let mut is_command = true;
     let mut start = 0;
-    for (at, letter) in script.char_indices().chain([(script.len(), '\n')]).filter(|(_, letter)| ends_word(*letter)) {
+    for (at, letter) in
+        script.char_indices().chain([(script.len(), '\n')]).filter(|(_, letter)| is_shell_word_delimiter(*letter))
+    {
         if let Some(text) = script.get(start..at).filter(|text| !text.is_empty()) {
-            tokens.push(Token { text, argument_index, start, is_command });
-            is_command = leads_to_command(text);
+            tokens.push(CommandToken { text, argument_index, start, is_command });
+            is_command = is_followed_by_command(text);
         }
         is_command |= OPERATORS.contains(letter);
         start = at + letter.len_utf8();
     }
 }
 
-fn ends_word(letter: char) -> bool {
+fn is_shell_word_delimiter(letter: char) -> bool {
     letter.is_whitespace() || OPERATORS.contains(letter) || "'\"".contains(letter)
 }
 
 /// Returns true if the next word after `word` is a program name, as after `exec`, `then`, `-c` or `A=1`.
-fn leads_to_command(word: &str) -> bool {
+fn is_followed_by_command(word: &str) -> bool {
     const WORDS: [&str; 15] = [
         "exec", "env", "nice", "nohup", "command", "sudo", "eval", "if", "then", "else", "elif", "while", "until",
         "do", "!",
@@ -199,15 +203,15 @@ fn leads_to_command(word: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn read(command: &[&str]) -> Inner {
+    fn read(command: &[&str]) -> CommandTimeout {
         let command: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
-        find_inner_timeout(&command, &Pointer::new("/command"))
+        find_timeout_in_command(&command, &Pointer::new("/command"))
     }
 
     /// Returns the timeout in seconds, the path of its argument, and that argument with the timeout raised to 5 s.
     #[track_caller]
     fn expect_timeout(command: &[&str]) -> (i64, String, String) {
-        let Inner::Limited(limit) = read(command) else { panic!("{command:?} has no limit") };
+        let CommandTimeout::Limited(limit) = read(command) else { panic!("{command:?} has no limit") };
         (limit.seconds, limit.at.to_string(), limit.raised(5))
     }
 
@@ -237,11 +241,11 @@ mod tests {
     #[test]
     fn ignores_lookalikes_and_reports_unreadable_timeouts() {
         for script in ["redis-cli config get timeout | grep 0", "timeout 0 redis-cli ping", "echo 'no timeout 1'"] {
-            assert!(matches!(read(&["sh", "-c", script]), Inner::Unlimited), "{script}");
+            assert!(matches!(read(&["sh", "-c", script]), CommandTimeout::Unlimited), "{script}");
         }
-        assert!(matches!(read(&["redis-cli", "config", "get", "timeout"]), Inner::Unlimited));
+        assert!(matches!(read(&["redis-cli", "config", "get", "timeout"]), CommandTimeout::Unlimited));
         for script in ["timeout $LIMIT redis-cli ping", "timeout", "/ping_a.sh; redis-cli ping"] {
-            assert!(matches!(read(&["sh", "-c", script]), Inner::Unread), "{script}");
+            assert!(matches!(read(&["sh", "-c", script]), CommandTimeout::Unreadable), "{script}");
         }
     }
 }

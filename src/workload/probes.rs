@@ -2,12 +2,13 @@
 
 use serde_json::Value;
 
-use super::probe_timeout::{Inner, InnerTimeout, find_inner_timeout};
-use crate::kubernetes::{Pointer, json, member, words};
+use super::probe_timeout::{CommandTimeout, InnerTimeout, find_timeout_in_command};
+use crate::kubernetes::{Pointer, json, json_member, strings_at};
 use crate::shell::base_name;
 
 /// The integer fields of a probe that rules read.
-pub(super) const NUMBERS: [&str; 4] = ["initialDelaySeconds", "timeoutSeconds", "periodSeconds", "failureThreshold"];
+pub(super) const NUMERIC_FIELDS: [&str; 4] =
+    ["initialDelaySeconds", "timeoutSeconds", "periodSeconds", "failureThreshold"];
 
 /// The probes of a container.
 #[derive(Debug, Clone, Default)]
@@ -54,7 +55,7 @@ pub struct Probe {
 
 /// Reads the probes of a container. A probe in `previous` is reused if its declaration is unchanged.
 pub(crate) fn read_probes(container: &Value, container_at: &Pointer, previous: Probes) -> Probes {
-    let read = |field: &str, previous| read_field(container, field, container_at, previous);
+    let read = |field: &str, previous| read_probe_unless_unchanged(container, field, container_at, previous);
     Probes {
         liveness: read("livenessProbe", previous.liveness),
         readiness: read("readinessProbe", previous.readiness),
@@ -62,8 +63,13 @@ pub(crate) fn read_probes(container: &Value, container_at: &Pointer, previous: P
     }
 }
 
-fn read_field(container: &Value, field: &str, container_at: &Pointer, previous: Option<Probe>) -> Option<Probe> {
-    let declared = member(container, field).filter(|probe| probe.is_object())?;
+fn read_probe_unless_unchanged(
+    container: &Value,
+    field: &str,
+    container_at: &Pointer,
+    previous: Option<Probe>,
+) -> Option<Probe> {
+    let declared = json_member(container, field).filter(|probe| probe.is_object())?;
     match previous {
         Some(previous) if json::equal(&previous.declared, declared) => Some(previous),
         _ => Some(read_probe(declared, &container_at.key(field))),
@@ -71,28 +77,28 @@ fn read_field(container: &Value, field: &str, container_at: &Pointer, previous: 
 }
 
 fn read_probe(declared: &Value, probe_at: &Pointer) -> Probe {
-    let command = words(declared, "/exec/command");
-    let inner = find_inner_timeout(&command, &probe_at.join("exec/command"));
+    let command = strings_at(declared, "/exec/command");
+    let inner = find_timeout_in_command(&command, &probe_at.join("exec/command"));
     Probe {
         at: probe_at.clone(),
-        initial_delay_seconds: read_number(declared, "initialDelaySeconds", 0),
-        timeout_seconds: read_number(declared, "timeoutSeconds", 1),
-        period_seconds: read_number(declared, "periodSeconds", 10),
-        failure_threshold: read_number(declared, "failureThreshold", 3),
-        is_open: NUMBERS.iter().any(|field| member(declared, field).is_some_and(Value::is_string)),
+        initial_delay_seconds: read_number_or_default(declared, "initialDelaySeconds", 0),
+        timeout_seconds: read_number_or_default(declared, "timeoutSeconds", 1),
+        period_seconds: read_number_or_default(declared, "periodSeconds", 10),
+        failure_threshold: read_number_or_default(declared, "failureThreshold", 3),
+        is_open: NUMERIC_FIELDS.iter().any(|field| json_member(declared, field).is_some_and(Value::is_string)),
         script_unknown: match inner {
-            Inner::Unlimited => runs_unknown_script(&command),
-            Inner::Limited(_) => false,
-            Inner::Unread => true,
+            CommandTimeout::Unlimited => runs_unknown_script(&command),
+            CommandTimeout::Limited(_) => false,
+            CommandTimeout::Unreadable => true,
         },
-        inner: if let Inner::Limited(inner) = inner { Some(inner) } else { None },
+        inner: if let CommandTimeout::Limited(inner) = inner { Some(inner) } else { None },
         declared: declared.clone(),
     }
 }
 
 /// Reads a numeric field of a probe. Like the API server, this treats 0 as unset and returns the default.
-fn read_number(declared: &Value, field: &str, default: i64) -> i64 {
-    member(declared, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
+fn read_number_or_default(declared: &Value, field: &str, default: i64) -> i64 {
+    json_member(declared, field).and_then(Value::as_i64).filter(|value| *value != 0).unwrap_or(default)
 }
 
 /// Returns true if a probe's command may have a hidden timeout. A command that calls `redis-cli` or `valkey-cli` has

@@ -4,27 +4,28 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::kubernetes::{json, list, text};
+use crate::kubernetes::{array_at, json, text_at};
 
 /// Returns the names of the containers whose memory request a `resourceFieldRef` exposes, in an environment variable of
 /// any container or in a volume.
-pub(crate) fn find_read_requests(template: &Value) -> BTreeSet<&str> {
+pub(crate) fn find_containers_with_exposed_memory_request(template: &Value) -> BTreeSet<&str> {
     let mut readers: Vec<(&Value, &str)> = Vec::new();
-    for container in ["/spec/containers", "/spec/initContainers"].into_iter().flat_map(|at| list(template, at)) {
+    for container in ["/spec/containers", "/spec/initContainers"].into_iter().flat_map(|at| array_at(template, at)) {
         let variables =
-            list(container, "/env").iter().filter_map(|entry| json::at(entry, "/valueFrom/resourceFieldRef"));
-        readers.extend(variables.map(|fields| (fields, text(container, "/name"))));
+            array_at(container, "/env").iter().filter_map(|entry| json::at(entry, "/valueFrom/resourceFieldRef"));
+        readers.extend(variables.map(|fields| (fields, text_at(container, "/name"))));
     }
-    for volume in list(template, "/spec/volumes") {
-        let projected = list(volume, "/projected/sources").iter().flat_map(|source| list(source, "/downwardAPI/items"));
-        let items = list(volume, "/downwardAPI/items").iter().chain(projected);
+    for volume in array_at(template, "/spec/volumes") {
+        let projected =
+            array_at(volume, "/projected/sources").iter().flat_map(|source| array_at(source, "/downwardAPI/items"));
+        let items = array_at(volume, "/downwardAPI/items").iter().chain(projected);
         readers.extend(items.filter_map(|item| json::at(item, "/resourceFieldRef")).map(|fields| (fields, "")));
     }
     let mut container_names = BTreeSet::new();
     for (fields, declaring_container) in
-        readers.into_iter().filter(|(fields, _)| text(fields, "/resource") == "requests.memory")
+        readers.into_iter().filter(|(fields, _)| text_at(fields, "/resource") == "requests.memory")
     {
-        let named = text(fields, "/containerName");
+        let named = text_at(fields, "/containerName");
         container_names.insert(if named.is_empty() { declaring_container } else { named });
     }
     container_names
@@ -49,7 +50,9 @@ mod tests {
             |field: &Value| json!({"env": [{"name": "M", "valueFrom": {"resourceFieldRef": field}}], "name": "a"});
         let pod =
             |containers: &Value, volumes: &Value| json!({"spec": {"initContainers": containers, "volumes": volumes}});
-        let read = |pod: &Value| find_read_requests(pod).into_iter().map(str::to_owned).collect::<Vec<_>>();
+        let read = |pod: &Value| {
+            find_containers_with_exposed_memory_request(pod).into_iter().map(str::to_owned).collect::<Vec<_>>()
+        };
         assert_eq!(read(&pod(&json!([variable(&field("requests.memory", ""))]), &json!([]))), ["a"]);
         assert_eq!(read(&pod(&json!([variable(&field("requests.memory", "b"))]), &json!([]))), ["b"]);
         assert_eq!(read(&pod(&json!([variable(&field("limits.memory", ""))]), &json!([]))), [""; 0]);

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use super::mesh::add_mesh_timeouts;
+use super::mesh::add_mesh_timeouts_to_probes;
 use super::model::Workload;
-use super::model_diff::{Likeness, RESOURCE_FIELDS, compare, has_resource_field};
+use super::model_diff::{ModelDifference, RESOURCE_FIELDS, compare_object_versions, has_resource_field_ref_variable};
 use super::network::read_governing_service;
-use super::pod_memory::share_pod_limit;
-use super::probe_script::has_changed_script_probe;
-use super::unknown::unknown_facts;
+use super::pod_memory::record_pod_limit_in_containers;
+use super::probe_script::has_changed_probe_that_runs_script;
+use super::unknown::list_unknown_facts;
 use super::{probes, resources};
 use crate::kubernetes::{Inventory, Pointer};
 
@@ -17,7 +17,7 @@ impl Workload {
     /// in more than container resources, probes and fields that the model ignores.
     #[must_use]
     pub fn refreshed(&self, before: &Value, after: &Value) -> Option<Self> {
-        if compare(before, after) == Likeness::Other {
+        if compare_object_versions(before, after) == ModelDifference::Other {
             return None;
         }
         let mut refreshed = self.clone();
@@ -25,9 +25,9 @@ impl Workload {
     }
 
     /// Reads the governing Service again. No other part of the model depends on a Service.
-    pub(super) fn refresh_service(&mut self, object: &Value, inventory: &dyn Inventory) {
+    pub(super) fn reread_governing_service(&mut self, object: &Value, inventory: &dyn Inventory) {
         self.governing = read_governing_service(object, &self.object.namespace, inventory);
-        self.unknown = unknown_facts(self);
+        self.unknown = list_unknown_facts(self);
     }
 
     /// Returns true if the path `at` is within the resources or probes of one of the workload's containers.
@@ -45,26 +45,26 @@ impl Workload {
     pub fn refresh_resources(&mut self, after: &Value) -> bool {
         for container in &mut self.containers {
             let Some(value) = container.at.find(after) else { return false };
-            if has_resource_field(value) {
+            if has_resource_field_ref_variable(value) {
                 return false; // The container's startup may depend on its limit.
             }
-            if container.role.is_redis() && has_changed_script_probe(&container.probes, value) {
+            if container.role.is_redis() && has_changed_probe_that_runs_script(&container.probes, value) {
                 return false;
             }
-            let mut memory = resources::read_memory(value, &container.at);
+            let mut memory = resources::read_declared_memory(value, &container.at);
             if !memory.has_limit_field() && container.memory.has_limit_field() {
                 return false; // The limit was removed, so a LimitRange may now supply one.
             }
-            memory.keep_defaults(std::mem::take(&mut container.memory));
+            memory.copy_limit_range_defaults_from(std::mem::take(&mut container.memory));
             container.memory = memory;
             if let Some(config) = &mut container.config {
-                config.cpu_limit = resources::read_cpu_limit(value);
+                config.cpu_limit = resources::read_cpu_limit_millicores(value);
             }
             container.probes = probes::read_probes(value, &container.at, std::mem::take(&mut container.probes));
         }
-        add_mesh_timeouts(&mut self.containers, after);
-        share_pod_limit(&mut self.containers, &self.pod_memory);
-        self.unknown = unknown_facts(self);
+        add_mesh_timeouts_to_probes(&mut self.containers, after);
+        record_pod_limit_in_containers(&mut self.containers, &self.pod_memory);
+        self.unknown = list_unknown_facts(self);
         true
     }
 }

@@ -1,6 +1,6 @@
 //! The facts about a workload that are known only from rendering its Helm chart or Kustomize overlay.
 
-use super::charts::ReleaseValues;
+use super::charts::UserReleaseValues;
 use crate::kubernetes::ObjectRef;
 
 /// The first segment of a path that points into the Helm values of a workload's release instead of into the workload.
@@ -8,18 +8,18 @@ pub(crate) const HELM_VALUES: &str = "helmValues";
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RenderingFacts {
-    pub(crate) values: Option<ReleaseValues>,
+    pub(crate) values: Option<UserReleaseValues>,
     /// The release name, if none was given and the chart's name was used instead.
     pub(crate) guessed_name: Option<String>,
     /// The Secret keys that get new random values whenever Argo CD renders the chart.
-    pub(crate) random_keys: Vec<SecretKey>,
+    pub(crate) random_keys: Vec<RandomSecretKey>,
     pub(crate) undefined_variables: Vec<UndefinedVariable>,
     /// True if Flux may substitute a `${NAME}` from a Secret, or from a source that is not available.
     pub(crate) has_hidden_variables: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SecretKey {
+pub(crate) struct RandomSecretKey {
     pub(crate) secret: String,
     pub(crate) key: String,
 }
@@ -35,7 +35,7 @@ pub(crate) struct UndefinedVariable {
 impl UndefinedVariable {
     /// Returns true if `object` uses this variable. An empty namespace matches any, since it may have been filled in
     /// later.
-    pub(crate) fn is_in(&self, object: &ObjectRef) -> bool {
+    pub(crate) fn is_used_in(&self, object: &ObjectRef) -> bool {
         self.object.as_ref().is_some_and(|own| {
             own.kind == object.kind
                 && own.name == object.name

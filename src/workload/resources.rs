@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::placeholder::is_to_be_filled_in;
-use crate::kubernetes::{ObjectRef, Place, Pointer, Quantity, json, list, plain, text};
+use super::placeholder::is_template_placeholder;
+use crate::kubernetes::{ObjectRef, Place, Pointer, Quantity, array_at, json, scalar_to_string, text_at};
 use crate::needs::Needs;
 
 /// Memory request and limit of a container as declared, and the limit of its Pod.
@@ -65,7 +65,7 @@ impl Memory {
     /// has no limit.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {
-        match (self.own_limit(), &self.pod_limit) {
+        match (self.container_limit_bytes(), &self.pod_limit) {
             (Some(own), Some(pod)) => Some(own.min(pod.amount.bytes)),
             (None, Some(pod)) => Some(pod.amount.bytes.saturating_sub(pod.others?)),
             (own, None) => own,
@@ -120,7 +120,7 @@ impl Memory {
     }
 
     /// Returns the container's own limit in bytes, ignoring the Pod's: the declared limit, else a LimitRange's default.
-    pub(crate) fn own_limit(&self) -> Option<u64> {
+    pub(crate) fn container_limit_bytes(&self) -> Option<u64> {
         self.limit.as_ref().map(|limit| limit.bytes).or(self.default_limit)
     }
 }
@@ -138,8 +138,8 @@ pub struct Amount {
 
 impl Amount {
     /// Parses the quantity `value`, whose path is `at`; `None` if it is invalid or negative.
-    pub(crate) fn read(value: &Value, at: Pointer) -> Option<Self> {
-        let text = plain(value);
+    pub(crate) fn parse_quantity(value: &Value, at: Pointer) -> Option<Self> {
+        let text = scalar_to_string(value);
         let bytes = Quantity::parse(&text).ok()?.bytes()?;
         Some(Self { bytes, text, at })
     }
@@ -199,14 +199,14 @@ impl Malformed {
 }
 
 /// The memory in bytes below which no container can start.
-const FEWEST: u64 = 1 << 20;
+const MIN_CONTAINER_BYTES: u64 = 1 << 20;
 
 /// Reads the memory in the `resources` of a container or Pod spec, without LimitRange defaults or the Pod's limit.
-pub(crate) fn read_memory(container: &Value, at: &Pointer) -> Memory {
+pub(crate) fn read_declared_memory(container: &Value, at: &Pointer) -> Memory {
     let mut memory = Memory::default();
     for (path, is_limit) in [("/resources/requests/memory", false), ("/resources/limits/memory", true)] {
         let Some(value) = json::at(container, path).filter(|value| !value.is_null()) else { continue };
-        match read_amount(value, at.join(path)) {
+        match parse_memory_amount(value, at.join(path)) {
             // The kubelet treats a limit of 0 as no limit.
             Ok(amount) if is_limit && amount.bytes == 0 => {}
             Ok(amount) if is_limit => memory.limit = Some(amount),
@@ -218,30 +218,30 @@ pub(crate) fn read_memory(container: &Value, at: &Pointer) -> Memory {
 }
 
 /// Returns a container's CPU limit in millicores. A limit of 0 counts as no limit.
-pub(crate) fn read_cpu_limit(container: &Value) -> Option<u64> {
-    let limit = Quantity::parse(&plain(json::at(container, "/resources/limits/cpu")?)).ok()?;
-    limit.times(1000).bytes().filter(|millicores| *millicores > 0)
+pub(crate) fn read_cpu_limit_millicores(container: &Value) -> Option<u64> {
+    let limit = Quantity::parse(&scalar_to_string(json::at(container, "/resources/limits/cpu")?)).ok()?;
+    limit.saturating_mul(1000).bytes().filter(|millicores| *millicores > 0)
 }
 
 /// Reads the Pod-level memory from the Pod template at the path `template_at` in `object`.
-pub(crate) fn read_pod_memory(object: &Value, template_at: &Pointer) -> PodMemory {
+pub(crate) fn read_pod_level_memory(object: &Value, template_at: &Pointer) -> PodMemory {
     let at = template_at.join("spec");
     let Some(spec) = at.find(object) else { return PodMemory::default() };
-    let Memory { request, limit, malformed, .. } = read_memory(spec, &at);
+    let Memory { request, limit, malformed, .. } = read_declared_memory(spec, &at);
     PodMemory { request, limit, malformed }
 }
 
 /// Parses a memory quantity into whole bytes. The API server rejects an invalid quantity, but only warns of a fraction
 /// of a byte.
-fn read_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> {
-    let text = plain(value);
+fn parse_memory_amount(value: &Value, at: Pointer) -> Result<Amount, Malformed> {
+    let text = scalar_to_string(value);
     let wrong = match Quantity::parse(&text) {
-        Err(_) if is_to_be_filled_in(&text) => Wrong::Open,
+        Err(_) if is_template_placeholder(&text) => Wrong::Open,
         Err(_) => Wrong::NoQuantity,
         Ok(quantity) if quantity.is_below_one() => Wrong::Fraction,
         Ok(quantity) => match quantity.bytes() {
-            Some(1..FEWEST) if text.ends_with(|letter: char| letter.is_ascii_digit()) => Wrong::Bytes,
-            Some(1..FEWEST) if text.ends_with('m') => Wrong::Fraction,
+            Some(1..MIN_CONTAINER_BYTES) if text.ends_with(|letter: char| letter.is_ascii_digit()) => Wrong::Bytes,
+            Some(1..MIN_CONTAINER_BYTES) if text.ends_with('m') => Wrong::Fraction,
             Some(bytes) => return Ok(Amount { bytes, text, at }),
             None => Wrong::Negative,
         },
@@ -257,11 +257,11 @@ impl Memory {
     /// limit as the request, else its `min` (verified in tests/it/cluster/lookups.rs).
     pub(crate) fn apply_limit_range_defaults(&mut self, limit_ranges: &[Arc<Value>]) {
         for range in limit_ranges {
-            for (index, entry) in list(range, "/spec/limits").iter().enumerate() {
-                if text(entry, "/type") != "Container" {
+            for (index, entry) in array_at(range, "/spec/limits").iter().enumerate() {
+                if text_at(entry, "/type") != "Container" {
                     continue;
                 }
-                let read = |at: &str| Quantity::parse(&plain(json::at(entry, at)?)).ok()?.bytes();
+                let read = |at: &str| Quantity::parse(&scalar_to_string(json::at(entry, at)?)).ok()?.bytes();
                 let limit = read("/default/memory").or_else(|| read("/max/memory"));
                 let request = read("/defaultRequest/memory").or(limit).or_else(|| read("/min/memory"));
                 let request = request.filter(|_| self.request.is_none());
@@ -276,14 +276,14 @@ impl Memory {
     }
 
     /// Returns the memory that LimitRanges give a container that declares none.
-    pub(crate) fn of_defaults(limit_ranges: &[Arc<Value>]) -> Self {
+    pub(crate) fn from_limit_range_defaults(limit_ranges: &[Arc<Value>]) -> Self {
         let mut memory = Self::default();
         memory.apply_limit_range_defaults(limit_ranges);
         memory
     }
 
     /// Copies the LimitRange defaults from `previous`, if the container still has no limit.
-    pub(crate) fn keep_defaults(&mut self, previous: Self) {
+    pub(crate) fn copy_limit_range_defaults_from(&mut self, previous: Self) {
         if self.limit.is_none() {
             self.default_limit = previous.default_limit;
             self.default_request = previous.default_request.filter(|_| self.request.is_none());
@@ -325,7 +325,7 @@ mod tests {
     #[test]
     fn records_an_invalid_limit_as_malformed() {
         let at = Pointer::new("/c");
-        let read = |memory: Value| read_memory(&json!({"resources": {"limits": {"memory": memory}}}), &at);
+        let read = |memory: Value| read_declared_memory(&json!({"resources": {"limits": {"memory": memory}}}), &at);
         assert_eq!(read(json!("1Gi")).limit.map(|limit| limit.bytes), Some(1 << 30));
         assert_eq!(read(json!(1_073_741_824)).limit.map(|limit| limit.text), Some("1073741824".to_owned()));
         assert_eq!(read(json!(null)), Memory::default());
@@ -363,8 +363,8 @@ mod tests {
             let mut fields = line.split('\t');
             let text: Value = serde_json::from_str(fields.next().unwrap()).unwrap();
             let is_refused = fields.next() != Some("OK");
-            let memory = read_memory(&json!({"resources": {"limits": {"memory": text}}}), &Pointer::root());
-            let is_zero = Quantity::parse(&plain(&text)).is_ok_and(|quantity| quantity.bytes() == Some(0));
+            let memory = read_declared_memory(&json!({"resources": {"limits": {"memory": text}}}), &Pointer::root());
+            let is_zero = Quantity::parse(&scalar_to_string(&text)).is_ok_and(|quantity| quantity.bytes() == Some(0));
             assert_eq!(memory.limit.is_none(), memory.malformed_limit().is_some() || is_zero, "{line}");
             assert!(!is_refused || memory.limit.is_none(), "{line}");
             let is_no_quantity = memory.malformed_limit().is_some_and(|limit| limit.wrong == Wrong::NoQuantity);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::image_alias::{ImageAliases, read_with_aliases};
+use super::image_alias::{ImageAliases, read_model_with_image_aliases};
 use super::model::Workload;
 use super::model_cache::ModelCache;
 use super::reading::Reading;
@@ -29,7 +29,7 @@ impl<'a> Surroundings<'a> {
 
     /// Returns these surroundings with aliases, by which a private image is read as the public image that it behaves
     /// like.
-    pub(crate) fn with_aliases(self, aliases: Option<&'a dyn ImageAliases>) -> Self {
+    pub(crate) fn with_image_aliases(self, aliases: Option<&'a dyn ImageAliases>) -> Self {
         Self { aliases, ..self }
     }
 
@@ -52,7 +52,7 @@ impl<'a> Surroundings<'a> {
     #[must_use]
     pub fn read_draft(&self, object: &Value) -> Option<Arc<Workload>> {
         let cache = if self.aliases.is_none() { self.cache } else { None };
-        match cache.and_then(|cache| cache.recall(object, self.inventory)) {
+        match cache.and_then(|cache| cache.find_cached_reading(object, self.inventory)) {
             Some(reading) => reading.workload(),
             None => self.read_workload(&Arc::new(object.clone())),
         }
@@ -62,14 +62,18 @@ impl<'a> Surroundings<'a> {
     #[must_use]
     pub fn read(&self, object: &Arc<Value>) -> Reading {
         match self.aliases {
-            Some(aliases) => read_with_aliases(object, aliases, &|object| self.read_as_written(object)),
-            None => self.read_as_written(object),
+            Some(aliases) => {
+                read_model_with_image_aliases(object, aliases, &|object| self.read_without_image_aliases(object))
+            }
+            None => self.read_without_image_aliases(object),
         }
     }
 
-    fn read_as_written(&self, object: &Arc<Value>) -> Reading {
+    fn read_without_image_aliases(&self, object: &Arc<Value>) -> Reading {
         match self.cache {
-            Some(cache) => cache.recall(object, self.inventory).unwrap_or_else(|| cache.read(object, self.inventory)),
+            Some(cache) => cache
+                .find_cached_reading(object, self.inventory)
+                .unwrap_or_else(|| cache.read_and_cache(object, self.inventory)),
             None => Reading::of_object(object, self.inventory),
         }
     }

@@ -21,7 +21,7 @@ impl Workload {
     /// Returns this workload as an element of the `workloads` array that `inspect -o json` prints.
     #[must_use]
     pub fn view(&self) -> WorkloadView<'_> {
-        let first_of = |role| self.containers.iter().find(move |container| container.shown_role() == role);
+        let first_of = |role| self.containers.iter().find(move |container| container.role_for_display() == role);
         let main = first_of(Role::Server).or_else(|| first_of(Role::Sentinel));
         let config = main.and_then(|main| main.config.as_ref());
         let maxmemory = config.and_then(|config| config.maxmemory.value()).filter(|setting| setting.value > 0);
@@ -29,7 +29,7 @@ impl Workload {
         let persistence = config.and_then(|config| config.persistence.value());
         let governing = self.governing.as_ref();
         let quorum = self.sentinels.as_ref().and_then(|sentinels| sentinels.quorum.value());
-        let assumptions = self.assumptions().into_iter();
+        let assumptions = self.list_assumptions_by_field().into_iter();
         WorkloadView {
             api_version: &self.object.api_version,
             kind: &self.object.kind,
@@ -53,7 +53,7 @@ impl Workload {
             probes: main.map(|main| ProbesView::new(&main.probes)),
             unknown: self.unknown.iter().map(UnknownView::new).collect(),
             assumed: assumptions
-                .map(|(fact, assumption)| AssumedView { fact, assumption: assumption.words() })
+                .map(|(fact, assumption)| AssumedView { fact, assumption: assumption.description() })
                 .collect(),
         }
     }
@@ -76,7 +76,7 @@ impl<'a> ContainerView<'a> {
         Self {
             name: &container.name,
             image: &container.image,
-            role: container.shown_role().name(),
+            role: container.role_for_display().name(),
             memory: MemoryView::new(&container.memory),
             probes: ProbesView::new(&container.probes),
         }

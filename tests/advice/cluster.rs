@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::control_plane::{self, ControlPlane, Ran};
 use super::inputs::write_stream;
 use super::outcome::Outcome;
-use crate::kubernetes::{ObjectRef, list_differences};
+use crate::kubernetes::{ObjectRef, list_differing_fields};
 use crate::rules::Precaution;
 
 /// The built-in kinds that advice changes.
@@ -46,7 +46,7 @@ impl Updates {
             if is_fragment || !new["metadata"]["uid"].is_null() {
                 return;
             }
-            for at in list_differences(old.unwrap_or(&json!("")), new) {
+            for at in list_differing_fields(old.unwrap_or(&json!("")), new) {
                 let keys = at.segments().filter(|key| key.parse::<usize>().is_err()).take(if new["data"].is_null() {
                     5
                 } else {

@@ -31,7 +31,7 @@ impl Setting {
     }
 
     pub(super) fn under(ruleset: Ruleset, profile: &str, purpose: Option<Purpose>) -> Self {
-        let policies = Policies::pinned_profile(profile, Some(ruleset)).unwrap();
+        let policies = Policies::load_profile_with_ruleset(profile, Some(ruleset)).unwrap();
         Self { name: format!("{profile}/{}", purpose.map_or("none", Purpose::name)), policies, purpose }
     }
 

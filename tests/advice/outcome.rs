@@ -100,8 +100,8 @@ impl Outcome<'_> {
             }
         }
         let gains_claim = !has_claim(old_server) && has_claim(new_server);
-        let may_start_empty =
-            purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys) || old.workload.is_plain_replica(old_server);
+        let may_start_empty = purpose.as_ref().is_some_and(KnownPurpose::may_lose_keys)
+            || old.workload.is_permanent_replica_of_other_workload(old_server);
         if gains_claim && !may_start_empty && !self.averts("data-left-behind") {
             return Some("it starts on an empty claim, and has no step for the keys".to_owned());
         }

@@ -13,7 +13,7 @@ use super::servers::Configurations;
 use crate::engine::{Alternative, FixTrust, FixableFinding};
 use crate::fix::apply::{self, list_new_objects};
 use crate::fix::round::{Due, Round};
-use crate::kubernetes::{ObjectRef, Quantity, plain};
+use crate::kubernetes::{ObjectRef, Quantity, scalar_to_string};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::policy::Policies;
 use crate::rules::{self, Edit};
@@ -148,7 +148,7 @@ pub(super) fn apply(
 fn take_less(workload: &ManifestWorkload, advised: &FixableFinding, alternative: &Alternative) -> Option<Alternative> {
     /// The size of an empty server, which no rule on a share of the limit counts.
     const ROUNDING: u64 = 16 << 20;
-    let bytes = |value: &Value| Quantity::parse(&plain(value)).ok()?.bytes();
+    let bytes = |value: &Value| Quantity::parse(&scalar_to_string(value)).ok()?.bytes();
     // An applied fix takes the user's own request or limit as its amount.
     let is_applied = advised.finding.fix.as_ref().is_some_and(|fix| fix.edits == alternative.edits);
     // A first limit must hold all that a running Dragonfly may use, which is more than the rules ask for.

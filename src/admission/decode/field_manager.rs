@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 
 use crate::admission::envelope::AdmissionRequest;
 use crate::engine::Sender;
-use crate::kubernetes::{parse_object, tree_bytes};
+use crate::kubernetes::{estimate_parsed_json_bytes, parse_object};
 
 /// The size of the largest body that is parsed a second time to find the field manager.
 const MAX_BODY_BYTES: usize = 1 << 20;
@@ -66,7 +66,7 @@ pub(crate) fn read_field_manager(request: &AdmissionRequest<'_>, body: &[u8]) ->
         entries.filter(|entry| entry.manager == sender.manager && entry.subresource.is_none()).collect();
     // If the manager has both an `Apply` and an `Update` entry, it is unknown which entry belongs to this request.
     if let [entry] = manager_entries.as_slice()
-        && tree_bytes(entry.fields_v1.get()) <= Sender::MAX_TREE_BYTES
+        && estimate_parsed_json_bytes(entry.fields_v1.get()) <= Sender::MAX_TREE_BYTES
     {
         sender.is_apply = entry.operation == "Apply";
         sender.fields = parse_object(entry.fields_v1.get()).unwrap_or_default();

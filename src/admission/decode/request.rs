@@ -16,11 +16,11 @@ pub(crate) fn may_concern_redis(request: &AdmissionRequest<'_>) -> bool {
     // A `Scale` has only a replica count, so a search for Redis keywords would miss it.
     let is_scale = request.sub_resource.as_deref() == Some("scale");
     let objects = [request.object, request.old_object];
-    let is_external =
-        &*request.kind.kind == "Service" && request.object.is_some_and(|raw| kubernetes::may_be_external(raw.get()));
+    let is_external = &*request.kind.kind == "Service"
+        && request.object.is_some_and(|raw| kubernetes::may_be_exposed_outside_cluster(raw.get()));
     is_scale
         || is_external
-        || objects.into_iter().flatten().any(|raw| kubernetes::may_concern_server(raw.get().as_bytes()))
+        || objects.into_iter().flatten().any(|raw| kubernetes::has_redis_or_dragonfly_keyword(raw.get().as_bytes()))
 }
 
 /// Returns true if the request has the field manager of `audit --server-dry-run` in its options. The audit tests a
@@ -113,7 +113,7 @@ pub(crate) fn has_oversized_name(request: &Request) -> bool {
     const MAX_BYTES: usize = 1024;
     let objects = [Some(&request.object), request.old.as_ref()].into_iter().flatten();
     let mut names = objects.map(|object| ObjectRef::of(object)).chain([request.target.clone()]);
-    kubernetes::text(&request.object, "/spec/serviceName").len() > MAX_BYTES
+    kubernetes::text_at(&request.object, "/spec/serviceName").len() > MAX_BYTES
         || names
             .any(|name| name.api_version.len() + name.kind.len() + name.namespace.len() + name.name.len() > MAX_BYTES)
 }

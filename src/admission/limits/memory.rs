@@ -35,7 +35,7 @@ impl MemoryBudget {
 
     /// Returns true if `bytes` is within the share of the budget that one namespace may use, regardless of current use.
     pub(crate) fn fits_namespace_limit(&self, bytes: usize) -> bool {
-        bytes.div_ceil(BYTES_PER_PERMIT) <= self.permits.share()
+        bytes.div_ceil(BYTES_PER_PERMIT) <= self.permits.max_permits_per_namespace()
     }
 
     /// Reserves `bytes` for `namespace` without waiting. Fails if that much memory is not free.

@@ -8,7 +8,7 @@ use crate::admission::decode::outline::{is_pod_template_unchanged, is_update_dur
 use crate::admission::envelope::{self, AdmissionRequest};
 use crate::admission::limits::memory::MemoryBudget;
 use crate::engine::{Hook, Verdict};
-use crate::kubernetes::tree_bytes;
+use crate::kubernetes::estimate_parsed_json_bytes;
 use crate::policy::{OnBudget, OnError, Policies};
 
 /// The measured memory of a review, as a multiple of the size of the parsed object. A review keeps the received object,
@@ -30,7 +30,7 @@ pub(crate) struct UncheckedRequest<'a> {
 pub(crate) fn estimate_review_memory(request: &AdmissionRequest<'_>) -> usize {
     let objects = [request.object, request.old_object].into_iter().flatten();
     let factor = if is_for_policy_or_exception(request) { POLICY_MEMORY_FACTOR } else { OBJECT_MEMORY_FACTOR };
-    objects.map(|raw| tree_bytes(raw.get())).sum::<usize>().saturating_mul(factor)
+    objects.map(|raw| estimate_parsed_json_bytes(raw.get())).sum::<usize>().saturating_mul(factor)
 }
 
 impl UncheckedRequest<'_> {
@@ -69,7 +69,8 @@ impl UncheckedRequest<'_> {
 
     fn fits_memory_budget(&self, object: Option<&RawValue>) -> bool {
         object.is_none_or(|object| {
-            self.memory.fits_namespace_limit(tree_bytes(object.get()).saturating_mul(OBJECT_MEMORY_FACTOR))
+            self.memory
+                .fits_namespace_limit(estimate_parsed_json_bytes(object.get()).saturating_mul(OBJECT_MEMORY_FACTOR))
         })
     }
 }

@@ -13,10 +13,10 @@ pub(crate) fn remove_lists_served_by_workload_index(seen: &mut Snapshot, request
         return false;
     }
     let mut has_removed_any = false;
-    for kind in Kind::with_template().chain(Kind::all().iter().filter(|kind| kind.is_optional())) {
+    for kind in Kind::with_template().chain(Kind::all().iter().filter(|kind| kind.is_defined_by_crd())) {
         let list = Lookup::All(kind, request.target.namespace.clone());
         has_removed_any |= seen.holds(&list);
-        seen.forget(&list);
+        seen.remove_result(&list);
     }
     has_removed_any
 }

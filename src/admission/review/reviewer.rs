@@ -90,7 +90,7 @@ impl Reviewer {
                 || namespace.is_empty()
                 || policies.labels_of_namespace(namespace).is_some();
             if is_mode_known || Instant::now() >= deadline {
-                return policies.for_namespace(namespace).at(Timestamp::now());
+                return policies.uncap_mode_if_namespace_enforces(namespace).at(Timestamp::now());
             }
             tokio::time::sleep(NAMESPACE_POLL_INTERVAL).await;
         }

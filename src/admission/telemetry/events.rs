@@ -10,9 +10,9 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep;
 
 use super::metrics::Metrics;
-use crate::cluster::{ApiError, EventKind, NewEvent, answer_within};
+use crate::cluster::{ApiError, EventKind, NewEvent, await_request_with_timeout};
 use crate::engine::{Answer, Notices, Request};
-use crate::kubernetes::{is_label, text};
+use crate::kubernetes::{is_dns_label, text_at};
 
 const FIXED_EVENT: EventKind = EventKind {
     controller: "plimsoll.dev/webhook",
@@ -57,9 +57,10 @@ impl EventQueue {
     pub(crate) fn try_queue_events(&self, request: &Request, answer: &Answer) {
         let notices = Notices::from_validation(request, answer);
         // `kubectl describe` finds Events by the object's uid, which a new object gets between mutation and validation.
-        let uid = text(&request.object, "/metadata/uid");
+        let uid = text_at(&request.object, "/metadata/uid");
         // The namespace is validated because any client of the webhook can forge it, and it becomes part of a URL path.
-        if notices.is_empty() || uid.is_empty() || uid.len() > MAX_UID_BYTES || !is_label(&request.target.namespace) {
+        if notices.is_empty() || uid.is_empty() || uid.len() > MAX_UID_BYTES || !is_dns_label(&request.target.namespace)
+        {
             return;
         }
         let revision = Sha256::digest(
@@ -69,7 +70,7 @@ impl EventQueue {
         let fixed = notices.fixed.iter().map(|note| (&FIXED_EVENT, note));
         let warned = notices.warnings.iter().take(MAX_WARNING_EVENTS).map(|note| (&WARNING_EVENT, note));
         for (kind, note) in fixed.chain(warned) {
-            let event = kind.on(request.target.clone(), uid, &format!("{revision} {note}"), note);
+            let event = kind.build_event(request.target.clone(), uid, &format!("{revision} {note}"), note);
             if self.sender.try_send(event).is_err() {
                 self.metrics.count_kubernetes_event("dropped");
             }
@@ -83,7 +84,7 @@ impl EventWriter {
     pub(crate) async fn write_queued_events(mut self, client: Client) {
         let mut last_error = None;
         while let Some(event) = self.receiver.recv().await {
-            let error = answer_within(WRITE_TIMEOUT, event.write(&client)).await.err();
+            let error = await_request_with_timeout(WRITE_TIMEOUT, event.create_unless_exists(&client)).await.err();
             if let Some(error) = error
                 && last_error != Some(error)
             {

@@ -8,9 +8,9 @@ use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 
-use crate::cluster::{MAX_SERIES, others_of};
+use crate::cluster::{MAX_SERIES, overflow_metric_labels};
 use crate::engine::{FIXED_RULES_ANNOTATION, Verdict};
-use crate::kubernetes::is_label;
+use crate::kubernetes::is_dns_label;
 use crate::policy::Action;
 
 /// The rules that have findings, as pairs of a rule ID and the action taken.
@@ -75,11 +75,11 @@ impl FindingCounts {
             return labels;
         }
         // The namespace is validated because any client of the webhook can forge it, and label values are not escaped.
-        if series.len() < MAX_SERIES && is_label(&labels.namespace) {
+        if series.len() < MAX_SERIES && is_dns_label(&labels.namespace) {
             series.insert(labels.clone());
             return labels;
         }
-        let (rule, namespace) = others_of(&labels.rule);
+        let (rule, namespace) = overflow_metric_labels(&labels.rule);
         FindingLabels { rule, namespace, ..labels }
     }
 }

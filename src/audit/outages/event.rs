@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::audit::pods::read_time;
-use crate::kubernetes::{ObjectRef, text};
+use crate::kubernetes::{ObjectRef, text_at};
 
 const TIMES: [&str; 6] = [
     "/firstTimestamp",
@@ -28,19 +28,19 @@ pub(super) struct Event {
 impl Event {
     pub(super) fn read(event: &Value) -> Option<Self> {
         let object = event.get("involvedObject").or_else(|| event.get("regarding"))?;
-        let namespace = text(event, "/metadata/namespace");
+        let namespace = text_at(event, "/metadata/namespace");
         let times = TIMES.iter().filter_map(|pointer| read_time(event, pointer));
         let created = read_time(event, "/metadata/creationTimestamp");
         Some(Self {
             regarding: ObjectRef::new(
-                text(object, "/apiVersion"),
-                text(object, "/kind"),
+                text_at(object, "/apiVersion"),
+                text_at(object, "/kind"),
                 namespace,
-                text(object, "/name"),
+                text_at(object, "/name"),
             ),
-            uid: text(object, "/uid").to_owned(),
-            reason: text(event, "/reason").to_owned(),
-            note: [text(event, "/message"), text(event, "/note")].concat(),
+            uid: text_at(object, "/uid").to_owned(),
+            reason: text_at(event, "/reason").to_owned(),
+            note: [text_at(event, "/message"), text_at(event, "/note")].concat(),
             first: times.clone().min().or(created)?,
             last: times.max().or(created)?,
         })
@@ -49,9 +49,9 @@ impl Event {
     /// Returns true if the Event is about `object`, and not about a deleted object of the same name. The namespaces
     /// must already match.
     pub(super) fn is_about(&self, object: &Value) -> bool {
-        let uid = text(object, "/metadata/uid");
-        self.regarding.name == text(object, "/metadata/name")
-            && self.regarding.kind == text(object, "/kind")
+        let uid = text_at(object, "/metadata/uid");
+        self.regarding.name == text_at(object, "/metadata/name")
+            && self.regarding.kind == text_at(object, "/kind")
             && (uid.is_empty() || self.uid.is_empty() || self.uid == uid)
     }
 }

@@ -11,7 +11,9 @@ use super::readiness::{container_statuses, creation_time, is_recent, unready_sin
 use super::subject::Subject;
 use crate::audit::pods::{PodState, read_time};
 use crate::cluster::{ClusterReader, ListScope, ReadError, item_of_list};
-use crate::kubernetes::{Kind, ObjectRef, controller, is_subdomain, list, owning_workloads, text};
+use crate::kubernetes::{
+    Kind, ObjectRef, array_at, find_controller_owner, is_dns_subdomain, list_possible_owning_workloads, text_at,
+};
 use crate::manifests::ManifestSet;
 
 /// The maximum number of concurrent API requests.
@@ -110,7 +112,7 @@ impl Evidence {
     /// Pod's own status is used.
     pub(crate) async fn read_nodes(&mut self, reader: &ClusterReader) {
         let mut pods = self.pods.values().flat_map(BTreeMap::values);
-        if pods.any(|pod| self.is_overdue(pod) && !text(pod, "/spec/nodeName").is_empty()) {
+        if pods.any(|pod| self.is_overdue(pod) && !text_at(pod, "/spec/nodeName").is_empty()) {
             let keep = |item: &str| item_of_list(&Kind::NODE, item).as_ref().map(reduce_node);
             self.nodes.extend(reader.list(&Kind::NODE, &ListScope::default(), keep).await.unwrap_or_default());
         }
@@ -134,7 +136,7 @@ impl Evidence {
 
     /// Reads the Events of `objects`, and skips each object whose Events were already requested.
     pub(in crate::audit) async fn read_events_of(&mut self, reader: &ClusterReader, mut objects: Vec<ObjectRef>) {
-        objects.retain(|object| is_subdomain(&object.name) && self.listed.insert(object.clone()));
+        objects.retain(|object| is_dns_subdomain(&object.name) && self.listed.insert(object.clone()));
         let groups = group_for_lists(&objects);
         let requests: Vec<_> = groups.iter().take(MAX_EVENT_LISTS).map(|group| list_events(reader, group)).collect();
         let mut lists = stream::iter(requests).buffer_unordered(AT_ONCE);
@@ -161,7 +163,7 @@ impl Evidence {
 
     fn add_pod(&mut self, pod: &Value) {
         let name = ObjectRef::of(pod);
-        let owners = controller(pod).as_ref().map(owning_workloads).unwrap_or_default();
+        let owners = find_controller_owner(pod).as_ref().map(list_possible_owning_workloads).unwrap_or_default();
         for workload in owners.iter().chain([&name]) {
             if let Some(pods) = self.pods.get_mut(workload) {
                 pods.insert(name.name.clone(), reduce_pod(pod));
@@ -173,7 +175,7 @@ impl Evidence {
     /// Advances `now` to the latest timestamp in `object`. This estimates when a cluster dump was saved.
     fn advance_clock(&mut self, object: &Value) {
         let mut latest = creation_time(object);
-        for condition in list(object, "/status/conditions") {
+        for condition in array_at(object, "/status/conditions") {
             for pointer in ["/lastTransitionTime", "/lastHeartbeatTime", "/lastUpdateTime"] {
                 latest = latest.max(read_time(condition, pointer));
             }
@@ -196,13 +198,13 @@ impl Evidence {
     }
 
     pub(super) fn node_of(&self, pod: &Value) -> Option<&Value> {
-        self.nodes.get(text(pod, "/spec/nodeName"))
+        self.nodes.get(text_at(pod, "/spec/nodeName"))
     }
 
     pub(super) fn unbound_claim(&self, pod: &Value) -> Option<&Value> {
-        list(pod, "/spec/volumes").iter().find_map(|volume| {
-            let name = text(volume, "/persistentVolumeClaim/claimName");
-            self.unbound_claims.get(&ObjectRef::new("v1", CLAIM, text(pod, "/metadata/namespace"), name))
+        array_at(pod, "/spec/volumes").iter().find_map(|volume| {
+            let name = text_at(volume, "/persistentVolumeClaim/claimName");
+            self.unbound_claims.get(&ObjectRef::new("v1", CLAIM, text_at(pod, "/metadata/namespace"), name))
         })
     }
 
@@ -222,7 +224,7 @@ impl Evidence {
 
     /// Lists an object's Events that have one of these reasons, the latest first.
     pub(super) fn events_on(&self, object: &Value, reasons: &[&str]) -> Vec<&Event> {
-        let all = self.events_in(text(object, "/metadata/namespace")).iter();
+        let all = self.events_in(text_at(object, "/metadata/namespace")).iter();
         let mut events: Vec<&Event> =
             all.filter(|event| reasons.contains(&event.reason.as_str()) && event.is_about(object)).collect();
         events.sort_by_key(|event| std::cmp::Reverse(event.last));
@@ -236,7 +238,7 @@ async fn list_namespace<'a>(reader: &ClusterReader, namespace: &'a str) -> Liste
     let pods = reader.list(kind, &scope, |item| item_of_list(kind, item).as_ref().map(reduce_pod)).await;
     let mut claims = Vec::new();
     if let Some(kind) = Kind::find("", CLAIM)
-        && pods.iter().flatten().any(|pod| text(pod, "/status/phase") == "Pending")
+        && pods.iter().flatten().any(|pod| text_at(pod, "/status/phase") == "Pending")
     {
         // An error is ignored here, because the audit has already reported the missing permission.
         claims =
@@ -273,11 +275,11 @@ async fn list_events(reader: &ClusterReader, objects: &[&ObjectRef]) -> Result<V
         let event = Event::read(&item_of_list(&Kind::EVENT, item)?)?;
         wanted.contains(&(&event.regarding.kind, &event.regarding.name)).then_some(event)
     };
-    reader.list_by_fields(&Kind::EVENT, &scope, fields.as_deref(), keep).await
+    reader.list_with_field_selector(&Kind::EVENT, &scope, fields.as_deref(), keep).await
 }
 
 fn is_unbound(claim: &Value) -> bool {
-    matches!(text(claim, "/status/phase"), "Pending" | "Lost")
+    matches!(text_at(claim, "/status/phase"), "Pending" | "Lost")
 }
 
 /// Returns a copy of a Pod with only the fields that show its owner and its state.
@@ -302,7 +304,7 @@ fn reduce_pod(pod: &Value) -> Value {
 }
 
 fn reduce_node(node: &Value) -> (String, Value) {
-    (text(node, "/metadata/name").to_owned(), json!({"status": copy_fields(&node["status"], &["conditions"])}))
+    (text_at(node, "/metadata/name").to_owned(), json!({"status": copy_fields(&node["status"], &["conditions"])}))
 }
 
 fn copy_fields(object: &Value, names: &[&str]) -> Value {

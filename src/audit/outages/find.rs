@@ -12,7 +12,9 @@ use super::readiness::{
 };
 use super::reason::{Reason, UnreadyPod};
 use super::subject::Subject;
-use crate::kubernetes::{controller, field, is_being_deleted, owning_workloads, text};
+use crate::kubernetes::{
+    find_controller_owner, is_being_deleted, list_possible_owning_workloads, string_in_map, text_at,
+};
 use crate::report::{Obstacle, counted};
 
 /// Pods of a workload that are missing or not ready, for one kind of reason.
@@ -50,8 +52,8 @@ impl<'a> Census<'a> {
         let mut pods: Vec<&Value> = evidence.pods_of(subject).collect();
         // Finished Pods are skipped: their controller replaces them, but may not delete them.
         pods.retain(|pod| {
-            controller(pod).is_none()
-                || !matches!(text(pod, "/status/phase"), "Failed" | "Succeeded")
+            find_controller_owner(pod).is_none()
+                || !matches!(text_at(pod, "/status/phase"), "Failed" | "Succeeded")
                 || is_being_deleted(pod)
         });
         if count(pods.iter().filter(|pod| !is_being_deleted(pod))) >= subject.desired {
@@ -101,8 +103,9 @@ impl<'a> Census<'a> {
         } else {
             String::new()
         };
-        let symptom = format!("{rollout}Pod {}{others} has not been ready", text(first.pod, "/metadata/name"));
-        let pods = pods_with_same_cause.iter().map(|unready| text(unready.pod, "/metadata/name").to_owned()).collect();
+        let symptom = format!("{rollout}Pod {}{others} has not been ready", text_at(first.pod, "/metadata/name"));
+        let pods =
+            pods_with_same_cause.iter().map(|unready| text_at(unready.pod, "/metadata/name").to_owned()).collect();
         Some(Outage { pods, ..self.new_outage(&symptom, Some(first.since), &first.explain()) })
     }
 
@@ -111,7 +114,7 @@ impl<'a> Census<'a> {
     fn find_refused(&self) -> Option<Outage> {
         let stored = self.subject.stored.as_deref()?;
         let (since, message) = if let Some(failure) = met_condition(stored, "ReplicaFailure") {
-            (transition_time(failure), text(failure, "/message"))
+            (transition_time(failure), text_at(failure, "/message"))
         } else {
             let refusals = self.list_refusals();
             let latest = *refusals.iter().max_by_key(|event| event.last)?;
@@ -144,7 +147,8 @@ impl<'a> Census<'a> {
             if event.regarding.kind == name.kind {
                 return stored.as_ref().is_some_and(|stored| event.is_about(stored));
             }
-            event.regarding.name.starts_with(&name.name) && owning_workloads(&event.regarding).contains(name)
+            event.regarding.name.starts_with(&name.name)
+                && list_possible_owning_workloads(&event.regarding).contains(name)
         })
     }
 
@@ -153,8 +157,11 @@ impl<'a> Census<'a> {
         let Subject { resource, name, stored, .. } = self.subject;
         let created = creation_time(resource)?;
         // Another version of the operator may give its workloads other names.
-        let has_pod =
-            self.evidence.pod_names(&name.namespace)?.iter().any(|pod| pod.contains(text(resource, "/metadata/name")));
+        let has_pod = self
+            .evidence
+            .pod_names(&name.namespace)?
+            .iter()
+            .any(|pod| pod.contains(text_at(resource, "/metadata/name")));
         if stored.is_some() || has_pod || !self.pods.is_empty() || self.is_recent(Some(created)) {
             return None;
         }
@@ -214,8 +221,8 @@ fn count<T>(items: impl Iterator<Item = T>) -> u64 {
 
 /// Returns an identifier that all Pods of one Pod template share: the revision hash, or else the owner's name.
 fn revision(pod: &Value) -> Option<String> {
-    let label = field(pod, "/metadata/labels", "controller-revision-hash");
-    label.map(str::to_owned).or_else(|| Some(controller(pod)?.name))
+    let label = string_in_map(pod, "/metadata/labels", "controller-revision-hash");
+    label.map(str::to_owned).or_else(|| Some(find_controller_owner(pod)?.name))
 }
 
 /// Formats a duration as a message suffix such as ` for 2 hours`; empty below about two minutes.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::audit::pods::read_time;
-use crate::kubernetes::{is_being_deleted, json, list, text};
+use crate::kubernetes::{array_at, is_being_deleted, json, text_at};
 
 /// The grace period: the time that a Pod may be unready before it counts as an outage.
 const GRACE_SECONDS: i64 = 5 * 60;
@@ -25,17 +25,21 @@ pub(super) fn transition_time(condition: &Value) -> Option<Timestamp> {
 
 /// Returns the status condition of this type if its status is `True`.
 pub(super) fn met_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
-    list(object, "/status/conditions").iter().find(|entry| entry["type"] == condition_type && entry["status"] == "True")
+    array_at(object, "/status/conditions")
+        .iter()
+        .find(|entry| entry["type"] == condition_type && entry["status"] == "True")
 }
 
 /// Returns the status condition of this type if its status is `False` or `Unknown`.
 pub(super) fn unmet_condition<'a>(object: &'a Value, condition_type: &str) -> Option<&'a Value> {
-    list(object, "/status/conditions").iter().find(|entry| entry["type"] == condition_type && entry["status"] != "True")
+    array_at(object, "/status/conditions")
+        .iter()
+        .find(|entry| entry["type"] == condition_type && entry["status"] != "True")
 }
 
 /// Lists the statuses of a Pod's containers, init containers first.
 pub(super) fn container_statuses(pod: &Value) -> impl Iterator<Item = &Value> {
-    list(pod, "/status/initContainerStatuses").iter().chain(list(pod, "/status/containerStatuses"))
+    array_at(pod, "/status/initContainerStatuses").iter().chain(array_at(pod, "/status/containerStatuses"))
 }
 
 /// Returns the time since which a Pod has not been ready; `None` if it is ready or its status has no such time.
@@ -50,7 +54,7 @@ pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timesta
     if unready.is_some() {
         return unready;
     }
-    if matches!(text(pod, "/status/phase"), "Pending" | "Failed" | "Unknown") {
+    if matches!(text_at(pod, "/status/phase"), "Pending" | "Failed" | "Unknown") {
         return unmet_condition(pod, "PodScheduled").and_then(transition_time).or_else(|| creation_time(pod));
     }
     // If a node stops responding, its Pods may still have a stale `Ready` status, so the node's condition decides.
@@ -62,7 +66,7 @@ pub(super) fn unready_since(pod: &Value, node: Option<&Value>) -> Option<Timesta
 pub(super) fn has_long_crash_loop(pod: &Value) -> bool {
     !is_being_deleted(pod)
         && container_statuses(pod).any(|status| {
-            text(status, "/state/waiting/reason") == "CrashLoopBackOff"
+            text_at(status, "/state/waiting/reason") == "CrashLoopBackOff"
                 && status["restartCount"].as_u64() >= Some(GRACE_RESTARTS)
         })
 }

@@ -11,7 +11,7 @@ use super::evidence::Evidence;
 use super::readiness::{container_statuses, met_condition, unmet_condition};
 use crate::audit::pods::{read_start_error, read_time};
 use crate::audit::quote::{find_error_code, quote};
-use crate::kubernetes::{is_being_deleted, list, text};
+use crate::kubernetes::{array_at, is_being_deleted, text_at};
 use crate::report::Obstacle;
 
 /// The phrases at which the scheduler's message is cut off: the rest only states that preemption would not help.
@@ -64,13 +64,13 @@ impl UnreadyPod<'_> {
     }
 
     fn explain_node(&self) -> Option<Reason> {
-        let name = text(self.pod, "/spec/nodeName");
+        let name = text_at(self.pod, "/spec/nodeName");
         if name.is_empty() {
             return None;
         }
         let mut message = "";
         let state = if let Some(node) = self.evidence.node_of(self.pod) {
-            message = text(unmet_condition(node, "Ready")?, "/message");
+            message = text_at(unmet_condition(node, "Ready")?, "/message");
             "is not ready"
         } else if !self.evidence.nodes.is_empty() {
             "is gone"
@@ -88,8 +88,8 @@ impl UnreadyPod<'_> {
         // update both.
         let is_stale = met_condition(self.pod, "ContainersReady").is_some();
         let is_evicted = met_condition(self.pod, "DisruptionTarget")
-            .is_some_and(|target| matches!(text(target, "/reason"), "DeletionByTaintManager" | "DeletionByPodGC"));
-        text(self.pod, "/status/reason") == "NodeLost"
+            .is_some_and(|target| matches!(text_at(target, "/reason"), "DeletionByTaintManager" | "DeletionByPodGC"));
+        text_at(self.pod, "/status/reason") == "NodeLost"
             || (is_stale && is_evicted)
             || (unmet_condition(self.pod, "ContainersReady").is_none() && !self.events(&["NodeNotReady"]).is_empty())
     }
@@ -98,22 +98,23 @@ impl UnreadyPod<'_> {
         if is_being_deleted(self.pod) {
             return Some(Reason::new(Obstacle::Termination, "it was deleted, and is still terminating", ""));
         }
-        let reason = text(self.pod, "/status/reason");
+        let reason = text_at(self.pod, "/status/reason");
         if reason.is_empty() {
             return None;
         }
         Some(Reason::new(
             Obstacle::Node,
             &format!("its node does not run it ({reason})"),
-            text(self.pod, "/status/message"),
+            text_at(self.pod, "/status/message"),
         ))
     }
 
     fn explain_scheduling(&self) -> Option<Reason> {
-        if !text(self.pod, "/spec/nodeName").is_empty() || text(self.pod, "/status/phase") != "Pending" {
+        if !text_at(self.pod, "/spec/nodeName").is_empty() || text_at(self.pod, "/status/phase") != "Pending" {
             return None;
         }
-        let mut message = unmet_condition(self.pod, "PodScheduled").map_or("", |condition| text(condition, "/message"));
+        let mut message =
+            unmet_condition(self.pod, "PodScheduled").map_or("", |condition| text_at(condition, "/message"));
         if message.is_empty() {
             message = self.events(&["FailedScheduling"]).first().copied().map_or("", |event| &event.note);
         }
@@ -137,8 +138,8 @@ impl UnreadyPod<'_> {
         if events.is_empty() && !scheduler_message.contains("unbound") {
             return None;
         }
-        let name = text(claim, "/metadata/name");
-        let summary = match text(claim, "/spec/storageClassName") {
+        let name = text_at(claim, "/metadata/name");
+        let summary = match text_at(claim, "/spec/storageClassName") {
             "" => format!("its claim {name} has no StorageClass and is not bound"),
             class => format!("its claim {name} of StorageClass {class} is not bound"),
         };
@@ -166,10 +167,10 @@ impl UnreadyPod<'_> {
         let mut unready: Vec<&Value> = container_statuses(self.pod).filter(|status| status["ready"] != true).collect();
         unready.sort_by_key(|status| (is_waiting_its_turn(status), status["state"]["running"].is_object()));
         let status = *unready.first()?;
-        let name = text(status, "/name");
-        let is_init = list(self.pod, "/status/initContainerStatuses").contains(status);
+        let name = text_at(status, "/name");
+        let is_init = array_at(self.pod, "/status/initContainerStatuses").contains(status);
         let container = if is_init { format!("init container {name}") } else { format!("container {name}") };
-        let waiting_reason = text(status, "/state/waiting/reason");
+        let waiting_reason = text_at(status, "/state/waiting/reason");
         let start_error = read_start_error(status);
         if is_waiting_its_turn(status) {
             return Some(Reason::new(Obstacle::Unknown, &format!("{container} is still in {waiting_reason}"), ""));
@@ -206,7 +207,7 @@ impl UnreadyPod<'_> {
                 Reason::new(Obstacle::Unknown, "it waits for a readiness gate", "")
             }
             _ => {
-                let node = text(self.pod, "/spec/nodeName");
+                let node = text_at(self.pod, "/spec/nodeName");
                 Reason::new(Obstacle::Unknown, &format!("its node {node} reports no reason"), "")
             }
         }
@@ -214,7 +215,7 @@ impl UnreadyPod<'_> {
 }
 
 fn is_waiting_its_turn(container_status: &Value) -> bool {
-    matches!(text(container_status, "/state/waiting/reason"), "ContainerCreating" | "PodInitializing")
+    matches!(text_at(container_status, "/state/waiting/reason"), "ContainerCreating" | "PodInitializing")
 }
 
 /// Returns true for the kubelet's generic Event about a timeout on volumes, which names no cause.

@@ -6,7 +6,9 @@ use serde_json::Value;
 
 use super::readiness::met_condition;
 use crate::engine::OwnerRelation;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, is_being_deleted, json, referencing_rollout, text};
+use crate::kubernetes::{
+    Inventory, Lookup, ObjectRef, find_argo_rollout_of_deployment, is_being_deleted, json, text_at,
+};
 use crate::manifests::ManifestWorkload;
 
 /// A workload that should have ready Pods.
@@ -31,11 +33,11 @@ impl Subject {
 
     /// Returns `None` if the workload should have no Pod. `workload` is `resource` itself or one of its components.
     pub(in crate::audit) fn new(resource: &Arc<Value>, workload: &Value, cluster: &dyn Inventory) -> Option<Self> {
-        let name = ObjectRef::of(referencing_rollout(workload, cluster).unwrap_or(workload));
+        let name = ObjectRef::of(find_argo_rollout_of_deployment(workload, cluster).unwrap_or(workload));
         let stored = cluster.look(&Lookup::Object(name.clone())).found().and_then(<[_]>::first).cloned();
         let current = stored.as_deref().unwrap_or(workload);
         let desired = match name.kind.as_str() {
-            "Pod" => u64::from(text(current, "/status/phase") != "Succeeded"),
+            "Pod" => u64::from(text_at(current, "/status/phase") != "Succeeded"),
             "DaemonSet" => count(current, "/status/desiredNumberScheduled"),
             _ => json::at(current, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1),
         };
@@ -76,5 +78,5 @@ impl Subject {
 
 /// Reads a number, which Argo Rollouts may write as a string; 0 if there is none.
 fn count(object: &Value, pointer: &str) -> u64 {
-    json::at(object, pointer).and_then(Value::as_u64).or_else(|| text(object, pointer).parse().ok()).unwrap_or(0)
+    json::at(object, pointer).and_then(Value::as_u64).or_else(|| text_at(object, pointer).parse().ok()).unwrap_or(0)
 }

@@ -16,7 +16,7 @@ use crate::diagnosis::Verdict;
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads};
-use crate::policy::{Installed, Policies, Reach, ShownAdvice};
+use crate::policy::{InstalledWebhookSettings, Policies, ShownAdvice, WebhookNamespaceSelectors};
 use crate::report::{History, MAX_IN_FULL, RunReport};
 use crate::workload::Workload;
 
@@ -25,7 +25,7 @@ pub(crate) struct AuditRun<'a> {
     pub(crate) policies: &'a Policies,
     /// The policies under which the next rollouts and creates are predicted.
     pub(crate) enforced: &'a Policies,
-    pub(crate) installed: Option<&'a Installed>,
+    pub(crate) installed: Option<&'a InstalledWebhookSettings>,
     /// True if the report lists each namespace's mode, and the workloads in it that the `enforced` policies would deny.
     pub(crate) lists_modes: bool,
     /// True if all workloads are judged in one batch, because names or addresses must be searched among all of them.
@@ -33,7 +33,7 @@ pub(crate) struct AuditRun<'a> {
     pub(crate) reads_logs: bool,
     /// The advice to show for a large batch without incidents, for which the text report prints only a table.
     pub(crate) fleet_advice: ShownAdvice,
-    pub(crate) reach: &'a Reach,
+    pub(crate) reach: &'a WebhookNamespaceSelectors,
     pub(crate) nodes: Option<NodeMemory>,
     pub(crate) pods: Pods,
     /// The connection to the cluster; `None` if a cluster dump is audited.
@@ -111,7 +111,7 @@ impl Audited {
         let is_fleet = workloads.iter().filter(|workload| workload.is_first()).count() > MAX_IN_FULL
             && self.histories.iter().rev().take(workloads.len()).all(|history| history.incidents.is_empty());
         let shown = if is_fleet { inputs.fleet_advice } else { ShownAdvice::All };
-        let decisions = judge_workloads(&policies.showing(shown), &workloads);
+        let decisions = judge_workloads(&policies.with_shown_advice(shown), &workloads);
         add_workloads(&mut self.report, workloads, decisions, policies, Detail::Places);
     }
 

@@ -138,7 +138,7 @@ impl<'a> Case<'a> {
             _ => &[ContainerRun::Latest],
         };
         for run in runs {
-            match reader.log_tail(&self.pod.name, &self.container.name, *run).await {
+            match reader.read_log_tail(&self.pod.name, &self.container.name, *run).await {
                 Ok(log) => self.logged = LastWords::find(&log),
                 Err(ReadError::NotFound) => {}
                 Err(error) => return Err(error),

@@ -11,7 +11,7 @@ use crate::impact::{
 use crate::kubernetes::ObjectRef;
 use crate::kubernetes::capacity::NodeMemory;
 use crate::manifests::{ManifestSet, ManifestWorkload, map_in_parallel};
-use crate::policy::{Installed, Policies, Reach};
+use crate::policy::{InstalledWebhookSettings, Policies, WebhookNamespaceSelectors};
 use crate::report::{NextRollout, Refusal, RunReport};
 
 /// The predicted results of admission for the next rollouts of a batch of workloads.
@@ -25,7 +25,11 @@ pub(super) struct Prediction {
 }
 
 /// Simulates admission for each workload's next rollout, including the object that would be stored.
-pub(super) fn predict_rollouts(policies: &Policies, reach: &Reach, workloads: &[ManifestWorkload]) -> Prediction {
+pub(super) fn predict_rollouts(
+    policies: &Policies,
+    reach: &WebhookNamespaceSelectors,
+    workloads: &[ManifestWorkload],
+) -> Prediction {
     let (mut rollouts, mut all_stored) = (Vec::with_capacity(workloads.len()), Vec::with_capacity(workloads.len()));
     let mut all_side_effects = BTreeMap::new();
     let mut all_adoptable = BTreeMap::new();
@@ -79,7 +83,7 @@ pub(super) fn find_too_large(
 pub(super) fn predict_creations(
     report: &mut RunReport,
     policies: &Policies,
-    reach: &Reach,
+    reach: &WebhookNamespaceSelectors,
     workloads: &[ManifestWorkload],
 ) {
     let creations = map_in_parallel(workloads, |workload| simulate_creation(policies, reach, workload));
@@ -99,7 +103,7 @@ pub(super) fn predict_creations(
 /// Lists the namespaces of a report, each with its mode and the workloads that admission would deny.
 pub(super) fn list_namespace_modes(
     policies: &Policies,
-    installed: Option<&Installed>,
+    installed: Option<&InstalledWebhookSettings>,
     report: &RunReport,
 ) -> Vec<NamespaceMode> {
     let mut denied: Vec<ObjectRef> = report.refusals.iter().flatten().map(|refusal| refusal.workload.clone()).collect();

@@ -77,7 +77,7 @@ impl LastLook {
 impl Changes {
     fn add(&mut self, name: &ObjectRef) {
         self.grounds.insert(hash_ground(&Lookup::Object(name.clone())));
-        self.grounds.extend(Lookup::lists_with(name).iter().map(hash_ground));
+        self.grounds.extend(Lookup::list_lookups_containing(name).iter().map(hash_ground));
         self.has_policies |= Kind::of(name).is_some_and(|kind| kind.role == KindRole::Policy);
     }
 

@@ -13,7 +13,7 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 
 use crate::audit::config_maps::read_config_maps;
-use crate::cluster::{ClusterReader, ListScope, Observed, ReadError, observed_channel, watch_kind};
+use crate::cluster::{ClusterReader, KindWatchState, ListScope, ReadError, create_watch_state_channel, watch_kind};
 use crate::kubernetes::{Kind, ObjectRef};
 
 /// A cache of the ConfigMaps that workloads refer to, with a metadata watch that shows when they change.
@@ -22,7 +22,7 @@ pub(super) struct WatchedConfigMaps {
     scope: ListScope,
     pub(super) kind: &'static Kind,
     /// The current `resourceVersion` of each ConfigMap, from the metadata watch.
-    pub(super) versions: Receiver<Observed<String>>,
+    pub(super) versions: Receiver<KindWatchState<String>>,
     cache: BTreeMap<ObjectRef, ReadConfigMap>,
 }
 
@@ -44,7 +44,7 @@ impl WatchedConfigMaps {
             "" => Api::all(client.clone()),
             namespace => Api::namespaced(client.clone(), namespace),
         };
-        let (sender, versions) = observed_channel();
+        let (sender, versions) = create_watch_state_channel();
         tasks.spawn(watch_kind(api, watcher::Config::default(), sender, ResourceExt::resource_version));
         Some(Self { reader, scope, kind, versions, cache: BTreeMap::new() })
     }

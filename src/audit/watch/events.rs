@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::findings::Name;
 use super::report_object::{HighFinding, ReportObject, StoredReport};
-use crate::cluster::{EventKind, NewEvent, answer_within};
+use crate::cluster::{EventKind, NewEvent, await_request_with_timeout};
 
 pub(super) const AT_RISK: EventKind = EventKind {
     controller: "plimsoll.dev/audit",
@@ -71,7 +71,7 @@ impl EventWriter {
             new_findings
                 .extend(self.keep_new_findings(name, report.high()).into_iter().map(|finding| (*name, finding)));
         }
-        if let Err(error) = answer_within(WRITE_TIMEOUT, self.write_all(new_findings)).await {
+        if let Err(error) = await_request_with_timeout(WRITE_TIMEOUT, self.write_all(new_findings)).await {
             tracing::warn!(error = error.to_string(), "Events can't be written");
         }
     }
@@ -89,7 +89,7 @@ impl EventWriter {
                 left_out += 1;
                 continue;
             }
-            match build_event(finding).write(&self.client).await {
+            match build_event(finding).create_unless_exists(&self.client).await {
                 Ok(()) => {}
                 Err(error) if is_terminating(&error) => {
                     self.allowance.give_back();
@@ -132,16 +132,20 @@ impl EventWriter {
 }
 
 pub(super) async fn write_outage(client: &Client, event: NewEvent, namespace: &str) {
-    let write =
-        async { event.write(client).await.or_else(|error| if is_terminating(&error) { Ok(()) } else { Err(error) }) };
-    if let Err(error) = answer_within(WRITE_TIMEOUT, write).await {
+    let write = async {
+        event
+            .create_unless_exists(client)
+            .await
+            .or_else(|error| if is_terminating(&error) { Ok(()) } else { Err(error) })
+    };
+    if let Err(error) = await_request_with_timeout(WRITE_TIMEOUT, write).await {
         tracing::warn!(%error, namespace, "the Event of an outage can't be written");
     }
 }
 
 fn build_event(finding: HighFinding) -> NewEvent {
     let HighFinding { rule, message, owner, owner_uid, fingerprint } = finding;
-    AT_RISK.on(owner, &owner_uid, &fingerprint, &format!("{rule}: {message}"))
+    AT_RISK.build_event(owner, &owner_uid, &fingerprint, &format!("{rule}: {message}"))
 }
 
 /// Returns true if the HTTP status means that the API server rejects this Event, but may accept others.

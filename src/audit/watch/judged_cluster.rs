@@ -16,7 +16,7 @@ use crate::audit::outages::Subject;
 use crate::kubernetes::{Kind, ObjectRef, is_being_deleted};
 use crate::live::WorkloadQuery;
 use crate::manifests::{ManifestSet, map_in_parallel};
-use crate::policy::{Policies, Reach};
+use crate::policy::{Policies, WebhookNamespaceSelectors};
 use crate::workload::{Peer, Ties, find_ties};
 
 /// The cached results of judging each workload of a cluster.
@@ -24,7 +24,7 @@ use crate::workload::{Peer, Ties, find_ties};
 pub(super) struct JudgedCluster {
     last: LastLook,
     /// The namespaces that the admission webhook covered at the previous audit pass.
-    reach: Reach,
+    reach: WebhookNamespaceSelectors,
     workloads: BTreeMap<ObjectRef, Judgement>,
     /// The links of workloads to Sentinels in other workloads, for each object that has any.
     ties: BTreeMap<ObjectRef, Vec<Ties>>,
@@ -89,7 +89,9 @@ impl JudgedCluster {
         let mut findings = self.findings();
         // Reports name their workload's kind without its API group. So if only Kruise's StatefulSets are unreadable,
         // the stale reports of all other StatefulSets must still be deleted.
-        for (kind, _) in unread.iter().filter(|(kind, _)| kind.is_judged() && !kind.is_namesake()) {
+        for (kind, _) in
+            unread.iter().filter(|(kind, _)| kind.can_have_findings() && !kind.shares_name_with_earlier_kind())
+        {
             findings.unread_kinds.insert(kind.name);
         }
         if !unread.is_empty() {
@@ -187,7 +189,7 @@ fn find_candidates(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {
     let mut candidates = BTreeMap::new();
     for object in objects {
         let name = ObjectRef::of(object);
-        if Kind::of(&name).is_some_and(Kind::is_judged) {
+        if Kind::of(&name).is_some_and(Kind::can_have_findings) {
             candidates.insert(name, Arc::clone(object));
         }
     }

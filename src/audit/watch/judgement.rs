@@ -11,11 +11,11 @@ use super::live_findings::LiveFindings;
 use super::live_rounds::Round;
 use super::report_object::ReportObject;
 use crate::engine::{self, Judged, OwnerRelation, Provenance, Redactor, ResourceComponent};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Recorder, text};
+use crate::kubernetes::{Inventory, Lookup, LookupRecorder, ObjectRef, text_at};
 use crate::live::WorkloadQuery;
 use crate::manifests::has_resource;
 use crate::operators::{self, Expansion};
-use crate::policy::{Policies, Reach, Target};
+use crate::policy::{Policies, Target, WebhookNamespaceSelectors};
 use crate::report::ObjectReport;
 use crate::rules::{RuleId, Severity, Urgency};
 use crate::workload::{Peer, Surroundings, Ties, Workload};
@@ -62,32 +62,36 @@ impl Judgement {
         sentinel_links: &[Ties],
         cluster: &dyn Inventory,
         policies: &Policies,
-        reach: &Reach,
+        reach: &WebhookNamespaceSelectors,
         live: Option<(&Round, &mut LiveFindings)>,
     ) -> Self {
         let round = live.as_ref().map(|(round, _)| *round);
-        let cluster = Recorder::new(cluster);
+        let cluster = LookupRecorder::new(cluster);
         let mut results = match operators::expand_with_twins(object, &cluster) {
             Some(expansion) => judge_resource(object, expansion, sentinel_links, &cluster, policies, round),
             None => judge_workload(object, sentinel_links, &cluster, policies, round).unwrap_or_default(),
         };
         for query in &mut results.queries {
-            text(object, "/metadata/uid").clone_into(&mut query.uid);
+            text_at(object, "/metadata/uid").clone_into(&mut query.uid);
         }
         if let Some((round, history)) = live {
             history.stabilise(round, &mut results.judged);
         }
         let name = ObjectRef::of(object);
-        if reach.why_excluded(policies, &name.namespace).is_some() {
+        if reach.explain_namespace_exclusion(policies, &name.namespace).is_some() {
             for judged in &mut results.judged {
                 judged.cap_action_at_audit();
             }
         }
         let policy_of = |workload| policies.of(&Target::workload(workload, object));
-        let ends = results.workloads.iter().filter_map(|workload| policies.next_end(policy_of(workload), &name)).min();
+        let ends = results
+            .workloads
+            .iter()
+            .filter_map(|workload| policies.find_next_exception_expiry(policy_of(workload), &name))
+            .min();
         let policy = results.workloads.first().map(|workload| policy_of(workload).name.clone());
         let redis = policy.map(|policy| report_on(results, sentinel_links, object, &cluster, &policy));
-        let mut lookups = cluster.references();
+        let mut lookups = cluster.list_needed_lookups();
         // A policy may select the workload by the labels of its namespace, so the Namespace is a dependency too.
         lookups.push(Lookup::Object(ObjectRef::new("v1", "Namespace", "", &name.namespace)));
         lookups.push(Lookup::Object(name));
@@ -144,7 +148,7 @@ fn judge_resource(
     policies: &Policies,
     round: Option<&Round>,
 ) -> Found {
-    let surroundings = Surroundings::from(cluster).with_aliases(policies.image_aliases());
+    let surroundings = Surroundings::from(cluster).with_image_aliases(policies.image_aliases());
     let (mut results, mut judged) = (Found::default(), Vec::new());
     for (component, mut workload) in expansion.read(surroundings) {
         let peer = workload.peer();

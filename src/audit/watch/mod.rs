@@ -42,7 +42,7 @@ use self::outage_rounds::follow_outages;
 use self::report_writer::ReportWriter;
 pub(crate) use self::status::AuditStatus;
 use super::outages::Subject;
-use crate::cluster::{ActivePolicies, ClusterReader, ClusterState};
+use crate::cluster::{ActivePolicies, ClusterReader, PolicyWatchSnapshot};
 use crate::live::WorkloadQuery;
 use crate::manifests::namespace_labels;
 use crate::policy::Policies;
@@ -99,14 +99,14 @@ impl ContinuousAudit {
         mut rounds: watch::Receiver<Arc<Round>>,
     ) {
         let started = Instant::now();
-        let mut objects = WatchedObjects::start(&self.client, self.reader.clone(), self.namespace.as_deref());
+        let mut objects = WatchedObjects::start_watches(&self.client, self.reader.clone(), self.namespace.as_deref());
         let in_force = Arc::new(ArcSwap::from_pointee(self.policies.clone()));
         let mut active = ActivePolicies::new(self.policies.clone(), Arc::clone(&in_force));
         active.checks_labels = false;
         let mut judged = JudgedCluster::default();
         let (findings, latest) = watch::channel(None);
         let mut tasks = JoinSet::new();
-        tasks.spawn(ReportWriter::start(&self.client, self.namespace.as_deref()).run(latest));
+        tasks.spawn(ReportWriter::start_watches(&self.client, self.namespace.as_deref()).run(latest));
         loop {
             let cluster = match objects.read().await {
                 Ok(cluster) => cluster,
@@ -116,7 +116,7 @@ impl ContinuousAudit {
                     continue;
                 }
             };
-            active.update(self.cluster_state(&cluster));
+            active.update_from_snapshot(self.cluster_state(&cluster));
             let policies = Policies::clone(&in_force.load()).at(Timestamp::now());
             let began = Instant::now();
             let mut cache = std::mem::take(&mut judged);
@@ -153,14 +153,14 @@ impl ContinuousAudit {
     }
 
     /// Collects the cluster's policies, exceptions and namespace labels, and a message for each unreadable kind.
-    fn cluster_state(&self, cluster: &ObservedCluster) -> ClusterState {
+    fn cluster_state(&self, cluster: &ObservedCluster) -> PolicyWatchSnapshot {
         let own =
             self.follows_cluster.then(|| [of_kind(cluster, "RedisPolicy"), of_kind(cluster, "RedisPolicyException")]);
         let namespaces: BTreeMap<_, _> =
             of_kind(cluster, "Namespace").iter().filter_map(|object| namespace_labels(object)).collect();
         let unread = cluster.unread.iter();
         let troubles = unread.map(|(kind, error)| format!("{} can't be read: {error}", kind.plural)).collect();
-        ClusterState { policies_and_exceptions: own, namespaces, troubles }
+        PolicyWatchSnapshot { policies_and_exceptions: own, namespaces, watch_errors: troubles }
     }
 }
 

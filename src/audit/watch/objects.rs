@@ -17,11 +17,12 @@ use crate::audit::installation::OWN_WEBHOOKS;
 use crate::audit::rights::kinds_read;
 use crate::audit::scan::{AuditScope, named_config_maps};
 use crate::cluster::{
-    ClusterReader, ListScope, Observed, ReadError, WatchedObject, observed_channel, resource_in_table, watch_kind,
+    ClusterReader, KindWatchState, ListScope, ReadError, WatchedObject, api_resource_for_kind,
+    create_watch_state_channel, watch_kind,
 };
 use crate::kubernetes::{Kind, KindRole};
 use crate::manifests::Unseen;
-use crate::policy::Reach;
+use crate::policy::WebhookNamespaceSelectors;
 
 /// The longest wait for a failing watch; after that, the facts that depend on its kind are unknown. This is long enough
 /// for an API server to restart.
@@ -29,7 +30,7 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The page size of the watches' lists. A whole page is in memory at once, although most objects are then dropped.
 const PAGE: u32 = 100;
 
-type Objects = Receiver<Observed<Arc<Value>>>;
+type Objects = Receiver<KindWatchState<Arc<Value>>>;
 
 /// The running watches on a cluster, with the objects that they have cached.
 pub(super) struct WatchedObjects {
@@ -50,18 +51,18 @@ pub(super) struct ObservedCluster {
     /// The kinds that can't be read, and why.
     pub(super) unread: Vec<(&'static Kind, ReadError)>,
     pub(super) unseen: Unseen,
-    pub(super) reach: Reach,
+    pub(super) reach: WebhookNamespaceSelectors,
 }
 
 impl WatchedObjects {
-    pub(super) fn start(client: &Client, reader: ClusterReader, namespace: Option<&str>) -> Self {
+    pub(super) fn start_watches(client: &Client, reader: ClusterReader, namespace: Option<&str>) -> Self {
         let scope = AuditScope { namespaces: Vec::from_iter(namespace.map(str::to_owned)), selector: String::new() };
         let list_scope = ListScope { namespace: namespace.unwrap_or_default().to_owned(), selector: String::new() };
         let mut tasks = JoinSet::new();
         let config_maps = WatchedConfigMaps::start(client, reader.clone(), list_scope, &mut tasks);
         let mut kinds = Vec::new();
         for kind in kinds_read().filter(|kind| Some(**kind) != Kind::find("", "ConfigMap").copied()) {
-            let resource = resource_in_table(kind);
+            let resource = api_resource_for_kind(kind);
             let api: Api<WatchedObject> = match namespace {
                 // Policies and exceptions are watched cluster-wide, because they may apply from another namespace.
                 Some(namespace) if kind.namespaced && kind.role != KindRole::Policy => {
@@ -69,13 +70,13 @@ impl WatchedObjects {
                 }
                 _ => Api::all_with(client.clone(), &resource),
             };
-            let (sender, objects) = observed_channel();
+            let (sender, objects) = create_watch_state_channel();
             let config = watcher::Config::default().page_size(PAGE);
             tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| choose_watched(kind, object)));
             kinds.push((kind, objects));
         }
-        let api: Api<WatchedObject> = Api::all_with(client.clone(), &resource_in_table(&Kind::MUTATING_WEBHOOKS));
-        let (sender, webhooks) = observed_channel();
+        let api: Api<WatchedObject> = Api::all_with(client.clone(), &api_resource_for_kind(&Kind::MUTATING_WEBHOOKS));
+        let (sender, webhooks) = create_watch_state_channel();
         let config = watcher::Config::default().labels(OWN_WEBHOOKS);
         tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| Some(Arc::new(object.data.clone()))));
         Self { reader, scope, kinds, config_maps, webhooks, uninstalled: Vec::new(), _tasks: tasks }
@@ -100,11 +101,11 @@ impl WatchedObjects {
         // All watches must have synced first: one stale cache could make the findings on objects of other kinds wrong.
         let _ = timeout(SETTLE_TIMEOUT, async {
             for (_, objects) in &mut self.kinds {
-                let _ = objects.wait_for(Observed::is_settled).await;
+                let _ = objects.wait_for(KindWatchState::is_current_or_forbidden).await;
             }
-            let _ = self.webhooks.wait_for(Observed::is_settled).await;
+            let _ = self.webhooks.wait_for(KindWatchState::is_current_or_forbidden).await;
             if let Some(config_maps) = &mut self.config_maps {
-                let _ = config_maps.versions.wait_for(Observed::is_settled).await;
+                let _ = config_maps.versions.wait_for(KindWatchState::is_current_or_forbidden).await;
             }
         })
         .await;
@@ -112,7 +113,7 @@ impl WatchedObjects {
         for (kind, observed) in &mut self.kinds {
             let observed = observed.borrow_and_update();
             let cached = observed.objects.iter().flat_map(|cached| cached.values());
-            match &observed.trouble {
+            match &observed.watch_error {
                 None => objects.extend(cached.cloned()),
                 Some(_) if observed.is_forbidden() => unread.push((*kind, ReadError::Forbidden)),
                 // If the watch on policies fails, the last known policies stay in force, as they do in the webhook.
@@ -123,7 +124,7 @@ impl WatchedObjects {
         self.forget_uninstalled(&mut unread).await;
         let unreachable: Vec<_> = unread.iter().filter(|(_, error)| *error != ReadError::Forbidden).collect();
         if Kind::with_template()
-            .filter(|kind| !kind.is_optional())
+            .filter(|kind| !kind.is_defined_by_crd())
             .all(|kind| unreachable.iter().any(|(failed, _)| *failed == kind))
         {
             return Err(self.why_away().await);
@@ -136,7 +137,9 @@ impl WatchedObjects {
         }
         let unseen = self.scope.unseen(&unread);
         let webhooks = self.webhooks.borrow_and_update();
-        let reach = Reach::read(webhooks.objects.iter().flat_map(|cached| cached.values()).map(Arc::as_ref));
+        let reach = WebhookNamespaceSelectors::from_webhook_configurations(
+            webhooks.objects.iter().flat_map(|cached| cached.values()).map(Arc::as_ref),
+        );
         Ok(ObservedCluster { objects, unread, unseen, reach })
     }
 
@@ -144,7 +147,10 @@ impl WatchedObjects {
     /// kinds again.
     async fn forget_uninstalled(&mut self, unread: &mut Vec<(&'static Kind, ReadError)>) {
         for (kind, error) in &*unread {
-            if *error == ReadError::Forbidden && !self.uninstalled.contains(kind) && self.reader.lacks(kind).await {
+            if *error == ReadError::Forbidden
+                && !self.uninstalled.contains(kind)
+                && self.reader.is_optional_kind_not_installed(kind).await
+            {
                 self.uninstalled.push(kind);
             }
         }

@@ -11,7 +11,7 @@ use super::events::{AT_RISK, MAX_AT_ONCE, RENEWAL, write_outage};
 use super::status::{AuditStatus, OutageLabels};
 use crate::audit::outages::{Evidence, Outage, Subject, find_outages};
 use crate::cluster::{ClusterReader, EventKind};
-use crate::kubernetes::{ObjectRef, text};
+use crate::kubernetes::{ObjectRef, text_at};
 
 const NOT_READY: EventKind = EventKind { reason: "RedisNotReady", ..AT_RISK };
 /// The shortest pause between two checks for outages, because each check lists Pods.
@@ -72,6 +72,11 @@ async fn report_outages(client: &Client, suspects: &[Subject], evidence: &Eviden
 async fn write_event(client: &Client, suspect: &Subject, outage: &Outage) {
     let resource = &suspect.resource;
     let fingerprint = format!("{} {} {}", suspect.name, outage.obstacle.name(), outage.is_down);
-    let event = NOT_READY.on(ObjectRef::of(resource), text(resource, "/metadata/uid"), &fingerprint, &outage.message);
+    let event = NOT_READY.build_event(
+        ObjectRef::of(resource),
+        text_at(resource, "/metadata/uid"),
+        &fingerprint,
+        &outage.message,
+    );
     write_outage(client, event, &suspect.name.namespace).await;
 }

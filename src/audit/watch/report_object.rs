@@ -10,7 +10,7 @@ use kube::api::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::kubernetes::{Kind, ObjectRef, list, text};
+use crate::kubernetes::{Kind, ObjectRef, array_at, text_at};
 use crate::report::ObjectReport;
 use crate::rules::Severity;
 
@@ -62,7 +62,7 @@ pub(super) struct HighFinding {
 /// Returns the name of a workload's report object. The name is stable, and unique to the workload.
 pub(super) fn report_name(workload: &ObjectRef) -> String {
     let mut kind = workload.kind.to_ascii_lowercase();
-    if Kind::of(workload).is_some_and(Kind::is_namesake) {
+    if Kind::of(workload).is_some_and(Kind::shares_name_with_earlier_kind) {
         kind = format!("{kind}.{}", workload.group());
     }
     let name = format!("plimsoll-{kind}-{}", workload.name);
@@ -129,7 +129,7 @@ impl ReportObject {
 }
 
 impl StoredReport {
-    pub(super) fn read(object: &DynamicObject) -> Self {
+    pub(super) fn from_object(object: &DynamicObject) -> Self {
         // Deserializing into `ObjectReport` drops the timestamps, so they are not part of the digest.
         let report: ObjectReport = serde_json::from_value(object.data.clone()).unwrap_or_default();
         let owner = match object.owner_references() {
@@ -155,7 +155,7 @@ impl StoredReport {
 fn read_times(object: &DynamicObject, owner_uid: &str) -> Box<[(u64, i64)]> {
     let created = object.metadata.creation_timestamp.as_ref().map(|time| time.0.as_second());
     let mut times = Vec::new();
-    for result in list(&object.data, "/results") {
+    for result in array_at(&object.data, "/results") {
         let second = result.pointer("/timestamp/seconds").and_then(Value::as_i64).or(created);
         times.extend(second.map(|second| (hash_result(owner_uid, result), second)));
     }
@@ -166,7 +166,7 @@ fn read_times(object: &DynamicObject, owner_uid: &str) -> Box<[(u64, i64)]> {
 /// stable only within this process.
 fn hash_result(owner_uid: &str, result: &Value) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (owner_uid, text(result, "/properties/fingerprint")).hash(&mut hasher);
+    (owner_uid, text_at(result, "/properties/fingerprint")).hash(&mut hasher);
     hasher.finish()
 }
 

@@ -18,7 +18,8 @@ use super::events::{EventWriter, StoredReports, is_terminating};
 use super::findings::{ClusterFindings, Name};
 use super::report_object::{Digest, MANAGED_BY, ReportObject, StoredReport};
 use crate::cluster::{
-    ApiError, Observed, WatchedObject, answer_within, observed_channel, resource_in_table, watch_kind,
+    ApiError, KindWatchState, WatchedObject, api_resource_for_kind, await_request_with_timeout,
+    create_watch_state_channel, watch_kind,
 };
 use crate::kubernetes::Kind;
 
@@ -50,7 +51,7 @@ pub(super) struct ReportWriter {
 struct ReportKind {
     client: Client,
     resource: ApiResource,
-    stored: Receiver<Observed<StoredReport>>,
+    stored: Receiver<KindWatchState<StoredReport>>,
     /// The last write of each report, with the resulting `resourceVersion`. Without this, a report would be rewritten
     /// for ever if the cluster's CRD drops one of its fields.
     written: BTreeMap<Name, WrittenReport>,
@@ -82,18 +83,20 @@ impl<'a> Change<'a> {
 }
 
 impl ReportWriter {
-    pub(super) fn start(client: &Client, namespace: Option<&str>) -> Self {
+    pub(super) fn start_watches(client: &Client, namespace: Option<&str>) -> Self {
         let mut tasks = JoinSet::new();
         let mut kinds = Vec::new();
         for kind in &KINDS {
-            let resource = resource_in_table(kind);
+            let resource = api_resource_for_kind(kind);
             let api: Api<WatchedObject> = match namespace {
                 Some(namespace) => Api::namespaced_with(client.clone(), namespace, &resource),
                 None => Api::all_with(client.clone(), &resource),
             };
-            let (sender, stored) = observed_channel();
+            let (sender, stored) = create_watch_state_channel();
             let config = watcher::Config::default().labels(&format!("{}={}", MANAGED_BY.0, MANAGED_BY.1));
-            tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| Some(StoredReport::read(object))));
+            tasks.spawn(watch_kind(api, config, sender, |WatchedObject(object, ())| {
+                Some(StoredReport::from_object(object))
+            }));
             kinds.push(ReportKind { client: client.clone(), resource, stored, written: BTreeMap::new() });
         }
         let events = EventWriter::new(client.clone());
@@ -132,11 +135,11 @@ impl ReportWriter {
     /// writes the same reports.
     async fn write_all(&mut self, findings: &ClusterFindings) -> bool {
         for kind in &mut self.kinds {
-            let _ = kind.stored.wait_for(Observed::is_settled).await;
+            let _ = kind.stored.wait_for(KindWatchState::is_current_or_forbidden).await;
         }
         let usable = self.kinds.iter().position(|kind| {
             let stored = kind.stored.borrow();
-            stored.is_installed() && !stored.is_forbidden()
+            stored.is_kind_installed() && !stored.is_forbidden()
         });
         if usable.is_none() && !std::mem::replace(&mut self.is_absence_logged, true) {
             tracing::warn!("no kind of report is installed that may be written: `kubectl apply -f deploy/reports`");
@@ -284,7 +287,7 @@ async fn apply_change(
             Change::Delete(_) => api.delete(name, &DeleteParams::default()).await.map(|_| None),
         }
     };
-    match answer_within(WRITE_TIMEOUT, work).await {
+    match await_request_with_timeout(WRITE_TIMEOUT, work).await {
         Ok(version) => Ok(version),
         Err(ApiError::Answered(404)) => Ok(None), // The report or its namespace is already gone.
         Err(error) => Err(WriteError { namespace: namespace.clone(), name: name.clone(), error }),

@@ -14,7 +14,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use super::findings::{ClusterFindings, FindingKind};
 use crate::audit::outages::Outage;
-use crate::cluster::{MAX_SERIES, others_of};
+use crate::cluster::{MAX_SERIES, overflow_metric_labels};
 use crate::diagnosis::Diagnosis;
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
@@ -156,8 +156,11 @@ impl Look {
         for (index, (kind, count)) in self.findings.iter().rev().enumerate() {
             let FindingKind { severity, rule, namespace } = kind;
             let has_own_series = index < MAX_SERIES;
-            let (rule, namespace) =
-                if has_own_series { (rule.to_string(), namespace.clone()) } else { others_of(rule.as_str()) };
+            let (rule, namespace) = if has_own_series {
+                (rule.to_string(), namespace.clone())
+            } else {
+                overflow_metric_labels(rule.as_str())
+            };
             let labels = FindingLabels { rule, severity: severity.name(), namespace };
             findings.get_or_create(&labels).inc_by(i64::try_from(*count).unwrap_or(i64::MAX));
         }

@@ -15,7 +15,7 @@ use crate::engine::testing::decide;
 use crate::engine::{Hook, Judged, Operation, Request};
 use crate::kubernetes::{Kind, KindRole, ObjectRef};
 use crate::manifests::{ManifestSet, judge_workloads, namespace_labels};
-use crate::policy::{Policies, Reach};
+use crate::policy::{Policies, WebhookNamespaceSelectors};
 
 /// The manifests of the test cluster's workloads, including Sentinels that monitor the servers of other workloads.
 const RELEASES: [&str; 4] = [
@@ -118,7 +118,7 @@ impl World {
         }
         let unread: Vec<_> = self.unread.iter().map(|kind| (*kind, ReadError::Forbidden)).collect();
         let unseen = AuditScope::default().unseen(&unread);
-        ObservedCluster { objects, unread, unseen, reach: Reach::default() }
+        ObservedCluster { objects, unread, unseen, reach: WebhookNamespaceSelectors::default() }
     }
 
     fn policies(&self) -> Policies {

@@ -60,7 +60,7 @@ impl VerdictHistory {
             let (Some(kind), Some(diagnosis)) = (tracked.find_due_event(), &tracked.confirmed) else { continue };
             let fingerprint = format!("{} {} {:?} {}", query.object, kind.reason, diagnosis.fault, tracked.recoveries);
             let resource = &query.shape.resource;
-            let event = kind.on(resource.clone(), &query.uid, &fingerprint, &diagnosis.message);
+            let event = kind.build_event(resource.clone(), &query.uid, &fingerprint, &diagnosis.message);
             write_outage(client, event, &resource.namespace).await;
             remaining_events -= 1;
             tracked.written = Some(Instant::now());

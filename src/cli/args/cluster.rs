@@ -10,7 +10,7 @@ use kube::Client;
 
 use crate::cli::failure::Failure;
 use crate::cluster::{ClusterReader, Connection};
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 
 /// Which cluster is read, and as whom.
 #[derive(Debug, Clone, Args)]
@@ -65,7 +65,7 @@ impl ClusterArgs {
 
     /// Returns the cluster's name for messages; `None` if this program runs inside the cluster.
     pub(crate) fn name(&self) -> Option<String> {
-        self.connection().name()
+        self.connection().cluster_display_name()
     }
 
     /// Formats the options that select the cluster and the user, for a suggested command. Each option starts with a
@@ -87,7 +87,8 @@ impl ClusterArgs {
             ("as", self.user.as_ref()),
         ];
         options.extend(self.groups.iter().map(|group| ("as-group", Some(group))));
-        let given = options.into_iter().filter_map(|(name, value)| Some(format!(" --{name} {}", shell_word(value?))));
+        let given =
+            options.into_iter().filter_map(|(name, value)| Some(format!(" --{name} {}", quote_for_shell(value?))));
         given.collect::<Vec<_>>().concat()
     }
 

@@ -11,7 +11,7 @@ use super::settings::{Given, Settings};
 use crate::cli::failure::Failure;
 use crate::cli::installed::note_other_settings;
 use crate::manifests::ManifestSet;
-use crate::policy::{Defaults, Installed, Policies};
+use crate::policy::{InstallationDefaults, InstalledWebhookSettings, Policies};
 use crate::report::RunSettings;
 use crate::rules::ruleset::{should_cli_default_to_webhook_settings, should_use_settings_file_in_try_audit_and_adopt};
 
@@ -37,7 +37,11 @@ pub(crate) struct LocalPolicies {
 impl ClusterSettingsArgs {
     /// Returns the profile and the ruleset from the flags, else from plimsoll.toml, else from the installed webhook.
     /// Prints a note that names them, unless both were given as options.
-    pub(crate) fn load_defaults(&self, flags: &DefaultsArgs, installed: Option<Defaults>) -> Defaults {
+    pub(crate) fn load_defaults(
+        &self,
+        flags: &DefaultsArgs,
+        installed: Option<InstallationDefaults>,
+    ) -> InstallationDefaults {
         let mut source = if installed.is_some() { WEBHOOK } else { "the defaults" }.to_owned();
         let mut defaults = installed.unwrap_or_default();
         if let Some(settings) = self.read_shared() {
@@ -53,7 +57,7 @@ impl ClusterSettingsArgs {
         let used = flags.over(defaults.clone());
         if !self.given.contains("profile") || !self.given.contains("ruleset") {
             let also = if used == defaults { "" } else { ", and your options" };
-            print_note(format!("using {} ({source}{also})", used.to_options()));
+            print_note(format!("using {} ({source}{also})", used.format_as_cli_flags()));
         }
         used
     }
@@ -93,14 +97,18 @@ impl ClusterSettingsArgs {
 impl LocalPolicies {
     /// Adds the installed webhook's settings and the cluster's policies. Prints a note if this run's settings still
     /// differ from the webhook's.
-    pub(crate) fn beside(self, installed: Option<&Installed>, set: &ManifestSet) -> (Policies, RunSettings) {
+    pub(crate) fn beside(
+        self,
+        installed: Option<&InstalledWebhookSettings>,
+        set: &ManifestSet,
+    ) -> (Policies, RunSettings) {
         let Self { mut policies, settings } = self;
         let (local, has_policy_files) = (settings.trace(&policies), settings.is_given(&["policy"]));
         let inherits_from_webhook = installed
             .is_some_and(|installed| should_cli_default_to_webhook_settings(installed.defaults.ruleset))
             && !has_policy_files;
-        if let Some(Installed { defaults: webhook, .. }) = installed {
-            let mut used = policies.defaults();
+        if let Some(InstalledWebhookSettings { defaults: webhook, .. }) = installed {
+            let mut used = policies.installation_defaults();
             if inherits_from_webhook {
                 used.profile = if local.profile_from.is_some() { used.profile } else { webhook.profile.clone() };
                 used.ruleset = used.ruleset.or(webhook.ruleset);
@@ -111,7 +119,7 @@ impl LocalPolicies {
             if (inherits_from_webhook || settings.path.is_some()) && !settings.is_given(&["write_to"]) {
                 used.write_to = webhook.write_to;
             }
-            used.exceptions_in = used.exceptions_in.or(webhook.exceptions_in.clone());
+            used.exceptions_namespace = used.exceptions_namespace.or(webhook.exceptions_namespace.clone());
             policies = policies.with_defaults(&used);
         }
         note_other_settings(&policies, installed);

@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::policies::WriteTo;
 use super::ruleset_notes::warn_of_unknown;
-use crate::policy::{ALL_PROFILE_NAMES, Defaults, MemorySize};
+use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, MemorySize};
 use crate::rules::Ruleset;
 
 /// The settings of the webhook that the policies are for.
@@ -26,18 +26,18 @@ pub(crate) struct DefaultsArgs {
 
 impl DefaultsArgs {
     /// Returns the webhook settings that the flags describe; `None` if no flag is given.
-    pub(crate) fn given(&self) -> Option<Defaults> {
+    pub(crate) fn given(&self) -> Option<InstallationDefaults> {
         if self.profile.is_none() && self.ruleset.is_none() && self.write_to.is_none() && self.default_memory.is_none()
         {
             return None;
         }
-        Some(self.over(Defaults::default()))
+        Some(self.over(InstallationDefaults::default()))
     }
 
     /// Returns `defaults` with each setting replaced for which a flag is given.
-    pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
+    pub(crate) fn over(&self, defaults: InstallationDefaults) -> InstallationDefaults {
         warn_of_unknown(self.ruleset);
-        Defaults {
+        InstallationDefaults {
             profile: self.profile.clone().unwrap_or(defaults.profile),
             ruleset: self.ruleset.or(defaults.ruleset),
             write_to: self.write_to.map_or(defaults.write_to, Into::into),

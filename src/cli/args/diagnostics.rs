@@ -3,7 +3,7 @@
 use std::io::{self, Write as _};
 
 use crate::cli::progress;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::yaml::Diagnostic;
 
 /// The most diagnostics printed from one list. A folder of templates can produce many that are alike.
@@ -27,7 +27,7 @@ pub(crate) fn print_all_diagnostics(diagnostics: &[Diagnostic]) {
 fn write_diagnostics(diagnostics: &[Diagnostic], max_printed: usize) {
     let mut stderr = io::stderr().lock();
     for diagnostic in diagnostics.iter().take(max_printed) {
-        let _ = writeln!(stderr, "plimsoll: {}", printable(&diagnostic.to_string()));
+        let _ = writeln!(stderr, "plimsoll: {}", to_printable_line(&diagnostic.to_string()));
     }
     if diagnostics.len() > max_printed {
         let _ = writeln!(stderr, "plimsoll: and {} more like these", diagnostics.len() - max_printed);

@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::path::Path;
 
 use crate::cli::failure::Failure;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 
 /// The subcommands that are run on untrusted files.
 const COMMANDS: [&str; 3] = ["check", "fix", "inspect"];
@@ -28,7 +28,7 @@ pub(crate) fn mark_files(mut arguments: Vec<OsString>) -> Result<Vec<OsString>, 
         if !is_file_like_option(argument) || files.contains(argument) {
             continue;
         }
-        let name = printable(&argument.to_string_lossy());
+        let name = to_printable_line(&argument.to_string_lossy());
         if changed.is_none_or(|changed| index <= changed) {
             let help = "rename the file, or put `--` between the options and the paths";
             return Err(Failure::Usage(format!("`{name}` is a file here, and looks like an option; {help}")));

@@ -7,7 +7,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 use super::policies::PolicyArgs;
 use super::project::ProjectArgs;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 
 /// The project and policy options as the user typed them. Flatten this field first, because clap removes each argument
 /// from the matches as it reads it.
@@ -21,7 +21,7 @@ impl FixArguments {
         for path in paths {
             let path = path.to_string_lossy();
             let prefix = if path.starts_with('-') && path != "-" { "./" } else { "" };
-            words.push(shell_word(&format!("{prefix}{path}")));
+            words.push(quote_for_shell(&format!("{prefix}{path}")));
         }
         words.extend_from_slice(&self.0);
         words.join(" ")
@@ -46,8 +46,8 @@ impl FromArgMatches for FixArguments {
                 let value = value.to_string_lossy();
                 options.push(match value.split_once('=') {
                     // The value of `--set` may be a secret, so it is replaced by a placeholder.
-                    Some((key, _)) if name == "set" => format!("--set {}=VALUE", shell_word(key)),
-                    _ => format!("--{name} {}", shell_word(&value)),
+                    Some((key, _)) if name == "set" => format!("--set {}=VALUE", quote_for_shell(key)),
+                    _ => format!("--{name} {}", quote_for_shell(&value)),
                 });
             }
         }

@@ -8,9 +8,9 @@ use crate::audit::{AuditScope, Pods, Session, scan};
 use crate::cli::failure::Failure;
 use crate::cli::progress;
 use crate::kubernetes::capacity::NodeMemory;
-use crate::kubernetes::text;
+use crate::kubernetes::text_at;
 use crate::manifests::ManifestSet;
-use crate::policy::{Defaults, Installed, Policies};
+use crate::policy::{InstallationDefaults, InstalledWebhookSettings, Policies};
 use crate::yaml::Diagnostic;
 
 /// The namespaces and labels that select which of a cluster's workloads are judged.
@@ -36,7 +36,7 @@ pub(crate) struct LiveObjects {
     pub(crate) namespace: Option<String>,
     pub(crate) pods: Pods,
     /// The settings of the cluster's webhook, if they can be read.
-    pub(crate) installed: Option<Installed>,
+    pub(crate) installed: Option<InstalledWebhookSettings>,
     /// The connection for further API requests; `None` unless a cluster was read.
     pub(crate) session: Option<Session>,
 }
@@ -71,7 +71,7 @@ impl LiveObjects {
         {
             return Err(Failure::Usage(format!("the cluster has no namespace {name}")));
         }
-        let is_whole = !scanned.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_optional());
+        let is_whole = !scanned.unread.iter().any(|(kind, _)| kind.template.is_some() && !kind.is_defined_by_crd());
         Ok(Self {
             set: scanned.objects,
             unread: diagnostics,
@@ -106,11 +106,11 @@ pub(crate) fn policy_objects(set: &ManifestSet) -> impl Iterator<Item = &Value> 
 }
 
 /// Prints a warning for each setting in `defaults` that a RedisPolicy of the cluster weakens.
-pub(crate) fn note_lowering(set: &ManifestSet, defaults: &Defaults) {
+pub(crate) fn note_lowering(set: &ManifestSet, defaults: &InstallationDefaults) {
     let mut notes = Vec::new();
     for policy in set.of_kind("RedisPolicy") {
-        for warning in defaults.warn_of_lowering(policy) {
-            let message = format!("RedisPolicy {}: {warning}", text(policy, "/metadata/name"));
+        for warning in defaults.warn_if_policy_is_less_strict(policy) {
+            let message = format!("RedisPolicy {}: {warning}", text_at(policy, "/metadata/name"));
             notes.push(Diagnostic { message, ..Diagnostic::default() });
         }
     }

@@ -4,7 +4,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::admission::CertificateNames;
-use crate::kubernetes::{is_label, is_subdomain};
+use crate::kubernetes::{is_dns_label, is_dns_subdomain};
 
 /// The names of the objects that belong to a managed certificate.
 #[derive(Debug, Args, Serialize)]
@@ -49,9 +49,9 @@ impl ManagedCertificateArgs {
 struct NameError;
 
 fn parse_dns_label(text: &str) -> Result<String, NameError> {
-    if is_label(text) { Ok(text.to_owned()) } else { Err(NameError) }
+    if is_dns_label(text) { Ok(text.to_owned()) } else { Err(NameError) }
 }
 
 fn parse_dns_subdomain(text: &str) -> Result<String, NameError> {
-    if is_subdomain(text) { Ok(text.to_owned()) } else { Err(NameError) }
+    if is_dns_subdomain(text) { Ok(text.to_owned()) } else { Err(NameError) }
 }

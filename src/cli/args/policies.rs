@@ -11,8 +11,8 @@ use super::ruleset_notes::warn_of_unknown;
 use super::settings::{Given, Settings};
 use super::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
-use crate::kubernetes::{is_label, shell_word};
-use crate::policy::{self, Defaults, EnforceLabel, ImageAlias, MemorySize, Policies};
+use crate::kubernetes::{is_dns_label, quote_for_shell};
+use crate::policy::{self, EnforceLabel, ImageAlias, InstallationDefaults, MemorySize, Policies};
 use crate::rules::Ruleset;
 use crate::rules::ruleset::should_policies_inherit_install_defaults;
 
@@ -99,7 +99,7 @@ impl Mode {
     }
 }
 
-impl From<WriteTo> for policy::WriteTo {
+impl From<WriteTo> for policy::FixDestination {
     fn from(write_to: WriteTo) -> Self {
         match write_to {
             WriteTo::Workload => Self::Workload,
@@ -123,14 +123,16 @@ impl PolicyArgs {
     pub(crate) fn repeat(&self) -> String {
         let mut options = Vec::from_iter(self.ruleset.map(|ruleset| format!(" --ruleset {ruleset}")));
         if self.profile != "baseline" {
-            options.push(format!(" --profile {}", shell_word(&self.profile)));
+            options.push(format!(" --profile {}", quote_for_shell(&self.profile)));
         }
         if matches!(self.write_to, Some(WriteTo::Pods)) {
             options.push(" --write-to pods".to_owned());
         }
         options.extend(self.default_memory.map(|size| format!(" --default-memory {size}")));
-        options.extend(self.policy.iter().map(|file| format!(" --policy {}", shell_word(&file.display().to_string()))));
-        options.extend(self.image_like.iter().map(|alias| format!(" {}", alias.to_option())));
+        options.extend(
+            self.policy.iter().map(|file| format!(" --policy {}", quote_for_shell(&file.display().to_string()))),
+        );
+        options.extend(self.image_like.iter().map(|alias| format!(" {}", alias.format_as_cli_option())));
         options.extend(self.exceptions_in.iter().map(|namespace| format!(" --exceptions-in {namespace}")));
         options.concat()
     }
@@ -186,16 +188,17 @@ impl PolicyArgs {
 
     /// Loads and validates the chosen profile and policy files.
     pub(crate) fn load(&self) -> Result<Policies, Failure> {
-        let defaults = self.over(Defaults { profile: self.profile.clone(), ..Defaults::default() });
+        let defaults =
+            self.over(InstallationDefaults { profile: self.profile.clone(), ..InstallationDefaults::default() });
         let policies = if self.policy.is_empty() {
-            Policies::of_defaults(&defaults)
+            Policies::from_installation_defaults(&defaults)
         } else {
             let files: Vec<(String, String)> =
                 self.policy.iter().map(|path| text_file::read(path, POLICIES)).collect::<Result<_, _>>()?;
-            Policies::parse_over(&defaults, &files)
+            Policies::parse_files_with_defaults(&defaults, &files)
         };
         let policies = policies.map_err(|error| Failure::Usage(error.to_string()))?;
-        warn_of_unknown(policies.named_rulesets());
+        warn_of_unknown(policies.list_rulesets_named_by_policies());
         Ok(policies.capped(self.mode.into()).at(Timestamp::now()))
     }
 
@@ -205,12 +208,12 @@ impl PolicyArgs {
     }
 
     /// Returns `defaults` with the flags' settings and image aliases applied. The profile is not changed.
-    pub(crate) fn over(&self, defaults: Defaults) -> Defaults {
-        Defaults {
+    pub(crate) fn over(&self, defaults: InstallationDefaults) -> InstallationDefaults {
+        InstallationDefaults {
             ruleset: self.ruleset.or(defaults.ruleset),
             write_to: self.write_to.map_or(defaults.write_to, Into::into),
             images: self.add_images(&defaults.images),
-            exceptions_in: self.exceptions_in.clone().or(defaults.exceptions_in),
+            exceptions_namespace: self.exceptions_in.clone().or(defaults.exceptions_namespace),
             default_memory: self.default_memory.or(defaults.default_memory),
             profile: defaults.profile,
         }
@@ -232,7 +235,7 @@ impl PolicyArgs {
 }
 
 fn parse_namespace(name: &str) -> Result<String, &'static str> {
-    if is_label(name) {
+    if is_dns_label(name) {
         Ok(name.to_owned())
     } else {
         Err("it takes the name of one namespace, such as plimsoll-system")

@@ -288,7 +288,7 @@ impl Input {
         let DeployedIgnores { ignored, mistakes } = DeployedIgnores::read(project.sets(), boundary);
         print_diagnostics(&mistakes);
         let (policies, mistakes) =
-            complete_policies(policies.with_ignored(&ignored), project.sets(), &settings.file.purposes, boundary);
+            complete_policies(policies.with_ignored_rules(&ignored), project.sets(), &settings.file.purposes, boundary);
         print_diagnostics(&mistakes);
         LoadedProject { project, policies, editable: BTreeSet::new() }
     }

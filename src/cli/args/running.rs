@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
 use crate::audit::{LiveQueries, Queried};
 use crate::cli::failure::Failure;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::live::{
     Access, Asker, Credentials, Login, Password, Refusal, Route, ServerAddress, ServerToAsk, Survey, Surveyed,
     TlsAccess, WorkloadQuery, is_host_and_port,
@@ -138,7 +138,7 @@ impl RunningArgs {
         for (option, path) in
             [("--tls --cacert", &access.live_ca), ("--cert", &access.live_cert), ("--key", &access.live_key)]
         {
-            tls.extend(path.iter().map(|path| format!(" {option} {}", shell_word(&path.to_string_lossy()))));
+            tls.extend(path.iter().map(|path| format!(" {option} {}", quote_for_shell(&path.to_string_lossy()))));
         }
         let password = match &access.live_password_file {
             // Suggested commands don't reuse the audit's own ACL user, which may not change anything.
@@ -194,7 +194,7 @@ impl AccessArgs {
     /// Formats the login options for a suggested command. Each option starts with a space.
     pub(crate) fn repeat(&self) -> String {
         let mut options = Vec::new();
-        options.extend(self.live_user.iter().map(|user| format!(" --live-user {}", shell_word(user))));
+        options.extend(self.live_user.iter().map(|user| format!(" --live-user {}", quote_for_shell(user))));
         for (name, path) in [
             ("password-file", &self.live_password_file),
             ("credentials", &self.live_credentials),
@@ -202,7 +202,8 @@ impl AccessArgs {
             ("cert", &self.live_cert),
             ("key", &self.live_key),
         ] {
-            options.extend(path.iter().map(|path| format!(" --live-{name} {}", shell_word(&path.to_string_lossy()))));
+            options
+                .extend(path.iter().map(|path| format!(" --live-{name} {}", quote_for_shell(&path.to_string_lossy()))));
         }
         options.concat()
     }

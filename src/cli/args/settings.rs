@@ -13,7 +13,7 @@ use super::settings_file::{Reach, SettingsFile};
 use super::text_file;
 use crate::cli::failure::Failure;
 use crate::manifests::{BaseCheckout, Boundary, Excludes, folder_of, normalize};
-use crate::policy::{Declaration, Policies};
+use crate::policy::{Policies, PurposeDeclaration};
 use crate::report::RunSettings;
 
 pub(crate) const FILE: &str = "plimsoll.toml";
@@ -115,7 +115,7 @@ impl Settings {
         &self,
         checkout: Option<&BaseCheckout>,
         paths: &[PathBuf],
-    ) -> Option<Vec<Declaration>> {
+    ) -> Option<Vec<PurposeDeclaration>> {
         if self.is_given(&["config", "no_config"]) {
             return None;
         }
@@ -142,7 +142,7 @@ impl Settings {
 
     /// Returns the settings of `policies` for the report, with the source of the profile and of the ruleset.
     pub(crate) fn trace(&self, policies: &Policies) -> RunSettings {
-        let used = policies.defaults();
+        let used = policies.installation_defaults();
         let profile_file = self.name_file().filter(|_| self.file.profile.as_ref() == Some(&used.profile));
         let ruleset_file = self.name_file().filter(|_| used.ruleset.is_some() && used.ruleset == self.file.ruleset);
         let mut settings = RunSettings::new(policies);

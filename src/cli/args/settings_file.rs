@@ -14,7 +14,7 @@ use super::text_file;
 use crate::cli::failure::Failure;
 use crate::engine;
 use crate::manifests::{BaseCheckout, Boundary, Capabilities, ChartValues, Excludes, normalize};
-use crate::policy::{Declaration, Defaults, Ignored, ImageAlias, MemorySize, Policies};
+use crate::policy::{IgnoredRule, ImageAlias, InstallationDefaults, MemorySize, Policies, PurposeDeclaration};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules;
 use crate::rules::Ruleset;
@@ -43,8 +43,8 @@ pub(crate) struct SettingsFile {
     pub(crate) charts: Vec<(PathBuf, ChartValues)>,
     /// The Helm values of each `[[chart]]` entry with a `name`, which selects a chart in the `--charts` folders.
     pub(crate) stored_charts: Vec<(String, ChartValues)>,
-    pub(crate) ignored: Vec<Ignored>,
-    pub(crate) purposes: Vec<Declaration>,
+    pub(crate) ignored: Vec<IgnoredRule>,
+    pub(crate) purposes: Vec<PurposeDeclaration>,
     pub(crate) images: Vec<ImageAlias>,
 }
 
@@ -170,17 +170,17 @@ impl SettingsFile {
         let located = |mistake| locate(&name, &text, mistake);
         let written: WrittenRules = parse(&text).map_err(located)?;
         let ruleset = written.ruleset.map(|ruleset| parse_ruleset(&ruleset, &text)).transpose().map_err(located)?;
-        let images = check_images(written.image).map_err(located)?;
+        let images = validate_image_aliases(written.image).map_err(located)?;
         let default_memory = check_default_memory(written.default_memory).map_err(located)?;
         Ok(Self { profile: written.profile, ruleset, default_memory, images, ..Self::default() })
     }
 
     /// Returns the webhook settings that correspond to this file.
-    pub(crate) fn defaults(&self) -> Defaults {
-        let unset = Defaults::default();
+    pub(crate) fn defaults(&self) -> InstallationDefaults {
+        let unset = InstallationDefaults::default();
         let profile = self.profile.clone().unwrap_or(unset.profile);
         let images = self.images.clone();
-        Defaults { profile, ruleset: self.ruleset, default_memory: self.default_memory, images, ..unset }
+        InstallationDefaults { profile, ruleset: self.ruleset, default_memory: self.default_memory, images, ..unset }
     }
 
     fn check(written: Written, file_text: &str, resolver: &Reach, excludes: &mut Excludes) -> Result<Self, Mistake> {
@@ -199,7 +199,8 @@ impl SettingsFile {
             ));
         }
         if let Some(profile) = &written.profile {
-            Policies::pinned_profile(profile.get_ref(), None).map_err(|error| (profile.span(), error.to_string()))?;
+            Policies::load_profile_with_ruleset(profile.get_ref(), None)
+                .map_err(|error| (profile.span(), error.to_string()))?;
         }
         let mut patterns = Vec::new();
         for pattern in &written.exclude {
@@ -225,7 +226,7 @@ impl SettingsFile {
             capabilities: check_capabilities(written.kube_version.as_ref(), written.api_versions)?,
             charts,
             stored_charts,
-            images: check_images(written.image)?,
+            images: validate_image_aliases(written.image)?,
             purposes: written
                 .purpose
                 .iter()
@@ -301,7 +302,7 @@ fn check_default_memory(written: Option<Spanned<String>>) -> Result<Option<Memor
     }
 }
 
-fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<Ignored, Mistake> {
+fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<IgnoredRule, Mistake> {
     let (span, rule) = (written.rule.span(), rules::resolve_rule_alias(written.rule.get_ref()));
     if !engine::is_ignorable_rule_id(rule) {
         return Err((span, format!("`{rule}` is not a rule; `plimsoll rules` lists them")));
@@ -317,16 +318,21 @@ fn check_ignore(written: &WrittenIgnore, resolver: &Reach) -> Result<Ignored, Mi
         }
         paths = canonicalize_listed(listed.get_ref(), resolver)?;
     }
-    Ok(Ignored { rule: rule.to_owned(), by: format!("plimsoll.toml: {reason}"), paths, matches_findings: false })
+    Ok(IgnoredRule {
+        rule: rule.to_owned(),
+        origin_and_reason: format!("plimsoll.toml: {reason}"),
+        paths,
+        matches_finding_files: false,
+    })
 }
 
-fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<Declaration, Mistake> {
+fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<PurposeDeclaration, Mistake> {
     let text = written.value.get_ref();
     let value = text
         .parse::<Purpose>()
         .map_err(|error| (written.value.span(), format!("`{text}` is not a purpose; {error}")))?;
     let purpose = KnownPurpose::declared(value, PurposeSource::Settings);
-    let mut declaration = Declaration { purpose, paths: Vec::new(), workloads: Vec::new() };
+    let mut declaration = PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() };
     if let Some(paths) = &written.paths {
         if paths.get_ref().is_empty() {
             return Err((paths.span(), "`paths` is empty; leave it out to mean all files".to_owned()));
@@ -342,11 +348,11 @@ fn check_purpose(written: &WrittenPurpose, resolver: &Reach) -> Result<Declarati
     Ok(declaration)
 }
 
-fn check_images(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<ImageAlias>, Mistake> {
+fn validate_image_aliases(written: Vec<Spanned<ImageAlias>>) -> Result<Vec<ImageAlias>, Mistake> {
     let mut images = Vec::new();
     for alias in written {
         let span = alias.span();
-        images.push(alias.into_inner().checked().map_err(|error| (span, error))?);
+        images.push(alias.into_inner().into_validated().map_err(|error| (span, error))?);
     }
     Ok(images)
 }

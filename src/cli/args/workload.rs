@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::cluster::{Cluster, ClusterArgs, block_on};
 use crate::cli::failure::Failure;
 use crate::cluster::{ListScope, ReadError, item_of_list};
-use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, controller};
+use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
 use crate::manifests::{Document, Manifests};
 use crate::operators;
 use crate::patch::plan;
@@ -144,15 +144,15 @@ impl WorkloadArgs {
 async fn list_marked(cluster: &ClusterArgs) -> Result<GivenWorkloads, Failure> {
     let cluster = cluster.connect().await?;
     let (mut given, mut objects) = (GivenWorkloads::default(), Vec::new());
-    for kind in Kind::judged() {
+    for kind in Kind::judged_kinds() {
         let keep = |item: &str| {
             let object = item.contains("plimsoll.dev/").then(|| item_of_list(kind, item))??;
             Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| holds_values(object))
         };
         match cluster.reader.list(kind, &ListScope::default(), keep).await {
             Ok(listed) => objects.extend(listed),
-            Err(ReadError::NotFound) if kind.is_optional() => {}
-            Err(ReadError::Forbidden) if cluster.reader.lacks(kind).await => {}
+            Err(ReadError::NotFound) if kind.is_defined_by_crd() => {}
+            Err(ReadError::Forbidden) if cluster.reader.is_optional_kind_not_installed(kind).await => {}
             Err(error @ (ReadError::Forbidden | ReadError::Refused { .. })) => {
                 given.unread.push(format!("{}: {error}", kind.plural));
             }
@@ -185,8 +185,8 @@ fn read_marked(paths: &[PathBuf]) -> GivenWorkloads {
 /// Returns true for a workload whose mark has an owned value or can't be parsed. An object that another workload
 /// controls is skipped, because controllers copy the mark to the objects that they create.
 fn holds_values(object: &Value) -> bool {
-    let is_workload = |name: &ObjectRef| Kind::of(name).is_some_and(Kind::is_judged);
-    if !is_workload(&ObjectRef::of(object)) || controller(object).is_some_and(|owner| is_workload(&owner)) {
+    let is_workload = |name: &ObjectRef| Kind::of(name).is_some_and(Kind::can_have_findings);
+    if !is_workload(&ObjectRef::of(object)) || find_controller_owner(object).is_some_and(|owner| is_workload(&owner)) {
         return false;
     }
     let marked = MarkedWorkload::read(&name_only(object), object);
@@ -224,7 +224,7 @@ async fn read_with_surroundings(cluster: &Cluster, object: &Value) -> Option<Wor
             Some(workload) => Reading::Workload(Arc::new(workload)),
             None => Reading::of_object(object, &seen),
         };
-        let missing = rounds.begin(reading.references().to_vec(), &seen);
+        let missing = rounds.select_lookups_for_next_round(reading.references().to_vec(), &seen);
         if missing.is_empty() {
             return reading.workload().map(Arc::unwrap_or_clone);
         }

@@ -26,9 +26,9 @@ use super::progress::{self, Progress};
 use super::purposes::note_older_ruleset;
 use super::watch::{WatchArgs, Watched};
 use crate::audit::{AuditRun, Pods, Shard, find_saved_installed, measure_saved_nodes, try_fixes};
-use crate::kubernetes::{Kind, shell_word};
+use crate::kubernetes::{Kind, quote_for_shell};
 use crate::manifests::{ManifestSet, Unseen, name_unjudged};
-use crate::policy::{Installed, Mode, Policies, Reach, ShownAdvice};
+use crate::policy::{InstalledWebhookSettings, Mode, Policies, ShownAdvice, WebhookNamespaceSelectors};
 use crate::report::{Commands, RunReport};
 use crate::rules;
 
@@ -128,10 +128,10 @@ impl Audit {
         let LiveObjects { set, unread, is_complete: is_whole, nodes, namespace, pods, installed, session } = objects;
         let installed = installed.as_ref();
         let (policies, mut settings) = policies.beside(installed, &set);
-        let reach = Reach::read(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
+        let reach = WebhookNamespaceSelectors::from_webhook_configurations(set.of_kind(Kind::MUTATING_WEBHOOKS.name));
         let enforced = self.policies_to_forecast(&policies, installed, &set)?;
         if !self.policies.are_files() {
-            note_lowering(&set, &enforced.defaults());
+            note_lowering(&set, &enforced.installation_defaults());
         }
         note_idle_labels(&enforced, &reach, installed, |name| self.covers(name, namespace.as_deref()));
         let lists_modes = is_whole && self.reads_whole_namespaces() && (installed.is_some() || self.all_namespaces);
@@ -170,9 +170,9 @@ impl Audit {
         report.cluster = if self.reads_cluster() { self.cluster.name() } else { None };
         report.selection = self.describe_selection(namespace.as_deref());
         report.namespace = namespace;
-        let (used, forecast) = (policies.defaults(), enforced.defaults());
+        let (used, forecast) = (policies.installation_defaults(), enforced.installation_defaults());
         if used.profile != forecast.profile || used.ruleset != forecast.ruleset {
-            settings.forecast_options = Some(forecast.to_options());
+            settings.forecast_options = Some(forecast.format_as_cli_flags());
         }
         report.settings = Some(settings);
         report.add_unread(&unread, unread_redis);
@@ -228,7 +228,7 @@ impl Audit {
     fn policies_to_forecast(
         &self,
         audit_policies: &Policies,
-        installed: Option<&Installed>,
+        installed: Option<&InstalledWebhookSettings>,
         set: &ManifestSet,
     ) -> Result<Policies, Failure> {
         let mut defaults = match installed {
@@ -236,9 +236,10 @@ impl Audit {
             _ => return Ok(audit_policies.clone().capped(Mode::Enforce)),
         };
         if self.settings.given.contains("profile") {
-            defaults.profile = audit_policies.defaults().profile;
+            defaults.profile = audit_policies.installation_defaults().profile;
         }
-        let profile = Policies::of_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
+        let profile =
+            Policies::from_installation_defaults(&defaults).map_err(|error| Failure::Run(error.to_string()))?;
         let (policies, _refused) = profile.of_objects(policy_objects(set));
         Ok(policies.with_namespaces(set.namespaces()).at(Timestamp::now()))
     }
@@ -284,7 +285,8 @@ impl Audit {
 
     /// Returns the options that suggested commands need to read the same cluster or dump with the same policies.
     fn repeat_options(&self) -> Commands {
-        let paths: Vec<String> = self.from_dump.iter().map(|path| shell_word(&path.display().to_string())).collect();
+        let paths: Vec<String> =
+            self.from_dump.iter().map(|path| quote_for_shell(&path.display().to_string())).collect();
         let running = self.running.repeat();
         let source = match paths.as_slice() {
             [] if self.running.forwards() => format!(" --live{}", running.login),

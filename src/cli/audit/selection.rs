@@ -11,7 +11,7 @@ use crate::cli::args::running::RunningArgs;
 use crate::cli::args::workload::WorkloadName;
 use crate::cli::failure::Failure;
 use crate::cli::progress::{self};
-use crate::kubernetes::{ObjectRef, printable};
+use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
 use crate::report::RunReport;
@@ -51,7 +51,7 @@ impl AuditSelection<'_> {
         let labelled = labelled.filter(|(name, _)| self.namespaces.is_empty() || self.namespaces.contains(name));
         let names: Vec<&str> = labelled.map(|(name, _)| name.as_str()).collect();
         if !names.is_empty() && !selector.matches(&BTreeMap::new()) {
-            let names = printable(&names.join(","));
+            let names = to_printable_line(&names.join(","));
             print_note(format!(
                 "-l reads the labels of workloads; `-n {names}` audits the namespaces with these labels"
             ));
@@ -133,7 +133,7 @@ fn keep_named(
             [] => String::new(),
             _ => format!(" in namespace {}; `-A` looks in all", searched_namespaces.join(" or ")),
         };
-        return Err(Failure::Usage(printable(&format!("there is no Redis workload {}{place}", name.text))));
+        return Err(Failure::Usage(to_printable_line(&format!("there is no Redis workload {}{place}", name.text))));
     }
     if !names.is_empty() {
         // Naming one component keeps all components of its custom resource, because they are judged together.

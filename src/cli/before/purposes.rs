@@ -25,5 +25,5 @@ pub(super) fn with_own_purposes(
     let run_declarations = policies.repository.iter().flat_map(|repository| &repository.declarations);
     declarations
         .extend(run_declarations.filter(|declaration| declaration.purpose.source != PurposeSource::Settings).cloned());
-    policies.with_declarations(declarations)
+    policies.with_purpose_declarations(declarations)
 }

@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 use crate::cli::failure::Failure;
-use crate::kubernetes::{printable, shell_word};
+use crate::kubernetes::{quote_for_shell, to_printable_line};
 
 /// A git commit, with the temporary folder into which its files are written.
 pub(super) struct Revision {
@@ -94,7 +94,7 @@ fn is_in_gitlab() -> bool {
 }
 
 fn explain_missing(repository: &Path, revision_name: &str, problem: &str) -> Failure {
-    let start = format!("--before: {} {problem}", shell_word(revision_name));
+    let start = format!("--before: {} {problem}", quote_for_shell(revision_name));
     if ask_git(repository, &["rev-parse", "--is-shallow-repository"]).as_deref() == Ok("true") {
         let setting = if is_in_gitlab() {
             "set the job's variable `GIT_DEPTH: 0` and fetch that branch"
@@ -138,7 +138,7 @@ fn run(command: &mut Command) -> Result<String, String> {
     if !output.status.success() {
         return Err(format!(
             "git: {}",
-            printable(String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or_default())
+            to_printable_line(String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or_default())
         ));
     }
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())

@@ -7,7 +7,7 @@ use super::questions::{Questions, say};
 use crate::cli::failure::Failure;
 use crate::cli::output::print_bytes;
 use crate::manifests::{ChartEntry, ChartValues, UnpairedValues};
-use crate::workload::Chart;
+use crate::workload::KnownChart;
 
 #[derive(Default)]
 pub(super) struct Pairing {
@@ -24,23 +24,30 @@ impl Pairing {
     pub(super) fn add(&mut self, values: &UnpairedValues, questions: &mut Questions) -> Result<(), Failure> {
         let UnpairedValues { file, charts } = values;
         let entry = |path| ChartEntry { path, values: vec![file.clone()], ..ChartEntry::default() };
-        let guess = if let [chart] = &charts[..] { Some(chart.public_name()) } else { None };
+        let guess = if let [chart] = &charts[..] { Some(chart.name_with_repository()) } else { None };
         let Some(answer) = ask_for_chart(file, guess.as_deref(), questions)? else {
             if !charts.is_empty() {
                 say(&format!("{file} fits several charts. Get yours with one of these commands:"))?;
             }
-            return charts.iter().try_for_each(|chart| print_bytes(format!("  {}\n", chart.pull_command()).as_bytes()));
+            return charts
+                .iter()
+                .try_for_each(|chart| print_bytes(format!("  {}\n", chart.format_helm_pull_command()).as_bytes()));
         };
-        match Chart::list_public().into_iter().find(|chart| chart.public_name() == answer && !is_chart(&answer)) {
+        match KnownChart::list_offered_by_init()
+            .into_iter()
+            .find(|chart| chart.name_with_repository() == answer && !is_chart(&answer))
+        {
             None => self.entries.push(entry(answer)),
-            Some(chart) if is_chart(&chart.folder()) => self.entries.push(entry(chart.folder())),
+            Some(chart) if is_chart(&chart.vendored_folder_path()) => {
+                self.entries.push(entry(chart.vendored_folder_path()))
+            }
             Some(chart) => {
                 say(&format!(
                     "{file} is taken for values of {answer}. Get that chart as shown below, with the --version that you run."
                 ))?;
-                self.waiting.push(entry(chart.folder()));
-                if !self.commands.contains(&chart.pull_command()) {
-                    self.commands.push(chart.pull_command());
+                self.waiting.push(entry(chart.vendored_folder_path()));
+                if !self.commands.contains(&chart.format_helm_pull_command()) {
+                    self.commands.push(chart.format_helm_pull_command());
                 }
             }
         }
@@ -69,7 +76,8 @@ fn ask_for_chart(
         "Which chart is {values_file} for? [{}]",
         guessed_chart.unwrap_or("a folder, or a name such as bitnami/redis")
     );
-    let ids: Vec<String> = Chart::list_public().into_iter().map(Chart::public_name).collect();
+    let ids: Vec<String> =
+        KnownChart::list_offered_by_init().into_iter().map(KnownChart::name_with_repository).collect();
     while let Some(answer) = questions.read_answer(&question)? {
         if is_chart(&answer) || ids.contains(&answer) {
             return Ok(Some(answer));

@@ -4,7 +4,7 @@
 use super::questions::{Questions, say, say_below};
 use super::servers::Survey;
 use crate::cli::failure::Failure;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::manifests::{ChartEntry, Gap, Project, Settlement, quote_toml};
 use crate::yaml::Diagnostic;
 
@@ -33,7 +33,7 @@ impl Exclusions {
         for Gap { diagnostic, suggested_setting: settlement } in survey.project.list_gaps() {
             let file = diagnostic.file.as_deref().unwrap_or_default().trim_start_matches("./");
             let is_asked_for = survey.unpaired.iter().any(|values| values.file == file);
-            let reason = printable(&Diagnostic { help: None, ..diagnostic }.to_string());
+            let reason = to_printable_line(&Diagnostic { help: None, ..diagnostic }.to_string());
             let (patterns, is_sample) = match settlement {
                 Some(Settlement::Chart(entry)) => {
                     chart_entries.push(entry);

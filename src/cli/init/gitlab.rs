@@ -9,7 +9,7 @@ use super::questions::say_below;
 use super::workflow::list_paths;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::Failure;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::manifests::{quote_toml, read_file};
 use crate::yaml::read_documents;
 
@@ -42,7 +42,7 @@ pub(super) fn write(
     if has_rules {
         job = job.replacen("  variables:\n", &format!("{RULES}  variables:\n"), 1);
     }
-    let stages: Vec<&str> = list(pipeline, "/stages").iter().filter_map(Value::as_str).collect();
+    let stages: Vec<&str> = array_at(pipeline, "/stages").iter().filter_map(Value::as_str).collect();
     if let Some(stage) = stages.iter().find(|stage| !stage.starts_with('.') && !stages.contains(&"test")) {
         job = job.replacen("stage: test", &format!("stage: {}", quote_toml(stage)), 1);
     }
@@ -71,18 +71,18 @@ pub(super) fn write(
 /// in such a pipeline.
 fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
     let may_start = |rule: &Value| {
-        let condition = text(rule, "/if");
+        let condition = text_at(rule, "/if");
         // A GitLab rule without `if` matches in every kind of pipeline.
         (condition.is_empty() || condition.contains("merge_request_event") || condition.contains("$CI_MERGE_REQUEST_"))
             && rule["when"] != "never"
     };
     let is_refused =
-        |rule: &Value| text(rule, "/if").ends_with(r#"== "merge_request_event""#) && rule["when"] == "never";
+        |rule: &Value| text_at(rule, "/if").ends_with(r#"== "merge_request_event""#) && rule["when"] == "never";
     let mut jobs = pipeline.as_object().into_iter().flatten().map(|(_, job)| job);
     pipeline["workflow"]["rules"].is_null()
         && jobs.any(|job| {
-            list(job, "/rules").iter().take_while(|rule| !is_refused(rule)).any(may_start)
-                || list(job, "/only/refs").iter().any(|kind| kind == "merge_requests")
+            array_at(job, "/rules").iter().take_while(|rule| !is_refused(rule)).any(may_start)
+                || array_at(job, "/only/refs").iter().any(|kind| kind == "merge_requests")
         })
 }
 
@@ -91,7 +91,7 @@ fn has_some_merge_request_pipelines(pipeline: &Value) -> bool {
 /// if `workflow: rules` is set, because a job without `rules` then runs in every pipeline.
 fn has_merge_request_job(pipeline: &Value) -> bool {
     let is_for_all = |rule: &Value| {
-        let condition = text(rule, "/if");
+        let condition = text_at(rule, "/if");
         ["merge_request_event", "$CI_MERGE_REQUEST_I"].iter().any(|fragment| condition.contains(fragment))
             && !["&&", "!=", "!~", "null"].iter().any(|fragment| condition.contains(fragment))
             && rule["when"] != "never"
@@ -101,8 +101,8 @@ fn has_merge_request_job(pipeline: &Value) -> bool {
     let mut jobs = pipeline.as_object().into_iter().flatten().map(|(_, job)| job);
     pipeline["workflow"]["rules"].is_null()
         && jobs.any(|job| {
-            let only = if job["only"]["changes"].is_null() { list(job, "/only/refs") } else { &[] };
-            list(job, "/rules").iter().any(is_for_all)
-                || list(job, "/only").iter().chain(only).any(|kind| kind == "merge_requests")
+            let only = if job["only"]["changes"].is_null() { array_at(job, "/only/refs") } else { &[] };
+            array_at(job, "/rules").iter().any(is_for_all)
+                || array_at(job, "/only").iter().chain(only).any(|kind| kind == "merge_requests")
         })
 }

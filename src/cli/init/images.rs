@@ -4,7 +4,7 @@ use super::questions::{Questions, say, say_below};
 use crate::cli::failure::Failure;
 use crate::manifests::quote_toml;
 use crate::policy::ImageAlias;
-use crate::workload::split_image;
+use crate::workload::split_repository_and_tag;
 
 /// The private images of a repository.
 pub(super) struct Images {
@@ -22,9 +22,10 @@ impl Images {
     ) -> Result<Self, Failure> {
         let mut images = Self { declared: declared_aliases.to_vec(), open: Vec::new() };
         let is_covered = |guess: &ImageAlias| {
-            declared_aliases
-                .iter()
-                .any(|alias| alias.resolve(&guess.pattern).is_some() || split_image(&alias.pattern).0 == guess.pattern)
+            declared_aliases.iter().any(|alias| {
+                alias.resolve_public_image(&guess.pattern).is_some()
+                    || split_repository_and_tag(&alias.pattern).0 == guess.pattern
+            })
         };
         let guesses: Vec<&ImageAlias> = guesses.iter().filter(|guess| !is_covered(guess)).collect();
         if guesses.is_empty() {
@@ -77,7 +78,7 @@ fn confirm(guess: &ImageAlias, questions: &mut Questions) -> Result<Option<Image
             "n" | "no" => break,
             _ => answer,
         };
-        match (ImageAlias { pattern: guess.pattern.clone(), like }).checked() {
+        match (ImageAlias { pattern: guess.pattern.clone(), like }).into_validated() {
             Ok(alias) => return Ok(Some(alias)),
             Err(error) => say(&format!("{error}."))?,
         }

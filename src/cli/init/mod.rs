@@ -31,9 +31,9 @@ use super::args::text_file;
 use super::failure::Failure;
 use super::output::print;
 use super::purposes::note_older_ruleset;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::manifests::{find_repository, folder_of};
-use crate::policy::{ALL_PROFILE_NAMES, Defaults, ImageAlias, MemorySize};
+use crate::policy::{ALL_PROFILE_NAMES, ImageAlias, InstallationDefaults, MemorySize};
 use crate::rules::ruleset::{
     Ruleset, RulesetParseError, should_infer_and_respect_server_purpose,
     should_use_settings_file_in_try_audit_and_adopt,
@@ -244,10 +244,12 @@ impl Init {
         }
         let mut steps =
             vec![format!("plimsoll check{}", input.concat()), format!("plimsoll fix{} --suggested", input.concat())];
-        if should_use_settings_file_in_try_audit_and_adopt(file.ruleset) || file.defaults() == Defaults::default() {
+        if should_use_settings_file_in_try_audit_and_adopt(file.ruleset)
+            || file.defaults() == InstallationDefaults::default()
+        {
             steps.push("plimsoll audit -A".to_owned());
         } else {
-            steps.push(format!("plimsoll audit -A {}", file.defaults().to_options()));
+            steps.push(format!("plimsoll audit -A {}", file.defaults().format_as_cli_flags()));
         }
         if Path::new(VALUES).exists() {
             steps.push(format!("helm install plimsoll CHART -n plimsoll-system --create-namespace -f {VALUES}"));
@@ -288,5 +290,5 @@ fn not_a_folder(path: &Path, error: &std::io::Error) -> Failure {
 }
 
 fn quote_path(path: &Path) -> String {
-    shell_word(&path.display().to_string())
+    quote_for_shell(&path.display().to_string())
 }

@@ -5,7 +5,7 @@ use std::io::{self, BufRead as _, IsTerminal as _};
 use super::servers::Server;
 use crate::cli::failure::Failure;
 use crate::cli::output::{print, print_bytes};
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::policy::{ALL_PROFILE_NAMES, MemorySize};
 
 const PURPOSES: &str = "
@@ -87,7 +87,7 @@ impl Questions {
         if !self.is_open {
             return Ok(None);
         }
-        print_bytes(format!("{} ", printable(question)).as_bytes())?;
+        print_bytes(format!("{} ", to_printable_line(question)).as_bytes())?;
         let mut line = Vec::new();
         if io::stdin().lock().read_until(b'\n', &mut line).is_err() || !line.ends_with(b"\n") {
             self.is_open = false;

@@ -7,7 +7,7 @@ use crate::cli::args::settings::Settings;
 use crate::cli::failure::Failure;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{Boundary, Project, complete_policies, judge_workloads};
-use crate::policy::{Action, Defaults, Policies};
+use crate::policy::{Action, InstallationDefaults, Policies};
 use crate::report::counted;
 
 /// The ids of the rules that deny each workload, keyed by the workload's name and file.
@@ -32,7 +32,7 @@ pub(super) fn describe(project: &Project, boundary: &Boundary, settings: &Settin
         vec![format!("The profile {profile} would refuse {refused} of {all} in a new installation{reasons}.")];
 
     if refused > 0 && defaults.default_memory.is_none() {
-        let with_default = Defaults { default_memory: OFFERED_MEMORY.parse().ok(), ..defaults };
+        let with_default = InstallationDefaults { default_memory: OFFERED_MEMORY.parse().ok(), ..defaults };
         let admitted =
             refused.saturating_sub(count_refused(&find_denials(project, boundary, settings, &with_default)?));
         if admitted > 0 {
@@ -52,9 +52,9 @@ fn find_denials(
     project: &Project,
     boundary: &Boundary,
     settings: &Settings,
-    defaults: &Defaults,
+    defaults: &InstallationDefaults,
 ) -> Result<Denials, Failure> {
-    let policies = Policies::of_defaults(defaults).map_err(|error| Failure::Run(error.to_string()))?;
+    let policies = Policies::from_installation_defaults(defaults).map_err(|error| Failure::Run(error.to_string()))?;
     // Errors in the policies are ignored here, because they were printed when the project was first loaded.
     let (policies, _) = complete_policies(policies, project.sets(), &settings.file.purposes, boundary);
     let mut denials = Denials::new();

@@ -13,7 +13,7 @@ use crate::purpose::{KnownPurpose, Purpose};
 use crate::report::{Page, counted};
 use crate::rules::maxmemory::size;
 use crate::rules::{Derivation, Ruleset};
-use crate::workload::{Workload, guess_original, split_image};
+use crate::workload::{Workload, guess_public_original_of_image, split_repository_and_tag};
 
 const EXAMPLE_LIMIT: u64 = 1 << 30;
 
@@ -76,8 +76,8 @@ pub(super) fn read_servers(
     let mut input = args.resolve(&settings)?;
     input.options.charts = charts;
     input.set_ruleset(Some(ruleset));
-    let policies =
-        Policies::pinned_profile("baseline", Some(ruleset)).map_err(|error| Failure::Run(error.to_string()))?;
+    let policies = Policies::load_profile_with_ruleset("baseline", Some(ruleset))
+        .map_err(|error| Failure::Run(error.to_string()))?;
     let LoadedProject { mut project, policies, .. } = input.load(&settings, policies, FileAccess::Read)?;
     let (mut servers, mut copies) = (Vec::new(), Vec::new());
     for manifest in project.sets().flat_map(ManifestSet::workloads) {
@@ -113,10 +113,10 @@ fn add_guesses(guesses: &mut Vec<ImageAlias>, manifest: &ManifestWorkload) {
         return;
     }
     for container in &manifest.workload.containers {
-        let Some(like) = guess_original(container, manifest.object()) else { continue };
-        let pattern = split_image(&container.image).0.to_owned();
+        let Some(like) = guess_public_original_of_image(container, manifest.object()) else { continue };
+        let pattern = split_repository_and_tag(&container.image).0.to_owned();
         if guesses.iter().all(|guess| guess.pattern != pattern) {
-            guesses.extend(ImageAlias { pattern, like }.checked().ok());
+            guesses.extend(ImageAlias { pattern, like }.into_validated().ok());
         }
     }
 }

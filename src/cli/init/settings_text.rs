@@ -6,7 +6,7 @@ use super::charts::Pairing;
 use super::gate::Exclusions;
 use super::images::Images;
 use super::servers::Server;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::manifests::{ChartEntry, quote_toml};
 use crate::policy::MemorySize;
 use crate::purpose::Purpose;
@@ -107,6 +107,7 @@ fn describe_undeclared(servers: &[Server]) -> Option<String> {
     let undeclared: Vec<&Server> = servers.iter().filter(|server| !server.is_declared()).collect();
     let example = undeclared.iter().find(|server| server.needs_declaration()).or(undeclared.first())?;
     let value = example.known.as_ref().map_or(Purpose::Store, |known| known.value);
-    let list: String = undeclared.iter().map(|server| format!("  {}\n", printable(&server.describe()))).collect();
+    let list: String =
+        undeclared.iter().map(|server| format!("  {}\n", to_printable_line(&server.describe()))).collect();
     Some(format!("Not declared:\n{list}Declare one like this:\n{}", format_entry(example, value.name(), servers)))
 }

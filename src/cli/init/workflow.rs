@@ -6,7 +6,7 @@ use super::new_file::NewFile;
 use super::questions::say_below;
 use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::Failure;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::manifests::{normalize, quote_toml};
 
 pub(super) const FILE: &str = ".github/workflows/plimsoll.yml";
@@ -63,5 +63,5 @@ pub(super) fn list_paths(settings: &SettingsFile, settings_folder: &Path) -> Str
     if !paths.iter().any(|path| path.starts_with(settings_folder)) {
         paths.insert(0, settings_folder.to_owned());
     }
-    paths.iter().map(|path| shell_word(&path.to_string_lossy())).collect::<Vec<_>>().join(" ")
+    paths.iter().map(|path| quote_for_shell(&path.to_string_lossy())).collect::<Vec<_>>().join(" ")
 }

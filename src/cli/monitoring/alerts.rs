@@ -7,7 +7,7 @@ use super::alert_rules::alert_rules;
 use super::promql::{Matcher, narrow};
 use super::thresholds::Thresholds;
 use crate::cli::failure::Failure;
-use crate::kubernetes::{LABEL, is_label, is_subdomain, list, text};
+use crate::kubernetes::{MAX_LABEL_BYTES, array_at, is_dns_label, is_dns_subdomain, text_at};
 
 /// The alerting rules for Plimsoll's webhook. The Helm chart installs the same file.
 const WEBHOOK_ALERTS: &str = include_str!("../../../deploy/chart/files/alerts.yaml");
@@ -98,10 +98,10 @@ impl Alerts {
 
 fn webhook_rules(label_matchers: &str) -> Result<Vec<Value>, Failure> {
     let file: Value = serde_saphyr::from_str(WEBHOOK_ALERTS).map_err(|error| Failure::Run(error.to_string()))?;
-    let mut rules = list(&file, "/groups/0/rules").to_vec();
+    let mut rules = array_at(&file, "/groups/0/rules").to_vec();
     if !label_matchers.is_empty() {
         for rule in &mut rules {
-            rule["expr"] = text(rule, "/expr").replace(WEBHOOK_MATCHER, label_matchers).into();
+            rule["expr"] = text_at(rule, "/expr").replace(WEBHOOK_MATCHER, label_matchers).into();
         }
     }
     Ok(rules)
@@ -117,17 +117,17 @@ enum MetadataError {
 }
 
 fn parse_name(text: &str) -> Result<String, MetadataError> {
-    if is_subdomain(text) { Ok(text.to_owned()) } else { Err(MetadataError::Name) }
+    if is_dns_subdomain(text) { Ok(text.to_owned()) } else { Err(MetadataError::Name) }
 }
 
 fn parse_namespace(text: &str) -> Result<String, MetadataError> {
-    if is_label(text) { Ok(text.to_owned()) } else { Err(MetadataError::Name) }
+    if is_dns_label(text) { Ok(text.to_owned()) } else { Err(MetadataError::Name) }
 }
 
 fn parse_label(text: &str) -> Result<(String, String), MetadataError> {
     let (key, value) = text.split_once('=').ok_or(MetadataError::Label)?;
     let is_key = match key.split_once('/') {
-        Some((prefix, name)) => is_subdomain(prefix) && is_label_word(name),
+        Some((prefix, name)) => is_dns_subdomain(prefix) && is_label_word(name),
         None => is_label_word(key),
     };
     if is_key && (value.is_empty() || is_label_word(value)) {
@@ -140,7 +140,7 @@ fn parse_label(text: &str) -> Result<(String, String), MetadataError> {
 /// Returns true for a valid label value, or the name part of a label key.
 fn is_label_word(text: &str) -> bool {
     const INNER: [char; 3] = ['-', '_', '.'];
-    (1..=LABEL).contains(&text.len())
+    (1..=MAX_LABEL_BYTES).contains(&text.len())
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || INNER.contains(&letter))
         && text.trim_matches(INNER) == text
 }

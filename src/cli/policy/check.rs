@@ -29,7 +29,7 @@ impl Check {
         let files = self.files.iter().map(|file| text_file::read_without_notes(file, POLICIES));
         let files = files.collect::<Result<Vec<_>, _>>()?;
         let mut check = PolicyCheck { files: files.len(), errors: Vec::new(), warnings: Vec::new() };
-        match Policies::check_for(self.defaults.given().as_ref(), &files, Timestamp::now()) {
+        match Policies::check_files_for_installation(self.defaults.given().as_ref(), &files, Timestamp::now()) {
             Ok(warnings) => check.warnings = warnings.iter().map(ToString::to_string).collect(),
             Err(errors) => check.errors = errors.0.iter().map(ToString::to_string).collect(),
         }

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use crate::cli::args::text_file::{self, POLICIES};
 use crate::cli::failure::Failure;
-use crate::policy::{Defaults, Policies};
+use crate::policy::{InstallationDefaults, Policies};
 
 /// Returns the name and the text of a policy file.
 pub(crate) fn read_policies(path: &Path) -> Result<(String, String), Failure> {
@@ -15,8 +15,8 @@ pub(crate) fn read_policies(path: &Path) -> Result<(String, String), Failure> {
 }
 
 /// Parses policies from pairs of file name and text. The error lists every problem in the files.
-pub(crate) fn load_policies(defaults: &Defaults, files: &[(String, String)]) -> Result<Policies, Failure> {
-    match Policies::parse_over(defaults, files) {
+pub(crate) fn load_policies(defaults: &InstallationDefaults, files: &[(String, String)]) -> Result<Policies, Failure> {
+    match Policies::parse_files_with_defaults(defaults, files) {
         Ok(policies) => Ok(policies.at(Timestamp::now())),
         Err(errors) => Err(usage_of_all(&errors.0)),
     }

@@ -18,7 +18,7 @@ use crate::cli::output::print_report;
 use crate::engine::OwnerRelation;
 use crate::impact::{Change, Impact, NO_POLICY, NamedPolicies, ReadScope};
 use crate::manifests::{ManifestSet, find_labels_to_give};
-use crate::policy::{ALL_PROFILE_NAMES, Defaults, Policies};
+use crate::policy::{ALL_PROFILE_NAMES, InstallationDefaults, Policies};
 use crate::report::Format;
 
 /// The exit code if a given path is missing or part of the cluster is unreadable, so the report may lack workloads.
@@ -161,11 +161,11 @@ impl Source {
         }
     }
 
-    fn load(&self, defaults: &Defaults) -> Result<NamedPolicies, Failure> {
+    fn load(&self, defaults: &InstallationDefaults) -> Result<NamedPolicies, Failure> {
         Ok(match self {
             Self::NoPolicy => NamedPolicies { name: "no policy".to_owned(), policies: None },
             Self::Profile(name) => {
-                let policies = load_profile(&Defaults { profile: name.clone(), ..defaults.clone() })?;
+                let policies = load_profile(&InstallationDefaults { profile: name.clone(), ..defaults.clone() })?;
                 NamedPolicies { name: format!("profile {name}"), policies: Some(policies) }
             }
             Self::File(file @ (name, _)) => {
@@ -176,7 +176,7 @@ impl Source {
     }
 }
 
-fn load_profile(defaults: &Defaults) -> Result<Policies, Failure> {
-    let policies = Policies::of_defaults(defaults).map_err(|error| Failure::Usage(error.to_string()))?;
+fn load_profile(defaults: &InstallationDefaults) -> Result<Policies, Failure> {
+    let policies = Policies::from_installation_defaults(defaults).map_err(|error| Failure::Usage(error.to_string()))?;
     Ok(policies.at(Timestamp::now()))
 }

@@ -12,7 +12,7 @@ use crate::cli::args::cluster::{ClusterArgs, block_on};
 use crate::cli::failure::Failure;
 use crate::cli::manifests::parse_namespace;
 use crate::cli::output::print_bytes;
-use crate::cluster::{ApiError, ListScope, ReadError, answer_within, item_of_list, resource_in_table};
+use crate::cluster::{ApiError, ListScope, ReadError, api_resource_for_kind, await_request_with_timeout, item_of_list};
 use crate::kubernetes::{Kind, ObjectRef};
 
 /// The label selector for the report objects that the continuous audit writes.
@@ -64,8 +64,8 @@ impl Delete {
 }
 
 async fn delete(client: &Client, kind: &Kind, report: &ObjectRef) -> Result<(), Failure> {
-    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &report.namespace, &resource_in_table(kind));
-    match answer_within(DELETE_TIMEOUT, api.delete(&report.name, &DeleteParams::default())).await {
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), &report.namespace, &api_resource_for_kind(kind));
+    match await_request_with_timeout(DELETE_TIMEOUT, api.delete(&report.name, &DeleteParams::default())).await {
         Ok(_) | Err(ApiError::Answered(404)) => Ok(()),
         Err(error) => Err(Failure::Run(format!("{report} can't be deleted: {error}"))),
     }

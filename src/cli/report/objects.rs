@@ -43,7 +43,7 @@ impl ReportObjectArgs {
             for namespace in namespaces {
                 let scope = ListScope { namespace, selector: String::new() };
                 for kind in [Kind::REPORT, Kind::POLICY_REPORT] {
-                    match cluster.reader.list(&kind, &scope, ObjectReport::read).await {
+                    match cluster.reader.list(&kind, &scope, ObjectReport::parse_json).await {
                         Ok(listed) => {
                             reports.extend(listed);
                             is_read = true;

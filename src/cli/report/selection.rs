@@ -6,7 +6,7 @@ use kube::core::SelectorExt as _;
 use crate::audit::parse_selector;
 use crate::cli::args::diagnostics::print_note;
 use crate::cli::failure::Failure;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::{SavedReport, Selection};
 
 pub(super) const ONLY_OWN_LABELS: &str =
@@ -48,7 +48,7 @@ impl SelectionArgs {
         Selection { namespaces: &self.namespace, has_labels: &|labels| selector.matches(labels), words: criteria }
             .narrow(reports);
         if reports.iter().all(|report| report.workloads.is_empty() && report.findings.is_empty()) {
-            return Err(Failure::Usage(printable(&message)));
+            return Err(Failure::Usage(to_printable_line(&message)));
         }
         if lacks_labels {
             print_note(ONLY_OWN_LABELS.to_owned());

@@ -23,7 +23,7 @@ use crate::audit::{read_installed, read_webhooks};
 use crate::cluster::ClusterReader;
 use crate::kubernetes::Kind;
 use crate::patch::plan;
-use crate::policy::{Mode, Policies, Reach, labels_of};
+use crate::policy::{Mode, Policies, WebhookNamespaceSelectors, labels_of};
 
 const REDIS: &str = include_str!("redis.yaml");
 const INVALID_EXCEPTION: &str = include_str!("exception.yaml");
@@ -84,11 +84,11 @@ async fn check_labels(reader: &ClusterReader, namespace: &str) -> Option<Mode> {
     let labels = labels_of(&reader.get(Kind::find("", "Namespace")?, "", namespace).await.ok()?);
     let webhooks = read_webhooks(reader).await;
     let installed = read_installed(reader, &webhooks).await?;
-    let reach = Reach::read(webhooks.iter().map(Arc::as_ref));
-    let policies = Policies::of_defaults(&installed.defaults).ok()?;
+    let reach = WebhookNamespaceSelectors::from_webhook_configurations(webhooks.iter().map(Arc::as_ref));
+    let policies = Policies::from_installation_defaults(&installed.defaults).ok()?;
     let policies = policies.with_namespaces([(namespace.to_owned(), labels)].into());
     note_idle_labels(&policies, &reach, Some(&installed), |_| true);
-    installed.enforce_label.as_ref().and(installed.mode_in(policies.labels_of_namespace(namespace)))
+    installed.enforce_label.as_ref().and(installed.mode_for_namespace(policies.labels_of_namespace(namespace)))
 }
 
 async fn attempt(client: &Client, namespace: &str, expected_mode: Option<Mode>) -> Result<String, Failure> {

@@ -44,8 +44,8 @@ pub(crate) async fn try_release(
     let is_brief = should_shorten_webhook_messages(policies.newest_ruleset());
     let ruleset = Some(choose_ruleset(&policies));
     let profile = if should_try_demo_use_bounded_profile(ruleset) { "bounded" } else { "production" };
-    let stricter =
-        Policies::pinned_profile(profile, ruleset).map_err(|_| SandboxError::NotLoaded("the second profile"))?;
+    let stricter = Policies::load_profile_with_ruleset(profile, ruleset)
+        .map_err(|_| SandboxError::NotLoaded("the second profile"))?;
     let mut cluster = Cluster::start(policies, BTreeMap::new()).await?;
     trial.add(TrialEvent::WebhookStarted(cluster.address()));
     trial.add(TrialEvent::Stage(TrialStage::Release(policies_name.to_owned())));

@@ -22,33 +22,33 @@ use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceBuilder, ServiceExt as _};
 use tower_http::decompression::DecompressionLayer;
 
-use super::credentials::Credentials;
-use super::error::{Problem, describe_auth};
+use super::credentials::KubeCredentials;
+use super::error::{ClientSetupError, describe_auth_error};
 use crate::trust;
 
 /// Opens a byte stream to the API server, directly or through a proxy.
 type Dialer = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
 
 /// The client settings for an API server, and the proxy through which it is reached.
-pub(super) struct Endpoint {
+pub(super) struct ApiServerEndpoint {
     pub(super) config: Config,
     pub(super) proxy: Option<Intercept>,
 }
 
-impl Endpoint {
-    pub(super) fn client(&self, credentials: &Credentials) -> Result<Client, Problem> {
+impl ApiServerEndpoint {
+    pub(super) fn build_client(&self, credentials: &KubeCredentials) -> Result<Client, ClientSetupError> {
         let mut config = self.config.clone();
         if let Some(token) = &credentials.token {
-            let mut header = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| Problem::Token)?;
+            let mut header = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| ClientSetupError::Token)?;
             header.set_sensitive(true);
             config.headers.push((AUTHORIZATION, header));
         }
-        let mut connector = TimeoutConnector::new(self.connector(credentials)?);
+        let mut connector = TimeoutConnector::new(self.build_https_connector(credentials)?);
         connector.set_connect_timeout(config.connect_timeout);
         connector.set_write_timeout(config.write_timeout);
         let http = hyper_util::client::legacy::Client::builder(TokioExecutor::new()).build::<_, Body>(connector);
         let service = ServiceBuilder::new()
-            .map_err(explained)
+            .map_err(reword_tls_and_auth_errors)
             .layer(config.base_uri_layer())
             .layer(DecompressionLayer::new().gzip(!config.disable_compression))
             .option_layer(config.default_retry.then(|| RetryLayer::new(RetryPolicy::server_retry())))
@@ -59,21 +59,22 @@ impl Endpoint {
         Ok(Client::new(service, config.default_namespace))
     }
 
-    fn connector(&self, credentials: &Credentials) -> Result<HttpsConnector<Dialer>, Problem> {
-        let mut tls = self.tls()?;
+    fn build_https_connector(&self, credentials: &KubeCredentials) -> Result<HttpsConnector<Dialer>, ClientSetupError> {
+        let mut tls = self.build_tls_config()?;
         if let Some(identity) = &credentials.identity {
             tls.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(Arc::clone(identity)));
         }
         let mut builder = HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http();
         if let Some(name) = &self.config.tls_server_name {
             let name = ServerName::try_from(name.clone());
-            let name = name.map_err(|error| Problem::Field { field: "tls-server-name", why: error.to_string() })?;
+            let name =
+                name.map_err(|error| ClientSetupError::Field { field: "tls-server-name", why: error.to_string() })?;
             builder = builder.with_server_name_resolver(FixedServerNameResolver::new(name));
         }
-        Ok(builder.enable_http1().wrap_connector(self.dialer()?))
+        Ok(builder.enable_http1().wrap_connector(self.build_dialer()?))
     }
 
-    fn tls(&self) -> Result<ClientConfig, Problem> {
+    fn build_tls_config(&self) -> Result<ClientConfig, ClientSetupError> {
         // A caller of the library may not have chosen a provider.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let mut config = self.config.clone();
@@ -87,13 +88,13 @@ impl Endpoint {
         let is_verified_here = !config.accept_invalid_certs && config.root_cert_file.is_none();
         if is_verified_here && let Some(authorities) = self.config.root_cert.clone() {
             let verifier = trust::Verifier::new(authorities.into_iter().map(CertificateDer::from).collect());
-            let verifier = verifier.map_err(|error| Problem::Other(error.to_string()))?;
+            let verifier = verifier.map_err(|error| ClientSetupError::Other(error.to_string()))?;
             tls.dangerous().set_certificate_verifier(Arc::new(verifier));
         }
         Ok(tls)
     }
 
-    fn dialer(&self) -> Result<Dialer, Problem> {
+    fn build_dialer(&self) -> Result<Dialer, ClientSetupError> {
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
         let Some(proxy) = &self.proxy else {
@@ -107,31 +108,32 @@ impl Endpoint {
                 socks = socks.with_auth(user.to_owned(), password.to_owned());
             }
             let socks = socks.map_response(MaybeHttpsStream::Http);
-            return Ok(Dialer::new(socks.map_err(move |error| proxy_error(&name, &error))));
+            return Ok(Dialer::new(socks.map_err(move |error| build_proxy_error(&name, &error))));
         }
         // As in kubectl, an https proxy is verified against the cluster's certificate authorities.
-        let to_proxy = HttpsConnectorBuilder::new().with_tls_config(self.tls()?).https_or_http().enable_http1();
+        let to_proxy =
+            HttpsConnectorBuilder::new().with_tls_config(self.build_tls_config()?).https_or_http().enable_http1();
         let mut tunnel = Tunnel::new(address, to_proxy.wrap_connector(tcp));
         if let Some(header) = proxy.basic_auth() {
             tunnel = tunnel.with_auth(header.clone());
         }
-        Ok(Dialer::new(tunnel.map_err(move |error| proxy_error(&name, &error))))
+        Ok(Dialer::new(tunnel.map_err(move |error| build_proxy_error(&name, &error))))
     }
 }
 
 /// Builds a connection error that names the proxy. `proxy_address` contains no user name or password.
-fn proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxError {
-    let cause = crate::cluster::lists::innermost(error);
+fn build_proxy_error(proxy_address: &str, error: &dyn std::error::Error) -> BoxError {
+    let cause = crate::cluster::lists::format_root_cause(error);
     format!("proxy {}: {cause}", proxy_address.trim_end_matches('/')).into()
 }
 
 /// Replaces authentication errors that would quote a secret, and TLS errors that a user could not act on.
-fn explained(error: BoxError) -> BoxError {
+fn reword_tls_and_auth_errors(error: BoxError) -> BoxError {
     if let Some(advice) = trust::tls_cause(&*error).and_then(trust::explain) {
         return advice.into();
     }
     match error.downcast_ref::<AuthError>() {
-        Some(cause) => describe_auth(cause).into(),
+        Some(cause) => describe_auth_error(cause).into(),
         None => error,
     }
 }

@@ -11,8 +11,8 @@ use secrecy::ExposeSecret;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::error::Problem;
-use super::kubeconfig::data_or_file;
+use super::error::ClientSetupError;
+use super::kubeconfig::read_base64_or_file;
 use crate::trust;
 
 /// Time after which a token file is read again, as in client-go.
@@ -20,7 +20,7 @@ const TOKEN_FILE_LIFETIME: SignedDuration = SignedDuration::from_mins(1);
 
 /// A user's current token or client certificate. The type has no `Debug`, because the values are secret.
 #[derive(Default)]
-pub(super) struct Credentials {
+pub(super) struct KubeCredentials {
     pub(super) token: Option<String>,
     pub(super) identity: Option<Arc<CertifiedKey>>,
     pub(super) expires: Option<Timestamp>,
@@ -28,24 +28,26 @@ pub(super) struct Credentials {
 
 /// The source of a user's credentials. Basic authentication and `auth-provider` are handled by kube instead.
 #[derive(Default)]
-pub(super) struct Source {
+pub(super) struct KubeCredentialSource {
     token: Option<String>,
     token_file: Option<String>,
     identity: Option<Arc<CertifiedKey>>,
     plugin: Option<ExecConfig>,
 }
 
-impl Source {
+impl KubeCredentialSource {
     /// Moves the credentials out of a kubeconfig's user, so that the client library does not use them too.
-    pub(super) fn take_from(user: &mut AuthInfo, cluster: &Cluster) -> Result<Self, Problem> {
+    pub(super) fn take_from_kubeconfig_user(user: &mut AuthInfo, cluster: &Cluster) -> Result<Self, ClientSetupError> {
         let (data, file) = (user.client_certificate_data.take(), user.client_certificate.take());
-        let certificate = data_or_file("client-certificate", data.as_deref(), file.as_deref())?;
+        let certificate = read_base64_or_file("client-certificate", data.as_deref(), file.as_deref())?;
         let (data, file) = (user.client_key_data.take(), user.client_key.take());
-        let key = data_or_file("client-key", data.as_ref().map(ExposeSecret::expose_secret), file.as_deref())?;
+        let key = read_base64_or_file("client-key", data.as_ref().map(ExposeSecret::expose_secret), file.as_deref())?;
         let identity = match certificate {
-            Some(certificate) => {
-                Some(identity("client-certificate with client-key", &certificate, &key.unwrap_or_default())?)
-            }
+            Some(certificate) => Some(parse_client_certificate(
+                "client-certificate with client-key",
+                &certificate,
+                &key.unwrap_or_default(),
+            )?),
             None => None,
         };
         let token =
@@ -62,21 +64,24 @@ impl Source {
     }
 
     /// Returns true if the credentials come from a token file or a plugin, and so may change later.
-    pub(super) fn can_change(&self) -> bool {
+    pub(super) fn can_credentials_change(&self) -> bool {
         self.token_file.is_some() || self.plugin.is_some()
     }
 
     /// Returns the current credentials. Blocks while a plugin runs, which may ask the user to log in.
-    pub(super) fn obtain(&self) -> Result<Credentials, Problem> {
+    pub(super) fn obtain_credentials(&self) -> Result<KubeCredentials, ClientSetupError> {
         if let Some(plugin) = &self.plugin {
-            return run(plugin);
+            return run_credential_plugin(plugin);
         }
-        let mut credentials = Credentials { token: self.token.clone(), identity: self.identity.clone(), expires: None };
+        let mut credentials =
+            KubeCredentials { token: self.token.clone(), identity: self.identity.clone(), expires: None };
         if let Some(file) = &self.token_file {
             match std::fs::read_to_string(file) {
                 Ok(text) => credentials.token = Some(text.trim().to_owned()),
                 Err(_) if self.token.is_some() => {}
-                Err(error) => return Err(Problem::Field { field: "tokenFile", why: format!("{file}: {error}") }),
+                Err(error) => {
+                    return Err(ClientSetupError::Field { field: "tokenFile", why: format!("{file}: {error}") });
+                }
             }
             credentials.expires = Some(Timestamp::now() + TOKEN_FILE_LIFETIME);
         }
@@ -84,8 +89,12 @@ impl Source {
     }
 }
 
-fn identity(origin: &'static str, certificate: &[u8], key: &[u8]) -> Result<Arc<CertifiedKey>, Problem> {
-    trust::identity(certificate, key).map_err(|_| Problem::Identity(origin))
+fn parse_client_certificate(
+    origin: &'static str,
+    certificate: &[u8],
+    key: &[u8],
+) -> Result<Arc<CertifiedKey>, ClientSetupError> {
+    trust::identity(certificate, key).map_err(|_| ClientSetupError::Identity(origin))
 }
 
 /// The output of a credential plugin.
@@ -105,38 +114,42 @@ struct Status {
 
 /// Runs a credential plugin. Errors name only the program, because its arguments, environment and output contain
 /// secrets.
-fn run(plugin: &ExecConfig) -> Result<Credentials, Problem> {
+fn run_credential_plugin(plugin: &ExecConfig) -> Result<KubeCredentials, ClientSetupError> {
     let program = plugin.command.clone().unwrap_or_default();
-    let output = match command(plugin, &program)?.output() {
+    let output = match build_plugin_command(plugin, &program)?.output() {
         Ok(output) => output,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let hint = plugin.install_hint.as_ref().map(|hint| format!("\n{}", hint.trim())).unwrap_or_default();
-            return Err(Problem::PluginMissing { program, hint });
+            return Err(ClientSetupError::PluginMissing { program, hint });
         }
-        Err(why) => return Err(Problem::PluginStart { program, why }),
+        Err(why) => return Err(ClientSetupError::PluginStart { program, why }),
     };
     if !output.status.success() {
-        return Err(Problem::PluginFailed { program, status: output.status });
+        return Err(ClientSetupError::PluginFailed { program, status: output.status });
     }
     let Ok(ExecCredential { status }) = serde_saphyr::from_slice(&output.stdout) else {
-        return Err(Problem::PluginOutput(program));
+        return Err(ClientSetupError::PluginOutput(program));
     };
     let token = status.token.filter(|token| !token.is_empty());
     let identity = match status.client_certificate_data.filter(|certificate| !certificate.is_empty()) {
         Some(certificate) => {
             let key = status.client_key_data.unwrap_or_default();
-            Some(identity("the output of the credential plugin", certificate.as_bytes(), key.as_bytes())?)
+            Some(parse_client_certificate(
+                "the output of the credential plugin",
+                certificate.as_bytes(),
+                key.as_bytes(),
+            )?)
         }
-        None if token.is_none() => return Err(Problem::PluginOutput(program)),
+        None if token.is_none() => return Err(ClientSetupError::PluginOutput(program)),
         None => None,
     };
-    Ok(Credentials { token, identity, expires: status.expiration_timestamp })
+    Ok(KubeCredentials { token, identity, expires: status.expiration_timestamp })
 }
 
-fn command(plugin: &ExecConfig, program: &str) -> Result<Command, Problem> {
+fn build_plugin_command(plugin: &ExecConfig, program: &str) -> Result<Command, ClientSetupError> {
     let interactive = plugin.interactive_mode != Some(ExecInteractiveMode::Never) && io::stdin().is_terminal();
     if !interactive && plugin.interactive_mode == Some(ExecInteractiveMode::Always) {
-        return Err(Problem::PluginTerminal(program.to_owned()));
+        return Err(ClientSetupError::PluginTerminal(program.to_owned()));
     }
     let mut info =
         json!({"apiVersion": plugin.api_version, "kind": "ExecCredential", "spec": {"interactive": interactive}});

@@ -11,7 +11,7 @@ use kube::config::{InferConfigError, KubeconfigError};
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
     /// The kubeconfig can't be used.
-    #[error("{}: {}", .path.display(), describe_kubeconfig(.error))]
+    #[error("{}: {}", .path.display(), describe_kubeconfig_error(.error))]
     File {
         /// The path of the kubeconfig.
         path: PathBuf,
@@ -19,7 +19,7 @@ pub enum ConnectionError {
         error: KubeconfigError,
     },
     /// The context can't be used.
-    #[error("context {context}: {}", describe_kubeconfig(.error))]
+    #[error("context {context}: {}", describe_kubeconfig_error(.error))]
     Context {
         /// The name of the context.
         context: String,
@@ -27,7 +27,7 @@ pub enum ConnectionError {
         error: KubeconfigError,
     },
     /// The cluster or user of the kubeconfig can't be used.
-    #[error("the kubeconfig: {}", describe_kubeconfig(.0))]
+    #[error("the kubeconfig: {}", describe_kubeconfig_error(.0))]
     Choice(KubeconfigError),
     /// No kubeconfig names a cluster, and the process does not run in a Pod with a service account.
     #[error(
@@ -35,13 +35,13 @@ pub enum ConnectionError {
     )]
     Unknown(InferConfigError),
     /// The credentials can't be used.
-    #[error("the API server can't be reached: {}", describe_client(.0))]
+    #[error("the API server can't be reached: {}", describe_client_error(.0))]
     Client(kube::Error),
 }
 
 /// An error in the API server's address, the proxy or the credentials.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Problem {
+pub(super) enum ClientSetupError {
     #[error("its address must begin with https:// or http://")]
     Scheme,
     #[error("{0} is not a proxy URL; write http://, https:// or socks5://, then HOST:PORT")]
@@ -66,19 +66,19 @@ pub(super) enum Problem {
     Other(String),
 }
 
-impl From<kube::Error> for Problem {
+impl From<kube::Error> for ClientSetupError {
     fn from(error: kube::Error) -> Self {
-        Self::Other(describe_client(&error))
+        Self::Other(describe_client_error(&error))
     }
 }
 
-impl From<Problem> for ConnectionError {
-    fn from(problem: Problem) -> Self {
+impl From<ClientSetupError> for ConnectionError {
+    fn from(problem: ClientSetupError) -> Self {
         Self::Client(kube::Error::Service(Box::new(problem)))
     }
 }
 
-fn describe_kubeconfig(error: &KubeconfigError) -> String {
+fn describe_kubeconfig_error(error: &KubeconfigError) -> String {
     match error {
         // The parser's own message quotes lines of the kubeconfig, which contain tokens and keys.
         KubeconfigError::Parse(error) => match error.location() {
@@ -97,15 +97,15 @@ fn describe_kubeconfig(error: &KubeconfigError) -> String {
     }
 }
 
-fn describe_client(error: &kube::Error) -> String {
+fn describe_client_error(error: &kube::Error) -> String {
     match error {
         kube::Error::Service(cause) => cause.to_string(),
-        kube::Error::Auth(cause) => describe_auth(cause),
+        kube::Error::Auth(cause) => describe_auth_error(cause),
         other => other.to_string(),
     }
 }
 
-pub(super) fn describe_auth(error: &AuthError) -> String {
+pub(super) fn describe_auth_error(error: &AuthError) -> String {
     match error {
         // kube's own message contains the command's arguments and output, which may be secret.
         AuthError::AuthExecRun { out, .. } => format!("the command of the auth-provider failed ({})", out.status),

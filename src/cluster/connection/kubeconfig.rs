@@ -10,10 +10,10 @@ use kube::config::{Cluster, Config, Context, Kubeconfig, KubeconfigError};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
-use super::error::{ConnectionError, Problem};
+use super::error::{ClientSetupError, ConnectionError};
 
 /// The command-line options that select a kubeconfig file, and a context, cluster or user in it.
-pub(super) struct Choice<'a> {
+pub(super) struct KubeconfigOptions<'a> {
     pub(super) file: Option<&'a Path>,
     pub(super) context: Option<&'a str>,
     pub(super) cluster: Option<&'a str>,
@@ -22,28 +22,29 @@ pub(super) struct Choice<'a> {
 }
 
 /// The client settings, and the kubeconfig's cluster entry from which they were read.
-pub(super) struct Selection {
+pub(super) struct SelectedCluster {
     pub(super) config: Config,
     pub(super) cluster: Cluster,
 }
 
-impl Choice<'_> {
+impl KubeconfigOptions<'_> {
     /// Reads the kubeconfig and builds the client settings. Returns `None` only if no option is set and no kubeconfig
     /// has a context; the caller then uses the Pod's service account.
-    pub(super) fn select(&self) -> Result<Option<Selection>, ConnectionError> {
-        let kubeconfig = self.read()?;
+    pub(super) fn select_cluster_and_user(&self) -> Result<Option<SelectedCluster>, ConnectionError> {
+        let kubeconfig = self.read_merged_kubeconfig()?;
         let is_chosen =
             self.file.is_some() || self.server.is_some() || self.context.or(self.cluster).or(self.user).is_some();
         if !is_chosen && kubeconfig.contexts.is_empty() && kubeconfig.current_context.is_none() {
             return Ok(None);
         }
-        let context = self.find_context(&kubeconfig).map_err(|error| self.blame(error))?;
-        let cluster = self.find_cluster(&kubeconfig, &context).map_err(|error| self.blame(error))?;
-        let mut config = Config::new(self.address(&cluster)?);
+        let context = self.find_context(&kubeconfig).map_err(|error| self.attach_file_or_context_to_error(error))?;
+        let cluster =
+            self.find_cluster(&kubeconfig, &context).map_err(|error| self.attach_file_or_context_to_error(error))?;
+        let mut config = Config::new(self.resolve_server_address(&cluster)?);
         if let Some(namespace) = context.namespace.filter(|namespace| !namespace.is_empty()) {
             config.default_namespace = namespace;
         }
-        config.root_cert = authorities(&cluster)?;
+        config.root_cert = read_ca_certificates(&cluster)?;
         config.accept_invalid_certs = cluster.insecure_skip_tls_verify.unwrap_or(false);
         config.disable_compression = cluster.disable_compression.unwrap_or(false);
         config.tls_server_name = cluster.tls_server_name.clone().filter(|name| !name.is_empty());
@@ -53,25 +54,25 @@ impl Choice<'_> {
             Some(user) => config.auth_info = user.auth_info.unwrap_or_default(),
             None => {
                 if let Some(name) = self.user {
-                    return Err(Problem::Other(format!("the kubeconfig has no user named {name}")).into());
+                    return Err(ClientSetupError::Other(format!("the kubeconfig has no user named {name}")).into());
                 }
             }
         }
-        Ok(Some(Selection { config, cluster }))
+        Ok(Some(SelectedCluster { config, cluster }))
     }
 
     /// Returns the cluster's name for messages: from `--server`, `--cluster` or `--context`, or else the current
     /// context.
-    pub(super) fn name(&self) -> Option<String> {
+    pub(super) fn cluster_display_name(&self) -> Option<String> {
         // Use only the host of the server's URL, because the URL may contain a password.
         let named = self.server.and_then(Uri::host).or(self.cluster).or(self.context);
-        named.map(str::to_owned).or_else(|| self.read().ok()?.current_context)
+        named.map(str::to_owned).or_else(|| self.read_merged_kubeconfig().ok()?.current_context)
     }
 
     /// Reads and merges the kubeconfig files. The first file that sets a value wins. Only a file given by
     /// `--kubeconfig` has to exist.
-    fn read(&self) -> Result<Kubeconfig, ConnectionError> {
-        let paths = self.file.map_or_else(default_paths, |file| vec![file.to_owned()]);
+    fn read_merged_kubeconfig(&self) -> Result<Kubeconfig, ConnectionError> {
+        let paths = self.file.map_or_else(list_default_kubeconfig_paths, |file| vec![file.to_owned()]);
         let mut merged = Kubeconfig::default();
         for path in paths {
             let mut next = match Kubeconfig::read_from(&path) {
@@ -109,20 +110,22 @@ impl Choice<'_> {
         }
     }
 
-    fn address(&self, cluster: &Cluster) -> Result<Uri, ConnectionError> {
+    fn resolve_server_address(&self, cluster: &Cluster) -> Result<Uri, ConnectionError> {
         let address: Uri = match (self.server, &cluster.server) {
             (Some(server), _) => server.clone(),
-            (None, Some(text)) => text.parse().map_err(|error| self.blame(KubeconfigError::ParseClusterUrl(error)))?,
-            (None, None) => return Err(self.blame(KubeconfigError::MissingClusterUrl)),
+            (None, Some(text)) => text
+                .parse()
+                .map_err(|error| self.attach_file_or_context_to_error(KubeconfigError::ParseClusterUrl(error)))?,
+            (None, None) => return Err(self.attach_file_or_context_to_error(KubeconfigError::MissingClusterUrl)),
         };
         match address.scheme_str() {
             Some("http" | "https") => Ok(address),
-            _ => Err(Problem::Scheme.into()),
+            _ => Err(ClientSetupError::Scheme.into()),
         }
     }
 
     /// Wraps a kubeconfig error so that its message names the file or the context that the user chose.
-    fn blame(&self, error: KubeconfigError) -> ConnectionError {
+    fn attach_file_or_context_to_error(&self, error: KubeconfigError) -> ConnectionError {
         match (self.file, self.context) {
             (Some(path), _) => ConnectionError::File { path: path.to_owned(), error },
             (None, Some(context)) => ConnectionError::Context { context: context.to_owned(), error },
@@ -131,7 +134,7 @@ impl Choice<'_> {
     }
 }
 
-fn default_paths() -> Vec<PathBuf> {
+fn list_default_kubeconfig_paths() -> Vec<PathBuf> {
     match env::var_os("KUBECONFIG").filter(|list| !list.is_empty()) {
         Some(list) => env::split_paths(&list).filter(|path| !path.as_os_str().is_empty()).collect(),
         None => env::home_dir().map(|home| home.join(".kube/config")).into_iter().collect(),
@@ -139,30 +142,34 @@ fn default_paths() -> Vec<PathBuf> {
 }
 
 /// Returns the cluster's CA certificates as DER; `None` if the system's root certificates apply.
-fn authorities(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, Problem> {
+fn read_ca_certificates(cluster: &Cluster) -> Result<Option<Vec<Vec<u8>>>, ClientSetupError> {
     let field = "certificate-authority";
     let data = cluster.certificate_authority_data.as_deref();
-    let Some(pem) = data_or_file(field, data, cluster.certificate_authority.as_deref())? else { return Ok(None) };
+    let Some(pem) = read_base64_or_file(field, data, cluster.certificate_authority.as_deref())? else {
+        return Ok(None);
+    };
     let certificates: Vec<Vec<u8>> = CertificateDer::pem_slice_iter(&pem).flatten().map(|der| der.to_vec()).collect();
     if certificates.is_empty() {
-        return Err(Problem::Field { field, why: "it holds no certificate as PEM".to_owned() });
+        return Err(ClientSetupError::Field { field, why: "it holds no certificate as PEM".to_owned() });
     }
     Ok(Some(certificates))
 }
 
 /// Reads a kubeconfig field that is given inline as base64 (`FIELD-data`) or as the path of a file.
-pub(super) fn data_or_file(
+pub(super) fn read_base64_or_file(
     field: &'static str,
     base64_data: Option<&str>,
     file_path: Option<&str>,
-) -> Result<Option<Vec<u8>>, Problem> {
+) -> Result<Option<Vec<u8>>, ClientSetupError> {
     if let Some(base64_data) = base64_data.filter(|base64_data| !base64_data.is_empty()) {
         let joined: String = base64_data.split_whitespace().collect();
         return STANDARD
             .decode(joined)
             .map(Some)
-            .map_err(|_| Problem::Field { field, why: "it is not base64".to_owned() });
+            .map_err(|_| ClientSetupError::Field { field, why: "it is not base64".to_owned() });
     }
     let Some(file_path) = file_path.filter(|file_path| !file_path.is_empty()) else { return Ok(None) };
-    fs::read(file_path).map(Some).map_err(|error| Problem::Field { field, why: format!("{file_path}: {error}") })
+    fs::read(file_path)
+        .map(Some)
+        .map_err(|error| ClientSetupError::Field { field, why: format!("{file_path}: {error}") })
 }

@@ -17,10 +17,10 @@ use hyper::header::{HeaderValue, USER_AGENT};
 use kube::Client;
 use kube::config::{AuthInfo, Config};
 
-use self::client::Endpoint;
-use self::credentials::Source;
+use self::client::ApiServerEndpoint;
+use self::credentials::KubeCredentialSource;
 pub use self::error::ConnectionError;
-use self::kubeconfig::Selection;
+use self::kubeconfig::SelectedCluster;
 
 /// The options that choose a cluster and a user. The defaults are kubectl's.
 #[derive(Debug, Clone, Default)]
@@ -49,17 +49,17 @@ impl Connection {
     /// # Errors
     /// Fails if no API server is known, or the credentials for it can't be read.
     pub async fn connect(self) -> Result<Client, ConnectionError> {
-        let (mut config, proxy, source) = match self.choice().select()? {
-            Some(Selection { mut config, cluster }) => {
+        let (mut config, proxy, source) = match self.kubeconfig_options().select_cluster_and_user()? {
+            Some(SelectedCluster { mut config, cluster }) => {
                 if config.cluster_url.scheme_str() == Some("http") {
                     config.auth_info = without_credentials(config.auth_info);
                 }
                 let proxy =
-                    proxy::choose(&config.cluster_url, cluster.proxy_url.as_deref(), &proxy::read_env_variable)?;
-                let source = Source::take_from(&mut config.auth_info, &cluster)?;
+                    proxy::choose_proxy(&config.cluster_url, cluster.proxy_url.as_deref(), &proxy::read_env_variable)?;
+                let source = KubeCredentialSource::take_from_kubeconfig_user(&mut config.auth_info, &cluster)?;
                 (config, proxy, source)
             }
-            None => (in_cluster().await?, None, Source::default()),
+            None => (load_in_cluster_config().await?, None, KubeCredentialSource::default()),
         };
         config.default_retry = self.retries;
         config.headers.push((USER_AGENT, HeaderValue::from_static(concat!("plimsoll/", env!("CARGO_PKG_VERSION")))));
@@ -69,16 +69,16 @@ impl Connection {
         if !self.groups.is_empty() {
             config.auth_info.impersonate_groups = Some(self.groups);
         }
-        Ok(renewal::client(Endpoint { config, proxy }, source).await?)
+        Ok(renewal::build_credential_renewing_client(ApiServerEndpoint { config, proxy }, source).await?)
     }
 
     /// Returns the cluster's name for messages; `None` for the cluster that this program runs in.
-    pub(crate) fn name(&self) -> Option<String> {
-        self.choice().name()
+    pub(crate) fn cluster_display_name(&self) -> Option<String> {
+        self.kubeconfig_options().cluster_display_name()
     }
 
-    fn choice(&self) -> kubeconfig::Choice<'_> {
-        kubeconfig::Choice {
+    fn kubeconfig_options(&self) -> kubeconfig::KubeconfigOptions<'_> {
+        kubeconfig::KubeconfigOptions {
             file: self.kubeconfig.as_deref(),
             context: self.context.as_deref(),
             cluster: self.cluster_entry.as_deref(),
@@ -89,7 +89,7 @@ impl Connection {
 }
 
 /// Returns the client settings of the Pod's service account, for use when there is no kubeconfig.
-async fn in_cluster() -> Result<Config, ConnectionError> {
+async fn load_in_cluster_config() -> Result<Config, ConnectionError> {
     let mut config = Config::infer().await.map_err(ConnectionError::Unknown)?;
     // Inside the cluster, compression costs the API server more than it saves.
     config.disable_compression = true;

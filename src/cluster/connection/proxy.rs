@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use hyper::Uri;
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 
-use super::error::Problem;
+use super::error::ClientSetupError;
 
 /// Returns the non-empty value of an environment variable, trying `name` and then `name` in lower case.
 pub(super) fn read_env_variable(name: &str) -> Option<String> {
@@ -15,28 +15,28 @@ pub(super) fn read_env_variable(name: &str) -> Option<String> {
 
 /// Returns the proxy to use. The kubeconfig's `proxy-url` always applies. `HTTPS_PROXY` and `HTTP_PROXY` apply unless
 /// the server is on loopback or in `NO_PROXY`.
-pub(super) fn choose(
+pub(super) fn choose_proxy(
     server: &Uri,
     proxy_url: Option<&str>,
     read_variable: &dyn Fn(&str) -> Option<String>,
-) -> Result<Option<Intercept>, Problem> {
+) -> Result<Option<Intercept>, ClientSetupError> {
     if let Some(url) = proxy_url.filter(|url| !url.is_empty()) {
-        return parse("proxy-url", url, server).map(Some);
+        return parse_proxy_url("proxy-url", url, server).map(Some);
     }
     let name = if server.scheme_str() == Some("https") { "HTTPS_PROXY" } else { "HTTP_PROXY" };
     let Some(url) = read_variable(name) else { return Ok(None) };
-    if is_loopback(server) || is_listed(server, &read_variable("NO_PROXY").unwrap_or_default()) {
+    if is_loopback(server) || matches_no_proxy(server, &read_variable("NO_PROXY").unwrap_or_default()) {
         return Ok(None);
     }
-    parse(name, &url, server).map(Some)
+    parse_proxy_url(name, &url, server).map(Some)
 }
 
 /// Parses the URL of a proxy. The error names the setting and not the URL, which may contain a password.
-fn parse(setting_name: &'static str, proxy_url: &str, server: &Uri) -> Result<Intercept, Problem> {
+fn parse_proxy_url(setting_name: &'static str, proxy_url: &str, server: &Uri) -> Result<Intercept, ClientSetupError> {
     let proxy = Matcher::builder().all(proxy_url).build().intercept(server);
     let is_supported =
         |proxy: &Intercept| matches!(proxy.uri().scheme_str(), Some("http" | "https" | "socks5" | "socks5h"));
-    proxy.filter(is_supported).ok_or(Problem::Proxy(setting_name))
+    proxy.filter(is_supported).ok_or(ClientSetupError::Proxy(setting_name))
 }
 
 fn is_loopback(server: &Uri) -> bool {
@@ -46,7 +46,7 @@ fn is_loopback(server: &Uri) -> bool {
 
 /// Returns true if `NO_PROXY` matches the server. Like Go, this accepts `*`, `*.DOMAIN` and `HOST:PORT`, which hyper's
 /// `Matcher` does not.
-fn is_listed(server: &Uri, no_proxy: &str) -> bool {
+fn matches_no_proxy(server: &Uri, no_proxy: &str) -> bool {
     let usual_port = if server.scheme_str() == Some("https") { 443 } else { 80 };
     let port = format!(":{}", server.port_u16().unwrap_or(usual_port));
     let mut hosts = Vec::new();
@@ -71,7 +71,7 @@ mod tests {
     ) -> Result<Option<String>, String> {
         let variable =
             |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
-        let proxy = choose(&Uri::from_static(server), proxy_url, &variable).map_err(|error| error.to_string())?;
+        let proxy = choose_proxy(&Uri::from_static(server), proxy_url, &variable).map_err(|error| error.to_string())?;
         Ok(proxy.map(|proxy| proxy.uri().to_string()))
     }
 

@@ -9,25 +9,31 @@ use kube::client::Body;
 use tokio::sync::Mutex;
 use tower::BoxError;
 
-use super::client::Endpoint;
-use super::credentials::Source;
-use super::error::Problem;
+use super::client::ApiServerEndpoint;
+use super::credentials::KubeCredentialSource;
+use super::error::ClientSetupError;
 
 /// Credentials count as expired this much early, so that they last through a request.
-const MARGIN: SignedDuration = SignedDuration::from_secs(10);
+const EXPIRY_MARGIN: SignedDuration = SignedDuration::from_secs(10);
 /// Refused credentials younger than this are not renewed, because a plugin would then prompt for each request.
-const FRESH: SignedDuration = SignedDuration::from_mins(1);
+const MIN_AGE_FOR_RENEWAL: SignedDuration = SignedDuration::from_mins(1);
 
 /// Returns a client that obtains credentials now, and again when they expire or are refused.
-pub(super) async fn client(endpoint: Endpoint, source: Source) -> Result<Client, Problem> {
+pub(super) async fn build_credential_renewing_client(
+    endpoint: ApiServerEndpoint,
+    source: KubeCredentialSource,
+) -> Result<Client, ClientSetupError> {
     let source = Arc::new(source);
-    let first = Login::new(&endpoint, &source).await?;
-    if !source.can_change() {
+    let first = Login::obtain_credentials_and_build_client(&endpoint, &source).await?;
+    if !source.can_credentials_change() {
         return Ok(first.client);
     }
     let namespace = endpoint.config.default_namespace.clone();
-    let renewing = Arc::new(Renewing { endpoint, source, login: Mutex::new(first) });
-    Ok(Client::new(tower::service_fn(move |request| Arc::clone(&renewing).send(request)), namespace))
+    let renewing = Arc::new(RenewingClient { endpoint, source, login: Mutex::new(first) });
+    Ok(Client::new(
+        tower::service_fn(move |request| Arc::clone(&renewing).send_with_current_credentials(request)),
+        namespace,
+    ))
 }
 
 /// A client with one set of credentials. Each login has its own client, because a new certificate needs new
@@ -39,37 +45,47 @@ struct Login {
 }
 
 impl Login {
-    async fn new(endpoint: &Endpoint, source: &Arc<Source>) -> Result<Self, Problem> {
+    async fn obtain_credentials_and_build_client(
+        endpoint: &ApiServerEndpoint,
+        source: &Arc<KubeCredentialSource>,
+    ) -> Result<Self, ClientSetupError> {
         let source = Arc::clone(source);
-        let obtained = tokio::task::spawn_blocking(move || source.obtain()).await;
-        let credentials = obtained.map_err(|error| Problem::Other(error.to_string()))??;
-        Ok(Self { client: endpoint.client(&credentials)?, obtained: Timestamp::now(), expires: credentials.expires })
+        let obtained = tokio::task::spawn_blocking(move || source.obtain_credentials()).await;
+        let credentials = obtained.map_err(|error| ClientSetupError::Other(error.to_string()))??;
+        Ok(Self {
+            client: endpoint.build_client(&credentials)?,
+            obtained: Timestamp::now(),
+            expires: credentials.expires,
+        })
     }
 }
 
-struct Renewing {
-    endpoint: Endpoint,
-    source: Arc<Source>,
+struct RenewingClient {
+    endpoint: ApiServerEndpoint,
+    source: Arc<KubeCredentialSource>,
     login: Mutex<Login>,
 }
 
-impl Renewing {
-    async fn send(self: Arc<Self>, request: Request<Body>) -> Result<Response<Body>, BoxError> {
-        let response = self.current().await?.send(request).await?;
+impl RenewingClient {
+    async fn send_with_current_credentials(
+        self: Arc<Self>,
+        request: Request<Body>,
+    ) -> Result<Response<Body>, BoxError> {
+        let response = self.get_client_renewing_if_expired().await?.send(request).await?;
         if response.status() == StatusCode::UNAUTHORIZED {
             let mut login = self.login.lock().await;
             let now = Timestamp::now();
-            if now > login.obtained + FRESH {
+            if now > login.obtained + MIN_AGE_FOR_RENEWAL {
                 login.expires = Some(now);
             }
         }
         Ok(response)
     }
 
-    async fn current(&self) -> Result<Client, Problem> {
+    async fn get_client_renewing_if_expired(&self) -> Result<Client, ClientSetupError> {
         let mut login = self.login.lock().await;
-        if login.expires.is_some_and(|expires| Timestamp::now() + MARGIN > expires) {
-            *login = Login::new(&self.endpoint, &self.source).await?;
+        if login.expires.is_some_and(|expires| Timestamp::now() + EXPIRY_MARGIN > expires) {
+            *login = Login::obtain_credentials_and_build_client(&self.endpoint, &self.source).await?;
         }
         Ok(login.client.clone())
     }

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-use super::keys::Query;
+use super::keys::IndexQuery;
 use super::workloads::WorkloadIndex;
 use crate::kubernetes::capacity::ResourceQuota;
 use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json};
@@ -16,7 +16,7 @@ use crate::kubernetes::{Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, js
 const MAX_HITS: usize = 48;
 /// The number of objects that are fetched concurrently. It is small, because they are in memory before their size is
 /// checked.
-const AT_ONCE: usize = 4;
+const FETCH_BATCH_SIZE: usize = 4;
 /// The maximum memory, in bytes, for the fetched objects of one kind. A list request has the same limit.
 const MAX_BYTES: usize = 16 << 20;
 
@@ -28,7 +28,7 @@ pub(crate) struct IndexedLookups {
     /// The object under review.
     object: Arc<Value>,
     /// The index query, built on first use; `None` if every workload is relevant.
-    query: OnceCell<Option<Query>>,
+    query: OnceCell<Option<IndexQuery>>,
 }
 
 impl IndexedLookups {
@@ -36,8 +36,8 @@ impl IndexedLookups {
         Self { index, cluster, object, query: OnceCell::new() }
     }
 
-    async fn read_query(&self, namespace: &str) -> Option<Query> {
-        if let Some(query) = Query::of_neighbour(&self.object) {
+    async fn build_index_query(&self, namespace: &str) -> Option<IndexQuery> {
+        if let Some(query) = IndexQuery::for_config_map_service_or_claim(&self.object) {
             return Some(query);
         }
         let quotas = match self.cluster.look(Lookup::All(&Kind::RESOURCE_QUOTA, namespace.to_owned())).await {
@@ -45,22 +45,22 @@ impl IndexedLookups {
             Seen::Absent => Vec::new(),
             Seen::Unknown(_) => return None,
         };
-        let quotas: Vec<ResourceQuota> = quotas.iter().filter_map(|quota| ResourceQuota::read(quota)).collect();
+        let quotas: Vec<ResourceQuota> = quotas.iter().filter_map(|quota| ResourceQuota::from_object(quota)).collect();
         // Until a ResourceQuota reports `status.used`, its usage has to be summed from all workloads.
         let is_counted = quotas.iter().flat_map(|quota| &quota.bounds).all(|bound| bound.used.is_some());
-        is_counted.then(|| Query::of_workload(&self.object, !quotas.is_empty()))
+        is_counted.then(|| IndexQuery::for_workload_review(&self.object, !quotas.is_empty()))
     }
 
     /// Returns the names of the objects that match the query; `None` if the API server has to list the kind instead.
-    async fn find(&self, kind: &Kind, namespace: &str) -> Option<BTreeSet<String>> {
-        if self.index.is_missing(kind) {
+    async fn find_matching_names(&self, kind: &Kind, namespace: &str) -> Option<BTreeSet<String>> {
+        if self.index.is_unwatched_and_not_installed(kind) {
             return Some(BTreeSet::new());
         }
-        if namespace.is_empty() || !self.index.covers(kind) {
+        if namespace.is_empty() || !self.index.watches_kind(kind) {
             return None;
         }
-        let query = self.query.get_or_init(|| self.read_query(namespace)).await.as_ref()?;
-        let mut names = self.index.find(kind, namespace, query)?;
+        let query = self.query.get_or_init(|| self.build_index_query(namespace)).await.as_ref()?;
+        let mut names = self.index.find_matching_names(kind, namespace, query)?;
         let own = ObjectRef::of(&self.object);
         if Kind::of(&own) == Some(kind) {
             names.remove(&own.name);
@@ -68,11 +68,16 @@ impl IndexedLookups {
         (names.len() <= MAX_HITS).then_some(names)
     }
 
-    async fn fetch(&self, kind: &Kind, namespace: &str, names: &BTreeSet<String>) -> Seen<Vec<Arc<Value>>> {
+    async fn fetch_objects_by_name(
+        &self,
+        kind: &Kind,
+        namespace: &str,
+        names: &BTreeSet<String>,
+    ) -> Seen<Vec<Arc<Value>>> {
         let hits: Vec<ObjectRef> =
             names.iter().map(|name| ObjectRef::new(kind.api_version, kind.name, namespace, name)).collect();
         let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_BYTES);
-        for batch in hits.chunks(AT_ONCE) {
+        for batch in hits.chunks(FETCH_BATCH_SIZE) {
             let requests: Vec<_> = batch.iter().map(|hit| self.cluster.look(Lookup::Object(hit.clone()))).collect();
             for seen in join_all(requests).await {
                 let Seen::Found(found) = seen else {
@@ -103,9 +108,9 @@ impl Lookups for IndexedLookups {
         let name = name.to_owned();
         Box::pin(async move {
             if let Lookup::All(kind, namespace) = &lookup
-                && let Some(names) = self.find(kind, namespace).await
+                && let Some(names) = self.find_matching_names(kind, namespace).await
             {
-                return self.fetch(kind, namespace, &names).await;
+                return self.fetch_objects_by_name(kind, namespace, &names).await;
             }
             self.cluster.look_naming(lookup, &name).await
         })

@@ -17,72 +17,77 @@ use tokio::sync::Notify;
 use tokio::sync::watch::Sender;
 use tokio::time::{sleep, timeout};
 
-use super::keys::Keys;
+use super::keys::IndexKeys;
 use crate::cluster::lists::{item_of_list, may_run_redis};
-use crate::cluster::observed::{Observed, watch_until_failure};
-use crate::cluster::paths::collection;
-use crate::cluster::resources::{SMALL_PAGE, resource_in_table};
+use crate::cluster::observed::{KindWatchState, watch_until_failure};
+use crate::cluster::paths::build_collection_request;
+use crate::cluster::resources::{SMALL_PAGE_SIZE, api_resource_for_kind};
 use crate::cluster::watched_object::WatchedObject;
-use crate::kubernetes::{Kind, may_be_external, tree_bytes};
+use crate::kubernetes::{Kind, estimate_parsed_json_bytes, may_be_exposed_outside_cluster};
 
 /// The delay before a failed watch restarts. It is long, because each restart lists the kind in the whole cluster.
-const AFTER_FAILURE: Duration = Duration::from_secs(5);
+const RESTART_DELAY: Duration = Duration::from_secs(5);
 /// The delay before checking again whether a kind is installed and RBAC allows watching it.
-const RECHECK: Duration = Duration::from_mins(1);
+const RECHECK_DELAY: Duration = Duration::from_mins(1);
 /// The maximum size of the JSON tree that is parsed to read an object's index keys, in bytes.
 const MAX_TREE_BYTES: usize = 2 << 20;
 
 /// Keeps the index keys in `observed` up to date, and never returns. `admitted` is notified when an object of the kind
 /// is admitted, which shows that the kind is installed.
-pub(super) async fn watch_keys(
+pub(super) async fn watch_kind_and_update_index(
     client: Client,
     kind: &'static Kind,
-    observed: Sender<Observed<Keys>>,
+    observed: Sender<KindWatchState<IndexKeys>>,
     admitted: Arc<Notify>,
 ) {
-    let api: Api<RawObject> = Api::all_with(client.clone(), &resource_in_table(kind));
-    let config = watcher::Config::default().page_size(SMALL_PAGE);
+    let api: Api<RawObject> = Api::all_with(client.clone(), &api_resource_for_kind(kind));
+    let config = watcher::Config::default().page_size(SMALL_PAGE_SIZE);
     loop {
-        if !is_installed(&client, kind).await {
-            observed.send_replace(Observed { objects: Some(Arc::default()), trouble: None, refusal: Some(404) });
+        if !is_kind_installed(&client, kind).await {
+            observed.send_replace(KindWatchState {
+                objects: Some(Arc::default()),
+                watch_error: None,
+                refusal_status: Some(404),
+            });
             // Check again after the timeout, or as soon as an object of this kind is admitted.
-            let _ = timeout(RECHECK, admitted.notified()).await;
+            let _ = timeout(RECHECK_DELAY, admitted.notified()).await;
             continue;
         }
-        let previous = observed.send_replace(Observed { objects: None, trouble: None, refusal: None });
-        if is_forbidden(&client, kind).await {
+        let previous = observed.send_replace(KindWatchState { objects: None, watch_error: None, refusal_status: None });
+        if is_watch_forbidden(&client, kind).await {
             if !previous.is_forbidden() {
                 tracing::warn!(kind = kind.plural, "reviews list these objects, for want of the right to watch them");
             }
-            observed.send_replace(Observed { objects: None, trouble: None, refusal: Some(403) });
-            sleep(RECHECK).await;
+            observed.send_replace(KindWatchState { objects: None, watch_error: None, refusal_status: Some(403) });
+            sleep(RECHECK_DELAY).await;
             continue;
         }
         drop(previous);
-        watch_until_failure(&api, &config, &observed, &|WatchedObject(_, text)| read_keys(kind, text.get())).await;
-        sleep(AFTER_FAILURE).await;
+        watch_until_failure(&api, &config, &observed, &|WatchedObject(_, text)| read_index_keys(kind, text.get()))
+            .await;
+        sleep(RESTART_DELAY).await;
     }
 }
 
-fn read_keys(kind: &Kind, object_json: &str) -> Option<Keys> {
+fn read_index_keys(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
     let is_service = *kind == Kind::SERVICE;
-    let may_matter = if is_service { may_be_external(object_json) } else { may_run_redis(object_json) };
+    let may_matter = if is_service { may_be_exposed_outside_cluster(object_json) } else { may_run_redis(object_json) };
     if !may_matter {
         return None;
     }
-    if tree_bytes(object_json) > MAX_TREE_BYTES {
-        return Some(Keys::All);
+    if estimate_parsed_json_bytes(object_json) > MAX_TREE_BYTES {
+        return Some(IndexKeys::All);
     }
     match item_of_list(kind, object_json) {
-        Some(service) if is_service => Keys::of_service(&service),
-        Some(workload) => Some(Keys::of_stored(&workload)),
-        None => Some(Keys::All),
+        Some(service) if is_service => IndexKeys::from_external_service(&service),
+        Some(workload) => Some(IndexKeys::from_stored_workload(&workload)),
+        None => Some(IndexKeys::All),
     }
 }
 
 /// Returns false only if API discovery shows that the cluster does not serve this optional kind.
-async fn is_installed(client: &Client, kind: &Kind) -> bool {
-    if !kind.is_optional() {
+async fn is_kind_installed(client: &Client, kind: &Kind) -> bool {
+    if !kind.is_defined_by_crd() {
         return true;
     }
     let Ok(served) = client.list_api_groups().await else { return true };
@@ -96,9 +101,10 @@ async fn is_installed(client: &Client, kind: &Kind) -> bool {
 
 /// Returns true if RBAC forbids watching the kind. The probe is a watch that matches no object, because a real watcher
 /// would list the whole cluster before it is refused.
-async fn is_forbidden(client: &Client, kind: &Kind) -> bool {
+async fn is_watch_forbidden(client: &Client, kind: &Kind) -> bool {
     let params = WatchParams::default().fields("metadata.name=-").timeout(1);
-    let Some(Ok(request)) = collection(kind, kind.api_version, "").map(|all| all.watch(&params, "0")) else {
+    let Some(Ok(request)) = build_collection_request(kind, kind.api_version, "").map(|all| all.watch(&params, "0"))
+    else {
         return false;
     };
     client.send(request.map(Body::from)).await.is_ok_and(|response| response.status() == StatusCode::FORBIDDEN)

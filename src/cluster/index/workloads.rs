@@ -11,10 +11,10 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::keys::{Keys, Query};
-use super::watch::watch_keys;
+use super::keys::{IndexKeys, IndexQuery};
+use super::watch::watch_kind_and_update_index;
 use crate::cluster::missing_kinds::MissingKinds;
-use crate::cluster::observed::{Observed, observed_channel};
+use crate::cluster::observed::{KindWatchState, create_watch_state_channel};
 use crate::kubernetes::{Kind, ObjectRef};
 
 /// The time for which an admitted workload is remembered. By then the watch has reported the workload.
@@ -27,7 +27,7 @@ pub(crate) struct WorkloadIndex {
     kinds: Vec<WatchedKind>,
     /// The recently admitted objects. A StatefulSet and its Service arrive milliseconds apart, faster than a watch
     /// reports them.
-    recent: Mutex<VecDeque<Admitted>>,
+    recent: Mutex<VecDeque<AdmittedObject>>,
     missing_kinds: Arc<MissingKinds>,
     /// The watch tasks, which are aborted on drop.
     _tasks: JoinSet<()>,
@@ -35,39 +35,42 @@ pub(crate) struct WorkloadIndex {
 
 struct WatchedKind {
     kind: &'static Kind,
-    observed: Receiver<Observed<Keys>>,
+    observed: Receiver<KindWatchState<IndexKeys>>,
     admitted: Arc<Notify>,
 }
 
-struct Admitted {
+struct AdmittedObject {
     name: ObjectRef,
-    keys: Keys,
+    keys: IndexKeys,
     at: Instant,
 }
 
 impl WorkloadIndex {
     /// Starts to watch the workloads of all namespaces, and returns at once. Must be called within a tokio runtime.
-    pub(crate) fn start(client: &Client, missing_kinds: Arc<MissingKinds>) -> Self {
+    pub(crate) fn start_watches(client: &Client, missing_kinds: Arc<MissingKinds>) -> Self {
         let (mut kinds, mut tasks) = (Vec::new(), JoinSet::new());
         for kind in Kind::with_template().chain([&Kind::SERVICE]) {
-            let (sender, observed) = observed_channel();
+            let (sender, observed) = create_watch_state_channel();
             let admitted = Arc::new(Notify::new());
-            tasks.spawn(watch_keys(client.clone(), kind, sender, Arc::clone(&admitted)));
+            tasks.spawn(watch_kind_and_update_index(client.clone(), kind, sender, Arc::clone(&admitted)));
             kinds.push(WatchedKind { kind, observed, admitted });
         }
-        tasks.spawn(log_when_ready(kinds.iter().map(|watched| watched.observed.clone()).collect()));
+        tasks.spawn(log_when_all_kinds_are_indexed(kinds.iter().map(|watched| watched.observed.clone()).collect()));
         Self { kinds, recent: Mutex::default(), missing_kinds, _tasks: tasks }
     }
 
     /// Remembers a workload or an external Service that is about to be stored. Other objects are ignored.
-    pub(crate) fn note_admitted(&self, object: &Value) {
+    pub(crate) fn remember_admitted_object(&self, object: &Value) {
         let name = ObjectRef::of(object);
         let Some(watched) = self.kinds.iter().find(|watched| Kind::of(&name) == Some(watched.kind)) else { return };
-        let keys =
-            if *watched.kind == Kind::SERVICE { Keys::of_service(object) } else { Some(Keys::of_admitted(object)) };
+        let keys = if *watched.kind == Kind::SERVICE {
+            IndexKeys::from_external_service(object)
+        } else {
+            Some(IndexKeys::from_admitted_workload(object))
+        };
         let Some(keys) = keys else { return };
         watched.admitted.notify_one();
-        let admitted = Admitted { name, keys, at: Instant::now() };
+        let admitted = AdmittedObject { name, keys, at: Instant::now() };
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
         if recent.len() >= MAX_RECENT {
             recent.pop_front();
@@ -80,7 +83,7 @@ impl WorkloadIndex {
         let mut count = 0;
         for watched in &self.kinds {
             let observed = watched.observed.borrow();
-            if observed.trouble.is_some() {
+            if observed.watch_error.is_some() {
                 return None;
             }
             count += observed.objects.as_ref()?.len();
@@ -88,19 +91,24 @@ impl WorkloadIndex {
         Some(count)
     }
 
-    pub(super) fn covers(&self, kind: &Kind) -> bool {
+    pub(super) fn watches_kind(&self, kind: &Kind) -> bool {
         self.kinds.iter().any(|watched| watched.kind == kind)
     }
 
     /// Returns true for a kind that the index does not watch, and whose list recently returned 404.
-    pub(super) fn is_missing(&self, kind: &Kind) -> bool {
-        !self.covers(kind) && self.missing_kinds.has(kind)
+    pub(super) fn is_unwatched_and_not_installed(&self, kind: &Kind) -> bool {
+        !self.watches_kind(kind) && self.missing_kinds.was_recently_not_found(kind)
     }
 
     /// Returns the names of the objects that match `query`; `None` while the kind's watch is failing or not ready.
-    pub(super) fn find(&self, kind: &Kind, namespace: &str, query: &Query) -> Option<BTreeSet<String>> {
+    pub(super) fn find_matching_names(
+        &self,
+        kind: &Kind,
+        namespace: &str,
+        query: &IndexQuery,
+    ) -> Option<BTreeSet<String>> {
         let observed = self.kinds.iter().find(|watched| watched.kind == kind)?.observed.borrow();
-        if observed.trouble.is_some() {
+        if observed.watch_error.is_some() {
             return None;
         }
         let mut names = BTreeSet::new();
@@ -114,7 +122,7 @@ impl WorkloadIndex {
                 names.insert(name.clone());
             }
         }
-        for Admitted { name, keys, at } in self.recent.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+        for AdmittedObject { name, keys, at } in self.recent.lock().unwrap_or_else(PoisonError::into_inner).iter() {
             let is_here = name.namespace == namespace && Kind::of(name) == Some(kind);
             if is_here && at.elapsed() < RECENT_AGE && keys.matches(query) {
                 names.insert(name.name.clone());
@@ -124,7 +132,7 @@ impl WorkloadIndex {
     }
 }
 
-async fn log_when_ready(watches: Vec<Receiver<Observed<Keys>>>) {
+async fn log_when_all_kinds_are_indexed(watches: Vec<Receiver<KindWatchState<IndexKeys>>>) {
     let mut objects = 0;
     for mut watch in watches {
         let Ok(observed) = watch.wait_for(|observed| observed.objects.is_some()).await else { return };

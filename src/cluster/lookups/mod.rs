@@ -15,37 +15,37 @@ use kube::Client;
 use kube::api::GetParams;
 use serde_json::Value;
 
-use super::answers::{AnswerError, Answers};
-use super::lists::{Page, item_of_list, may_run_redis};
+use super::answers::{BoundedLookupClient, LookupResponseError};
+use super::lists::{ListResponsePage, item_of_list, may_run_redis};
 use super::missing_kinds::MissingKinds;
 use super::node_watch::NodeWatch;
-use super::paths::{collection, is_name, page_params, selector};
+use super::paths::{build_collection_request, build_page_params, format_label_selector, is_object_name};
 use super::quota_watch::QuotaWatch;
-use crate::kubernetes::capacity::reduce_pod;
-use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, json, tree_bytes};
+use crate::kubernetes::capacity::reduce_pod_to_scheduling_fields;
+use crate::kubernetes::{self, Kind, Lookup, LookupFuture, Lookups, ObjectRef, Seen, estimate_parsed_json_bytes, json};
 
 /// The number of items per page of a list, as in the standard Kubernetes clients.
-const PAGE: usize = 500;
+const PAGE_ITEMS: usize = 500;
 /// The number of Pods that are requested for a workload; enough to see whether any Pod keeps running.
-const PODS: usize = 100;
+const POD_PAGE_ITEMS: usize = 100;
 /// The maximum number of page requests for one list, including retries with smaller pages. A longer list gives
 /// `Seen::Unknown`.
-const PAGES: usize = 40;
+const MAX_PAGES: usize = 40;
 /// The maximum memory for the parsed JSON of one look-up, in bytes.
 const MAX_TREE_BYTES: usize = 16 << 20;
 /// The `Accept` header that requests whole objects.
-const WHOLE: &str = "application/json";
+const ACCEPT_WHOLE_OBJECTS: &str = "application/json";
 /// The `Accept` header that requests only the metadata of list items, which is enough to see that an object exists.
-const METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
+const ACCEPT_METADATA_LIST: &str = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
 const FORBIDDEN: &str = "forbidden; deploy/manifests/rbac.yaml grants the right";
 
-type Objects = Seen<Vec<Arc<Value>>>;
+type SeenObjects = Seen<Vec<Arc<Value>>>;
 
 /// Looks objects up through the API server, one request per object at a time.
 #[derive(Clone)]
 pub struct ClusterLookups {
-    answers: Answers,
+    client: BoundedLookupClient,
     quotas: Option<Arc<QuotaWatch>>,
     nodes: Option<Arc<NodeWatch>>,
     singleflight: Arc<Singleflight>,
@@ -59,7 +59,7 @@ impl ClusterLookups {
     #[must_use]
     pub fn new(client: Client) -> Self {
         Self {
-            answers: Answers::new(client),
+            client: BoundedLookupClient::new(client),
             quotas: None,
             nodes: None,
             singleflight: Arc::default(),
@@ -75,16 +75,18 @@ impl ClusterLookups {
     }
 
     /// Serves look-ups of nodes from this watch. Without a watch, nodes are reported as absent.
-    pub(crate) fn with_nodes(self, nodes: NodeWatch) -> Self {
+    pub(crate) fn with_node_watch(self, nodes: NodeWatch) -> Self {
         Self { nodes: Some(Arc::new(nodes)), ..self }
     }
 
     /// Serves a look-up of quotas or nodes from a watch; `None` if the look-up needs an API request.
-    fn watched(&self, lookup: &Lookup) -> Option<Objects> {
+    fn look_up_in_watches(&self, lookup: &Lookup) -> Option<SeenObjects> {
         match lookup {
-            Lookup::All(kind, namespace) if **kind == Kind::RESOURCE_QUOTA => self.quotas.as_ref()?.look(namespace),
+            Lookup::All(kind, namespace) if **kind == Kind::RESOURCE_QUOTA => {
+                self.quotas.as_ref()?.look_up_quotas(namespace)
+            }
             Lookup::All(kind, _) if **kind == Kind::NODE => {
-                Some(self.nodes.as_ref().map_or(Seen::Absent, |nodes| nodes.look()))
+                Some(self.nodes.as_ref().map_or(Seen::Absent, |nodes| nodes.list_watched_nodes()))
             }
             _ => None,
         }
@@ -92,92 +94,108 @@ impl ClusterLookups {
 
     /// Sends a look-up to the API server. A namespaced kind is never read across all namespaces, because any caller of
     /// the webhook can send a review without a namespace.
-    async fn fetch(&self, request: &Sought) -> Objects {
+    async fn fetch_from_api_server(&self, request: &LookupRequest) -> SeenObjects {
         let lookup = &request.lookup;
         if lookup.namespace().is_empty() && lookup.kind().is_none_or(|kind| kind.namespaced) {
             return Seen::Unknown(format!("{}: the object names no namespace", lookup.needs()));
         }
         match lookup {
-            Lookup::Object(name) => self.get(name).await,
+            Lookup::Object(name) => self.get_object(name).await,
             Lookup::All(kind, namespace) => {
-                let list = List { kind, namespace, selector: String::new(), page: PAGE, accept: WHOLE };
-                self.list(request, &list).await
+                let list = ListParameters {
+                    kind,
+                    namespace,
+                    selector: String::new(),
+                    page_items: PAGE_ITEMS,
+                    accept: ACCEPT_WHOLE_OBJECTS,
+                };
+                self.list_objects(request, &list).await
             }
             Lookup::Pods(namespace, labels) => {
-                let (Some(kind), Some(selector)) = (lookup.kind(), selector(labels)) else {
+                let (Some(kind), Some(selector)) = (lookup.kind(), format_label_selector(labels)) else {
                     return Seen::Unknown("labels that the API server would accept".to_owned());
                 };
-                let list = List { kind, namespace, selector, page: PODS, accept: METADATA_LIST };
-                self.list(request, &list).await
+                let list = ListParameters {
+                    kind,
+                    namespace,
+                    selector,
+                    page_items: POD_PAGE_ITEMS,
+                    accept: ACCEPT_METADATA_LIST,
+                };
+                self.list_objects(request, &list).await
             }
         }
     }
 
-    async fn get(&self, name: &ObjectRef) -> Objects {
-        let requests = Kind::of(name).and_then(|kind| collection(kind, &name.api_version, &name.namespace));
+    async fn get_object(&self, name: &ObjectRef) -> SeenObjects {
+        let requests =
+            Kind::of(name).and_then(|kind| build_collection_request(kind, &name.api_version, &name.namespace));
         let Some(requests) = requests else { return Seen::Unknown(format!("a look at {name}")) };
-        if !is_name(&name.name) {
+        if !is_object_name(&name.name) {
             return Seen::Unknown(format!("a {} with a name that the API server would accept", name.kind));
         }
-        let mut reader = self.answers.begin(&name.namespace).await;
-        let text = reader.read(requests.get(&name.name, &GetParams::default()), WHOLE).await;
-        match text.and_then(|text| parse_object(&text)) {
+        let mut reader = self.client.acquire_reader(&name.namespace).await;
+        let text =
+            reader.send_and_read_body(requests.get(&name.name, &GetParams::default()), ACCEPT_WHOLE_OBJECTS).await;
+        match text.and_then(|text| parse_object_within_size_limit(&text)) {
             Ok(object) => Seen::Found(vec![Arc::new(set_version_and_kind(object, &name.api_version, &name.kind))]),
-            Err(AnswerError::NotFound) => Seen::Absent,
-            Err(AnswerError::Forbidden) => Seen::Unknown(format!("a look at {name}: {FORBIDDEN}")),
-            Err(AnswerError::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
-            Err(AnswerError::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
+            Err(LookupResponseError::NotFound) => Seen::Absent,
+            Err(LookupResponseError::Forbidden) => Seen::Unknown(format!("a look at {name}: {FORBIDDEN}")),
+            Err(LookupResponseError::TooLarge) => Seen::Unknown(format!("a look at {name}, which is too large")),
+            Err(LookupResponseError::Other(needs)) => Seen::Unknown(format!("a look at {name}: {needs}")),
         }
     }
 
     /// Reads all pages of a list, but for Pods by label only up to the first non-empty page. Workloads are kept only if
     /// they may concern Redis and contain the request's name filter.
-    async fn list(&self, request: &Sought, list: &List<'_>) -> Objects {
+    async fn list_objects(&self, request: &LookupRequest, list: &ListParameters<'_>) -> SeenObjects {
         let needs = request.lookup.needs();
-        let List { kind, namespace, selector, accept, .. } = list;
+        let ListParameters { kind, namespace, selector, accept, .. } = list;
         let is_of_node = **kind == Kind::PODS_OF_NODE;
         let is_reduced = is_of_node || **kind == Kind::PODS_OF_NAMESPACE;
-        let requests = collection(kind, kind.api_version, if is_of_node { "" } else { namespace });
+        let requests = build_collection_request(kind, kind.api_version, if is_of_node { "" } else { namespace });
         let Some(requests) = requests else { return Seen::Unknown(needs) };
         // The Pod lists of all nodes share the concurrency limit of a single namespace.
-        let mut reader = self.answers.begin(if is_of_node { "" } else { namespace }).await;
+        let mut reader = self.client.acquire_reader(if is_of_node { "" } else { namespace }).await;
         let (mut objects, mut remaining_bytes) = (Vec::new(), MAX_TREE_BYTES);
-        let (mut page, mut token) = (list.page, String::new());
-        for _ in 0..PAGES {
-            let mut params = page_params(selector, page, &token);
+        let (mut page, mut token) = (list.page_items, String::new());
+        for _ in 0..MAX_PAGES {
+            let mut params = build_page_params(selector, page, &token);
             params.field_selector = is_of_node.then(|| format!("spec.nodeName={namespace}"));
-            let text = match reader.read(requests.list(&params), accept).await {
+            let text = match reader.send_and_read_body(requests.list(&params), accept).await {
                 Ok(text) => text,
-                Err(AnswerError::TooLarge) if page > 1 => {
+                Err(LookupResponseError::TooLarge) if page > 1 => {
                     page = (page / 10).max(1);
                     continue;
                 }
-                Err(AnswerError::NotFound) => {
-                    self.missing_kinds.add(kind);
+                Err(LookupResponseError::NotFound) => {
+                    self.missing_kinds.record_not_found(kind);
                     return Seen::Absent;
                 }
                 // An installation older than the support for this optional kind has neither RBAC rules nor webhooks for
                 // it.
-                Err(AnswerError::Forbidden) if kind.is_optional() && kind.is_judged() => return Seen::Absent,
+                Err(LookupResponseError::Forbidden) if kind.is_defined_by_crd() && kind.can_have_findings() => {
+                    return Seen::Absent;
+                }
                 // The permission to read VerticalPodAutoscalers is optional.
-                Err(AnswerError::Forbidden) if **kind == Kind::VERTICAL_POD_AUTOSCALER => return Seen::Absent,
-                Err(AnswerError::Forbidden) => return Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
-                Err(AnswerError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
-                Err(AnswerError::Other(reason)) => return Seen::Unknown(format!("{needs}: {reason}")),
+                Err(LookupResponseError::Forbidden) if **kind == Kind::VERTICAL_POD_AUTOSCALER => return Seen::Absent,
+                Err(LookupResponseError::Forbidden) => return Seen::Unknown(format!("{needs}: {FORBIDDEN}")),
+                Err(LookupResponseError::TooLarge) => return Seen::Unknown(format!("{needs}: one is too large")),
+                Err(LookupResponseError::Other(reason)) => return Seen::Unknown(format!("{needs}: {reason}")),
             };
-            let Ok(response) = serde_json::from_slice::<Page>(&text) else {
+            let Ok(response) = serde_json::from_slice::<ListResponsePage>(&text) else {
                 return Seen::Unknown(format!("{needs}: the answer holds no items"));
             };
             for item in response.items.iter().flatten().map(|item| item.get()) {
-                if !request.wants(kind, item) {
+                if !request.should_keep_list_item(kind, item) {
                     continue;
                 }
-                let Some(bytes_after) = remaining_bytes.checked_sub(tree_bytes(item)) else {
+                let Some(bytes_after) = remaining_bytes.checked_sub(estimate_parsed_json_bytes(item)) else {
                     return Seen::Unknown(format!("{needs}: they are too large"));
                 };
                 let mut object = item_of_list(kind, item);
                 if is_reduced {
-                    object = object.as_ref().and_then(reduce_pod);
+                    object = object.as_ref().and_then(reduce_pod_to_scheduling_fields);
                     remaining_bytes = object
                         .iter()
                         .try_fold(remaining_bytes, |remaining_bytes, pod| json::left_after(pod, remaining_bytes))
@@ -187,7 +205,7 @@ impl ClusterLookups {
                 }
                 objects.extend(object.map(Arc::new));
             }
-            let is_enough = list.page == PODS && !objects.is_empty();
+            let is_enough = list.page_items == POD_PAGE_ITEMS && !objects.is_empty();
             match response.metadata.token.as_str() {
                 next if !next.is_empty() && !is_enough => next.clone_into(&mut token),
                 _ if objects.is_empty() => return Seen::Absent,
@@ -199,27 +217,27 @@ impl ClusterLookups {
 }
 
 /// The parameters of one list request to the API server.
-struct List<'a> {
+struct ListParameters<'a> {
     kind: &'static Kind,
     namespace: &'a str,
     /// A label selector; empty for all.
     selector: String,
     /// The initial number of items per page. It is reduced if a response is too large.
-    page: usize,
+    page_items: usize,
     accept: &'static str,
 }
 
 /// Parses an object, unless its JSON tree would be too large. A tree of small values takes a hundred times its text.
-fn parse_object(text: &[u8]) -> Result<Value, AnswerError> {
-    let text = std::str::from_utf8(text).map_err(|_| no_json())?;
-    if tree_bytes(text) > MAX_TREE_BYTES {
-        return Err(AnswerError::TooLarge);
+fn parse_object_within_size_limit(text: &[u8]) -> Result<Value, LookupResponseError> {
+    let text = std::str::from_utf8(text).map_err(|_| build_not_json_error())?;
+    if estimate_parsed_json_bytes(text) > MAX_TREE_BYTES {
+        return Err(LookupResponseError::TooLarge);
     }
-    kubernetes::parse_object(text).map_err(|_| no_json())
+    kubernetes::parse_object(text).map_err(|_| build_not_json_error())
 }
 
-fn no_json() -> AnswerError {
-    AnswerError::Other("an answer in JSON".to_owned())
+fn build_not_json_error() -> LookupResponseError {
+    LookupResponseError::Other("an answer in JSON".to_owned())
 }
 
 impl Lookups for ClusterLookups {
@@ -228,26 +246,28 @@ impl Lookups for ClusterLookups {
     }
 
     fn look_naming(&self, lookup: Lookup, name: &str) -> LookupFuture<'_> {
-        if let Some(objects) = self.watched(&lookup) {
+        if let Some(objects) = self.look_up_in_watches(&lookup) {
             return Box::pin(std::future::ready(objects));
         }
-        let request = Sought { lookup, name: name.to_owned() };
-        Box::pin(async move { self.singleflight.join(&request, || self.fetch(&request)).await })
+        let request = LookupRequest { lookup, name_filter: name.to_owned() };
+        Box::pin(async move {
+            self.singleflight.fetch_or_share_next_result(&request, || self.fetch_from_api_server(&request)).await
+        })
     }
 }
 
 /// A look-up, with a name that each listed workload's JSON must contain; an empty name matches all workloads.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-struct Sought {
+struct LookupRequest {
     lookup: Lookup,
-    name: String,
+    name_filter: String,
 }
 
-impl Sought {
+impl LookupRequest {
     /// Returns true if a list item is kept: any item but a workload that is not Redis or lacks the name filter.
-    fn wants(&self, kind: &Kind, item_json: &str) -> bool {
+    fn should_keep_list_item(&self, kind: &Kind, item_json: &str) -> bool {
         let is_any_workload = matches!(self.lookup, Lookup::All(..)) && kind.template.is_some();
-        !is_any_workload || may_run_redis(item_json) && item_json.contains(&self.name)
+        !is_any_workload || may_run_redis(item_json) && item_json.contains(&self.name_filter)
     }
 }
 
@@ -256,13 +276,17 @@ impl Sought {
 #[derive(Default)]
 struct Singleflight {
     clock: AtomicU64,
-    slots: Mutex<HashMap<Sought, Arc<Slot>>>,
+    slots: Mutex<HashMap<LookupRequest, Arc<Slot>>>,
 }
 
-type Slot = tokio::sync::Mutex<Option<(u64, Objects)>>;
+type Slot = tokio::sync::Mutex<Option<(u64, SeenObjects)>>;
 
 impl Singleflight {
-    async fn join<F: Future<Output = Objects>>(&self, request: &Sought, fetch: impl FnOnce() -> F) -> Objects {
+    async fn fetch_or_share_next_result<F: Future<Output = SeenObjects>>(
+        &self,
+        request: &LookupRequest,
+        fetch: impl FnOnce() -> F,
+    ) -> SeenObjects {
         let requested = self.clock.fetch_add(1, Ordering::SeqCst);
         let slot = Arc::clone(self.lock_slots().entry(request.clone()).or_default());
         let waiter = Waiter { singleflight: self, request, slot };
@@ -278,7 +302,7 @@ impl Singleflight {
         objects
     }
 
-    fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<Sought, Arc<Slot>>> {
+    fn lock_slots(&self) -> std::sync::MutexGuard<'_, HashMap<LookupRequest, Arc<Slot>>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -286,7 +310,7 @@ impl Singleflight {
 /// A caller's registration in a `Singleflight` slot. Dropping the last one removes the slot, also on cancellation.
 struct Waiter<'a> {
     singleflight: &'a Singleflight,
-    sought: &'a Sought,
+    request: &'a LookupRequest,
     slot: Arc<Slot>,
 }
 
@@ -294,7 +318,7 @@ impl Drop for Waiter<'_> {
     fn drop(&mut self) {
         let mut slots = self.singleflight.lock_slots();
         if Arc::strong_count(&self.slot) <= 2 {
-            slots.remove(self.sought);
+            slots.remove(self.request);
         }
     }
 }

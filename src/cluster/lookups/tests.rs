@@ -83,8 +83,9 @@ async fn keeps_only_redis_workloads_that_contain_the_name() {
         (200, json!({"metadata": {}, "items": items}))
     });
     let sets = || Lookup::All(Kind::named("statefulset").unwrap(), "shop".to_owned());
-    let names =
-        |found: Objects| -> Vec<String> { found.found().unwrap().iter().map(|set| ObjectRef::of(set).name).collect() };
+    let names = |found: SeenObjects| -> Vec<String> {
+        found.found().unwrap().iter().map(|set| ObjectRef::of(set).name).collect()
+    };
     assert_eq!(names(lookups.look(sets()).await), ["a", "c"]);
     let naming = lookups.look_naming(sets(), "conf").await;
     assert!(naming.clone().found().unwrap()[0]["metadata"]["managedFields"].is_null());
@@ -158,9 +159,9 @@ async fn callers_during_a_request_share_the_next_request() {
     let singleflight = Singleflight::default();
     let fetched = AtomicUsize::new(0);
     let (open, gate) = tokio::sync::watch::channel(false);
-    let reference = Sought { lookup: config_map("redis"), name: String::new() };
+    let reference = LookupRequest { lookup: config_map("redis"), name_filter: String::new() };
     let ask = || {
-        singleflight.join(&reference, || async {
+        singleflight.fetch_or_share_next_result(&reference, || async {
             let number = fetched.fetch_add(1, Ordering::SeqCst);
             let mut gate = gate.clone();
             let _ = gate.wait_for(|open| *open).await;

@@ -173,7 +173,7 @@ impl<'p> Assessment<'p> {
 
     /// Returns true if the policy's action for the finding is `mutate`.
     pub(crate) fn is_policy_action_mutate(&self) -> bool {
-        self.policy.action_on(&self.violation).0 == Action::Mutate
+        self.policy.action_and_fallback_for(&self.violation).0 == Action::Mutate
     }
 
     pub(crate) fn fix_edits(&self) -> &[Edit] {
@@ -182,7 +182,7 @@ impl<'p> Assessment<'p> {
 
     /// Returns the title of the exception that covers the finding.
     pub(crate) fn find_exception_title(&self, policies: &Policies) -> Option<String> {
-        policies.excepted(self.policy, &self.violation).map(Exception::title)
+        policies.find_active_exception(self.policy, &self.violation).map(Exception::title)
     }
 
     /// Returns true if the policy allows the fix, regardless of the mode and of which object the fix changes.

@@ -8,7 +8,7 @@ use super::withhold_reason::WithholdReason;
 use crate::engine::mutate::prior_maxmemory::restore_maxmemory_of_recreated_workload;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::ComponentModel;
-use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::patch::Key;
 use crate::patch::ownership::MEMORY_LIMIT_PATH;
 use crate::policy::{Action, Mode, Replaces};
@@ -40,7 +40,7 @@ impl Assessor<'_, '_> {
             [Edit::Set { value, .. }, ..]
                 if setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit) =>
             {
-                previous.memory.limit_bytes().is_some_and(|prior| Some(prior) <= bytes(value))
+                previous.memory.limit_bytes().is_some_and(|prior| Some(prior) <= parse_quantity_as_bytes(value))
             }
             _ => false,
         };

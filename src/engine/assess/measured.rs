@@ -6,7 +6,7 @@ use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::{field, shell_word};
+use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::patch::ownership;
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -29,7 +29,7 @@ impl Assessor<'_, '_> {
             "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
             size::format_mb_rounded_up(*data),
             measurement.time.strftime("%Y-%m-%d"),
-            shell_word(&component.model.object.namespace)
+            quote_for_shell(&component.model.object.namespace)
         );
         assessment.withhold_fix_as_risky(&why, false);
     }
@@ -42,7 +42,7 @@ impl Assessor<'_, '_> {
             return Vec::new();
         };
         let measurement = self.find_data_size_measurement(resource);
-        let namespace = shell_word(&old.model.object.namespace);
+        let namespace = quote_for_shell(&old.model.object.namespace);
         let mut warnings = Vec::new();
         for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_maxmemory_in_fix(finding, old)) {
             let caveat = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
@@ -75,7 +75,7 @@ impl Assessor<'_, '_> {
             format!(
                 "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \
                  measured: `plimsoll adopt -n {}` says whether it fits",
-                shell_word(&old.model.object.namespace)
+                quote_for_shell(&old.model.object.namespace)
             )
         })
     }
@@ -106,5 +106,5 @@ impl Assessor<'_, '_> {
 }
 
 fn has_adopt_annotation(object: &Value) -> bool {
-    field(object, "/metadata/annotations", ADOPT) == Some("true")
+    string_in_map(object, "/metadata/annotations", ADOPT) == Some("true")
 }

@@ -76,7 +76,7 @@ fn is_advice_shown(violation: &Violation, shown: ShownAdvice) -> bool {
 }
 
 fn is_enabled_with_medium_or_high_severity(Assessment { violation, policy, .. }: &Assessment) -> bool {
-    violation.severity >= Severity::Medium && policy.action_on(violation).0 != Action::Off
+    violation.severity >= Severity::Medium && policy.action_and_fallback_for(violation).0 != Action::Off
 }
 
 /// Lists the edits of each alternative fix that may affect other rules.
@@ -141,7 +141,7 @@ fn apply_edits_to_copy(
     }
     if let Some((new, old)) = model.sentinels.as_mut().zip(component_model.model.sentinels.as_ref()) {
         for (new, old) in new.masters.iter_mut().zip(&old.masters) {
-            new.fellows = old.fellows;
+            new.sentinels_in_other_workloads = old.sentinels_in_other_workloads;
         }
     }
     Some((object, ComponentModel::from_plain_workload(Arc::new(model))))

@@ -6,7 +6,7 @@ use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::purpose::find_purpose;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::field;
+use crate::kubernetes::string_in_map;
 use crate::policy::Policy;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -125,7 +125,7 @@ pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment
         return;
     }
     for annotations in ["/metadata/annotations", "/spec/template/metadata/annotations"] {
-        if field(object, annotations, PURPOSE).is_some_and(|value| value.parse::<Purpose>().is_err()) {
+        if string_in_map(object, annotations, PURPOSE).is_some_and(|value| value.parse::<Purpose>().is_err()) {
             assessment.withhold_fix_as_risky(&format!("its annotation {PURPOSE} names no purpose"), false);
         }
     }

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::capacity::{allows_memory, bytes, limit_ranges_of};
+use crate::kubernetes::capacity::{limit_ranges_allow_memory, list_limit_ranges_for_workload, parse_quantity_as_bytes};
 use crate::kubernetes::{Inventory, Pointer, Quantity};
 use crate::patch::Entry;
 use crate::policy::{Action, Policy};
@@ -35,12 +35,14 @@ impl OwnedMemory<'_> {
         if ["resources/requests/memory", "resources/limits/memory"].into_iter().any(has_pod_memory) {
             return None; // Pod-level memory resources apply to the containers.
         }
-        let default = Memory::of_defaults(limit_ranges_of(workload, inventory)).default_limit;
-        let request = container_pointer.join("resources/requests/memory").find(workload).and_then(bytes);
+        let default =
+            Memory::from_limit_range_defaults(list_limit_ranges_for_workload(workload, inventory)).default_limit;
+        let request =
+            container_pointer.join("resources/requests/memory").find(workload).and_then(parse_quantity_as_bytes);
         let running_limit = self.default_limit_of_running_pods(default).filter(|limit| {
             Some(*limit) > default
                 && (self.keeps_request || request <= Some(*limit))
-                && allows_memory(workload, container_pointer, *limit, inventory)
+                && limit_ranges_allow_memory(workload, container_pointer, *limit, inventory)
         });
         let limit = running_limit.or(default.filter(|_| self.keeps_request))?;
         Some(Quantity::of_bytes(limit).to_string().into())
@@ -53,14 +55,15 @@ impl OwnedMemory<'_> {
             Some(limit) => Some(limit).filter(|limit| limit.is_limit_from_limit_range()),
             None => self.request.filter(|_| !self.had_limit && current_default_bytes.is_some()),
         };
-        bytes(&entry?.set)
+        parse_quantity_as_bytes(&entry?.set)
     }
 }
 
 /// Returns true if `policy` denies a memory request that is too low. Opting out then removes neither the owned request
 /// nor its limit.
 pub(crate) fn denies_low_memory_request(policy: &Policy) -> bool {
-    let mut request_rules =
-        policy.fixing().filter(|setting| setting_group_of_rule(setting.info.id) == Some(SettingGroup::Request));
-    request_rules.any(|setting| setting.may_respond(|response| response.otherwise == Action::Deny))
+    let mut request_rules = policy
+        .list_rules_that_mutate_workloads()
+        .filter(|setting| setting_group_of_rule(setting.info.id) == Some(SettingGroup::Request));
+    request_rules.any(|setting| setting.any_severity_has_actions(|response| response.otherwise == Action::Deny))
 }

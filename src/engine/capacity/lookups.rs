@@ -7,7 +7,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Hook, Operation, Request};
-use crate::kubernetes::capacity::Pods;
+use crate::kubernetes::capacity::PodGroup;
 use crate::kubernetes::{Kind, Lookup, Quantity, Snapshot};
 use crate::operators::operator_of;
 use crate::patch::ownership::have_same_pod_template;
@@ -58,7 +58,7 @@ pub(crate) fn quota_lookup_for_growing_update(kind: RequestKind, request: &Reque
     }
     let old = request.old.as_deref()?;
     let empty_inventory = Snapshot::new();
-    let number = |object| Pods::read(object, &empty_inventory).number;
+    let number = |object| PodGroup::from_workload(object, &empty_inventory).pod_count;
     let may_grow = match operator_of(&request.target) {
         Some(_) => old.get("spec") != request.object.get("spec"),
         None => number(&request.object) > number(old) || !have_same_pod_template(old, &request.object),

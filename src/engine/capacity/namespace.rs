@@ -12,7 +12,8 @@ use serde_json::Value;
 
 use crate::engine::request::related;
 use crate::kubernetes::capacity::{
-    Bound, Counted, Pods, ResourceQuota, count_surge, count_updated, refusal_by_limit_range,
+    PodGroup, QuotaMemoryBound, RequestsOrLimits, ResourceQuota, count_surge_pods, count_updated_pods,
+    explain_limit_range_rejection,
 };
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot};
 
@@ -67,10 +68,10 @@ impl<'a> NamespaceCapacity<'a> {
     /// Returns the reason why the API server might reject the Pods of `with_fix`, which is the object `without_fix` with a fix
     /// applied; `None` if the added memory fits.
     pub(super) fn find_quota_or_limit_range_objection(&self, without_fix: &Value, with_fix: &Value) -> Option<String> {
-        let pods = Pods::read(with_fix, self.inventory);
-        let before = Pods::read(without_fix, self.inventory);
-        let limit_range_reason = refusal_by_limit_range(&pods, self.limit_ranges);
-        if limit_range_reason.is_some() && refusal_by_limit_range(&before, self.limit_ranges).is_none() {
+        let pods = PodGroup::from_workload(with_fix, self.inventory);
+        let before = PodGroup::from_workload(without_fix, self.inventory);
+        let limit_range_reason = explain_limit_range_rejection(&pods, self.limit_ranges);
+        if limit_range_reason.is_some() && explain_limit_range_rejection(&before, self.limit_ranges).is_none() {
             return limit_range_reason;
         }
         if let Some(needs) = &self.unseen {
@@ -87,7 +88,7 @@ impl<'a> NamespaceCapacity<'a> {
                 }
             }
         }
-        let class = pods.runtime_class().filter(|_| is_counted && !pods.is_overhead_known())?;
+        let class = pods.runtime_class_to_look_up().filter(|_| is_counted && !pods.is_overhead_known())?;
         self.withhold_reason_for_unverifiable_growth(
             &before,
             &pods,
@@ -99,11 +100,11 @@ impl<'a> NamespaceCapacity<'a> {
     /// `before` and their running size.
     fn withhold_reason_for_unverifiable_growth(
         &self,
-        before: &Pods,
-        after: &Pods,
+        before: &PodGroup,
+        after: &PodGroup,
         missing_input: &str,
     ) -> Option<String> {
-        let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
+        let running = self.stored.map(|stored| PodGroup::from_workload(stored, self.inventory));
         let grows = has_higher_memory_request_or_limit(after, before)
             && running.is_none_or(|old| has_higher_memory_request_or_limit(after, &old));
         grows.then(|| format!("cannot check it against the ResourceQuotas without {missing_input}"))
@@ -114,19 +115,22 @@ impl<'a> NamespaceCapacity<'a> {
     pub(super) fn runtime_class_lookups(&self, object: &Value) -> Vec<Lookup> {
         let objects =
             self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
-        objects.filter_map(|object| Pods::read(object, self.inventory).runtime_class()).map(Lookup::Object).collect()
+        objects
+            .filter_map(|object| PodGroup::from_workload(object, self.inventory).runtime_class_to_look_up())
+            .map(Lookup::Object)
+            .collect()
     }
 
     /// Returns a message if rolling out `object` would exceed the quota's hard limit `bound`; `None` if the Pods fit.
-    fn describe_quota_excess(&self, object: &Value, quota: &ResourceQuota, bound: &Bound) -> Option<String> {
-        let pods = Pods::read(object, self.inventory);
-        let running = self.stored.map(|stored| Pods::read(stored, self.inventory));
-        let scheduled = running.as_ref().filter(|running| pods.each_node && !running.each_node);
-        if pods.each_node && scheduled.is_none() {
+    fn describe_quota_excess(&self, object: &Value, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> Option<String> {
+        let pods = PodGroup::from_workload(object, self.inventory);
+        let running = self.stored.map(|stored| PodGroup::from_workload(stored, self.inventory));
+        let scheduled = running.as_ref().filter(|running| pods.is_one_per_node && !running.is_one_per_node);
+        if pods.is_one_per_node && scheduled.is_none() {
             return Some("and on how many nodes it will run is not known".to_owned());
         }
-        let number = scheduled.map_or(pods.number, |running| running.number);
-        let surge = count_surge(object, number);
+        let number = scheduled.map_or(pods.pod_count, |running| running.pod_count);
+        let surge = count_surge_pods(object, number);
         let at_once = number.saturating_add(surge);
         let bytes_per_pod = running
             .map_or(0, |running| quota_bytes_per_pod(&running, quota, bound))
@@ -149,21 +153,21 @@ impl<'a> NamespaceCapacity<'a> {
     /// Returns the bytes of a quota that other Pods use, plus the bytes of Pods that other workloads have yet to
     /// create. This workload's Pods are subtracted from the quota's usage only if they certainly exist and are
     /// certainly counted.
-    fn sum_quota_usage_of_other_workloads(&self, quota: &ResourceQuota, bound: &Bound) -> u64 {
+    fn sum_quota_usage_of_other_workloads(&self, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> u64 {
         let empty_inventory = Snapshot::new(); // LimitRange defaults may have changed since the Pods were created.
         let own_bytes = self.stored.map_or(0, |stored| {
-            let pods = Pods::read(stored, &empty_inventory).with_overhead(self.inventory);
-            if quota.surely_counts(&pods) {
-                pods.memory(bound.counted).saturating_mul(count_updated(stored))
+            let pods = PodGroup::from_workload(stored, &empty_inventory).with_runtime_class_overhead(self.inventory);
+            if quota.certainly_applies_to(&pods) {
+                pods.memory_per_pod(bound.counted).saturating_mul(count_updated_pods(stored))
             } else {
                 0
             }
         });
         let mut taken = bound.used.map_or(0, |used| used.saturating_sub(own_bytes));
         for other in &self.others {
-            let pods = Pods::read(other, self.inventory);
-            let created = if bound.used.is_some() { count_updated(other) } else { 0 };
-            let waiting = pods.number.saturating_sub(created);
+            let pods = PodGroup::from_workload(other, self.inventory);
+            let created = if bound.used.is_some() { count_updated_pods(other) } else { 0 };
+            let waiting = pods.pod_count.saturating_sub(created);
             taken = taken.saturating_add(quota_bytes_per_pod(&pods, quota, bound).saturating_mul(waiting));
         }
         taken
@@ -185,15 +189,17 @@ pub(crate) fn quota_check_lookups(namespace: &str, inventory: &dyn Inventory) ->
 
 /// Returns the quotas that limit memory.
 pub(super) fn read_memory_quotas(seen: Seen<&[Arc<Value>]>) -> Vec<ResourceQuota> {
-    seen.found().unwrap_or_default().iter().filter_map(|quota| ResourceQuota::read(quota)).collect()
+    seen.found().unwrap_or_default().iter().filter_map(|quota| ResourceQuota::from_object(quota)).collect()
 }
 
 /// Returns true if `pods` have a higher memory request or limit than `other`.
-fn has_higher_memory_request_or_limit(pods: &Pods, other: &Pods) -> bool {
-    [Counted::Requests, Counted::Limits].iter().any(|counted| pods.memory(*counted) > other.memory(*counted))
+fn has_higher_memory_request_or_limit(pods: &PodGroup, other: &PodGroup) -> bool {
+    [RequestsOrLimits::Requests, RequestsOrLimits::Limits]
+        .iter()
+        .any(|counted| pods.memory_per_pod(*counted) > other.memory_per_pod(*counted))
 }
 
 /// Returns the bytes that `quota` may count for one Pod; 0 if the quota doesn't apply to the Pod.
-fn quota_bytes_per_pod(pods: &Pods, quota: &ResourceQuota, bound: &Bound) -> u64 {
-    if quota.may_count(pods) { pods.memory(bound.counted) } else { 0 }
+fn quota_bytes_per_pod(pods: &PodGroup, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> u64 {
+    if quota.may_apply_to(pods) { pods.memory_per_pod(bound.counted) } else { 0 }
 }

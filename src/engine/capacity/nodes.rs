@@ -10,9 +10,12 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::capacity::{
-    Counted, Pods, UsableNode, count_surge, list_usable_nodes, may_change_nodes, requested_memory,
+    PodGroup, RequestsOrLimits, UsableNode, count_surge_pods, list_usable_nodes, pods_can_move_to_other_nodes,
+    requested_memory_bytes,
 };
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, controller, json, selects, text};
+use crate::kubernetes::{
+    Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, find_controller_owner, json, selector_matches_labels, text_at,
+};
 use crate::patch::ownership::have_same_pod_template;
 use crate::rules::maxmemory::size;
 
@@ -60,13 +63,13 @@ impl<'a> Nodes<'a> {
 
     /// Returns the memory request of one Pod of an object, in bytes.
     pub(super) fn pod_request_bytes(&self, object: &Value) -> u64 {
-        Pods::read(object, self.inventory).memory(Counted::Requests)
+        PodGroup::from_workload(object, self.inventory).memory_per_pod(RequestsOrLimits::Requests)
     }
 
     /// Returns the reason why Pods that each request `pod_request_bytes` might stay Pending; `None` if they fit.
     pub(super) fn find_unschedulable_reason(&self, pod_request_bytes: u64) -> Option<String> {
         let pod = Quantity::of_bytes(pod_request_bytes);
-        let (which, node) = match text(self.workload, "/kind") {
+        let (which, node) = match text_at(self.workload, "/kind") {
             "DaemonSet" => ("smallest", self.usable.last()),
             _ => ("largest", self.usable.first()),
         };
@@ -109,9 +112,9 @@ impl<'a> Nodes<'a> {
     /// Returns true if a rollout deletes a Pod before its larger successor runs.
     fn rollout_grows_pods_without_surge(&self, pod_bytes: u64) -> bool {
         let Some(stored) = self.stored else { return false };
-        let number = Pods::read(stored, self.inventory).number;
+        let number = PodGroup::from_workload(stored, self.inventory).pod_count;
         number > 0
-            && count_surge(self.workload, number) == 0
+            && count_surge_pods(self.workload, number) == 0
             && self.exceeds_stored_request(pod_bytes)
             && !have_same_pod_template(stored, self.workload)
     }
@@ -122,11 +125,13 @@ impl<'a> Nodes<'a> {
         let pods = self.list_pods_to_replace()?;
         let mut free = BTreeMap::new();
         for node in self.list_nodes_for_replacement_pods(&pods) {
-            let requests =
-                self.read_listed_pods(&pods_on_node_lookup(node.name))?.iter().filter_map(|pod| requested_memory(pod));
+            let requests = self
+                .read_listed_pods(&pods_on_node_lookup(node.name))?
+                .iter()
+                .filter_map(|pod| requested_memory_bytes(pod));
             free.insert(node.name, node.allocatable.saturating_sub(requests.fold(0, u64::saturating_add)));
         }
-        let may_move = may_change_nodes(self.workload);
+        let may_move = pods_can_move_to_other_nodes(self.workload);
         for pod in &pods {
             if let Some(free_bytes) = free.get_mut(pod.node) {
                 *free_bytes = free_bytes.saturating_add(pod.bytes);
@@ -150,7 +155,7 @@ impl<'a> Nodes<'a> {
         let selector = json::at(self.workload, "/spec/selector");
         let mut replaced = Vec::new();
         for pod in self.read_listed_pods(&self.namespace_pods_lookup())? {
-            let is_own = match controller(pod) {
+            let is_own = match find_controller_owner(pod) {
                 Some(owner)
                     if self
                         .owners
@@ -159,10 +164,10 @@ impl<'a> Nodes<'a> {
                 {
                     true
                 }
-                _ => selects(selector, json::at(pod, "/metadata/labels").and_then(Value::as_object)),
+                _ => selector_matches_labels(selector, json::at(pod, "/metadata/labels").and_then(Value::as_object)),
             };
-            if is_own && let Some(bytes) = requested_memory(pod) {
-                replaced.push(ReplacedPod { node: text(pod, "/spec/nodeName"), bytes });
+            if is_own && let Some(bytes) = requested_memory_bytes(pod) {
+                replaced.push(ReplacedPod { node: text_at(pod, "/spec/nodeName"), bytes });
             }
         }
         if replaced.is_empty() {
@@ -175,7 +180,7 @@ impl<'a> Nodes<'a> {
     fn list_nodes_for_replacement_pods(&self, pods: &[ReplacedPod]) -> Vec<UsableNode<'a>> {
         let (mut candidates, others): (Vec<UsableNode>, Vec<UsableNode>) =
             self.usable.iter().partition(|node| pods.iter().any(|pod| pod.node == node.name));
-        if may_change_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
+        if pods_can_move_to_other_nodes(self.workload) || pods.iter().any(|pod| pod.node.is_empty()) {
             candidates.extend(others.into_iter().take(MAX_OTHER_NODES));
         }
         candidates.truncate(MAX_LISTED_NODES);

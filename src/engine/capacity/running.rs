@@ -9,8 +9,8 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::capacity::bytes;
-use crate::kubernetes::{Pointer, json, plain};
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
+use crate::kubernetes::{Pointer, json, scalar_to_string};
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark};
 use crate::patch::{self, Key, Mark};
 use crate::rules::{Edit, Existing, Finding, Violation, ViolationRemark};
@@ -40,7 +40,7 @@ impl Assessor<'_, '_> {
         let object = component.object(resource);
         for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
             let Some((key, at)) = find_request_set_by_fix(&assessment.violation, object) else { continue };
-            let request = at.find(object).and_then(bytes);
+            let request = at.find(object).and_then(parse_quantity_as_bytes);
             if self.accepts_lowered_memory_request && request < stored_request_bytes(old.object(stored.object), &key) {
                 assessment.withhold_fix_as_risky("a Pod waits for a node; delete it if it stays Pending", false);
                 continue;
@@ -62,7 +62,9 @@ impl Assessor<'_, '_> {
                 }
                 continue;
             };
-            if let Some(entry) = revision.mark.entries.get(&key).filter(|entry| request < bytes(&entry.set)) {
+            if let Some(entry) =
+                revision.mark.entries.get(&key).filter(|entry| request < parse_quantity_as_bytes(&entry.set))
+            {
                 cap_request_fix_at_rollback_value(&mut assessment.violation, &entry.set);
             } else {
                 assessment.withhold_fix_as_risky("this revision ran with it", false);
@@ -117,10 +119,11 @@ impl Assessor<'_, '_> {
 fn cap_request_fix_at_rollback_value(finding: &mut Violation, max_request: &Value) {
     if let Some(fix) = &mut finding.fix
         && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
-        && bytes(max_request) < bytes(value)
+        && parse_quantity_as_bytes(max_request) < parse_quantity_as_bytes(value)
     {
         value.clone_from(max_request);
-        fix.description = format!("raise the request to {}, with which this revision ran", plain(max_request));
+        fix.description =
+            format!("raise the request to {}, with which this revision ran", scalar_to_string(max_request));
         finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
     }
 }
@@ -135,5 +138,7 @@ fn find_request_set_by_fix<'f>(finding: &'f Finding, object: &Value) -> Option<(
 /// Returns a stored container's memory request in bytes, or its limit if it has no request.
 fn stored_request_bytes(stored: &Value, key: &Key) -> Option<u64> {
     let container = patch::container_at(stored, &key.container)?.find(stored)?;
-    ["/resources/requests/memory", "/resources/limits/memory"].iter().find_map(|at| bytes(json::at(container, at)?))
+    ["/resources/requests/memory", "/resources/limits/memory"]
+        .iter()
+        .find_map(|at| parse_quantity_as_bytes(json::at(container, at)?))
 }

@@ -13,8 +13,8 @@ use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
-use crate::kubernetes::capacity::{Pods, bytes};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, plain, text};
+use crate::kubernetes::capacity::{PodGroup, parse_quantity_as_bytes};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, scalar_to_string, text_at};
 use crate::patch;
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -93,7 +93,9 @@ impl<'a> Assessor<'_, 'a> {
         let mut lookups = vec![all_nodes_lookup(), vertical_pod_autoscalers_lookup(&component.model.object.namespace)];
         let Some(nodes) = self.read_nodes(resource, component) else { return lookups };
         let object = component.object(resource.object);
-        lookups.extend(Pods::read(object, self.surroundings.inventory).runtime_class().map(Lookup::Object));
+        lookups.extend(
+            PodGroup::from_workload(object, self.surroundings.inventory).runtime_class_to_look_up().map(Lookup::Object),
+        );
         let existing =
             effective_maxmemory_derivation(self.policy_for_component(resource.object, component), resource.object)
                 .existing;
@@ -122,7 +124,7 @@ impl<'a> Assessor<'_, 'a> {
     fn describe_autoscaler_conflict(&self, assessment: &Assessment, component: &ComponentModel) -> Option<String> {
         let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
         let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
-        let name = text(scaler.autoscaler, "/metadata/name");
+        let name = text_at(scaler.autoscaler, "/metadata/name");
         (scaler.scales_limit || !sets_limit).then(|| format!("VerticalPodAutoscaler {name} sets its memory"))
     }
 
@@ -148,8 +150,9 @@ impl<'a> Assessor<'_, 'a> {
         let stored = self
             .stored_object_of_component(component)
             .and_then(|stored| effective_memory_request(stored, &assessment.violation.subject));
-        let is_lowered =
-            effective_memory_request(patched, &assessment.violation.subject).and_then(bytes) < stored.and_then(bytes);
+        let is_lowered = effective_memory_request(patched, &assessment.violation.subject)
+            .and_then(parse_quantity_as_bytes)
+            < stored.and_then(parse_quantity_as_bytes);
         // Memory may have become free since the mutation withheld this fix, so the validation must not deny the
         // finding.
         if assessment.has_safe_fix() && stored.is_some() && !is_lowered {
@@ -162,10 +165,10 @@ impl<'a> Assessor<'_, 'a> {
             || setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
         if let (Some(fix), Some(stored), true) = (&mut reduced.violation.fix, stored, is_lowered && can_be_reduced)
             && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
-            && bytes(stored) < bytes(value)
+            && parse_quantity_as_bytes(stored) < parse_quantity_as_bytes(value)
         {
             value.clone_from(stored);
-            fix.description = format!("raise the request to {}, with which it ran", plain(stored));
+            fix.description = format!("raise the request to {}, with which it ran", scalar_to_string(stored));
             reduced.violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
             if apply_fix_or_find_unschedulable_reason(&reduced, patched, nodes, is_applied).is_none() {
                 *assessment = reduced;

@@ -10,15 +10,15 @@ use super::lookups::quota_lookup_for_growing_update;
 use super::namespace::read_memory_quotas;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::capacity::{Bound, Pods, ResourceQuota};
+use crate::kubernetes::capacity::{PodGroup, QuotaMemoryBound, ResourceQuota};
 use crate::kubernetes::{Inventory, Quantity};
 use crate::policy::{Action, Policies};
 
 /// The Pods of one component before and after an update.
 struct PodsChange<'a> {
     /// `None` for a component that is added.
-    before: Option<Pods<'a>>,
-    after: Pods<'a>,
+    before: Option<PodGroup<'a>>,
+    after: PodGroup<'a>,
 }
 
 /// Returns a warning for each hard limit of a quota that the update exceeds.
@@ -37,7 +37,7 @@ pub(crate) fn list_quota_shortage_warnings(policies: &Policies, review: &Review)
         let before = match review.operator {
             Some(_) => find_component(&review.old, component.name())
                 .map(|component| read_component_pods(component, old, inventory)),
-            None => Some(Pods::read(old, inventory)), // The old Pods count even if they ran no Redis.
+            None => Some(PodGroup::from_workload(old, inventory)), // The old Pods count even if they ran no Redis.
         };
         changes.push(PodsChange { before, after: read_component_pods(component, &review.request.object, inventory) });
     }
@@ -53,30 +53,34 @@ fn read_component_pods<'a>(
     component: &'a ComponentModel,
     resource: &'a Value,
     inventory: &'a dyn Inventory,
-) -> Pods<'a> {
-    let mut pods = Pods::read(component.object(resource), inventory);
-    pods.number = pods.number.saturating_mul(component.workload_count());
+) -> PodGroup<'a> {
+    let mut pods = PodGroup::from_workload(component.object(resource), inventory);
+    pods.pod_count = pods.pod_count.saturating_mul(component.workload_count());
     pods
 }
 
 /// Returns a warning if the components together add more memory than remains under the hard limit `bound`. The Pod
 /// count in the warning covers only the components that grow.
-fn format_quota_shortage_warning(changes: &[PodsChange], quota: &ResourceQuota, bound: &Bound) -> Option<String> {
+fn format_quota_shortage_warning(
+    changes: &[PodsChange],
+    quota: &ResourceQuota,
+    bound: &QuotaMemoryBound,
+) -> Option<String> {
     let (mut added_bytes, mut freed_bytes, mut pods) = (0_u64, 0_u64, 0_u64);
-    for PodsChange { before, after } in changes.iter().filter(|change| quota.surely_counts(&change.after)) {
-        let bytes_per_pod = after.memory(bound.counted);
-        let new = bytes_per_pod.saturating_mul(after.number);
-        let old = match before.as_ref().filter(|before| quota.may_count(before)) {
+    for PodsChange { before, after } in changes.iter().filter(|change| quota.certainly_applies_to(&change.after)) {
+        let bytes_per_pod = after.memory_per_pod(bound.counted);
+        let new = bytes_per_pod.saturating_mul(after.pod_count);
+        let old = match before.as_ref().filter(|before| quota.may_apply_to(before)) {
             None => 0,
-            Some(before) if before.names_all(bound.counted) => {
-                before.memory(bound.counted).saturating_mul(before.number)
+            Some(before) if before.all_containers_set_memory(bound.counted) => {
+                before.memory_per_pod(bound.counted).saturating_mul(before.pod_count)
             }
             // The old Pods may have got the amounts that their template omits from a LimitRange.
-            Some(before) => before.memory(bound.counted).max(bytes_per_pod).saturating_mul(before.number),
+            Some(before) => before.memory_per_pod(bound.counted).max(bytes_per_pod).saturating_mul(before.pod_count),
         };
         if new > old {
             added_bytes = added_bytes.saturating_add(new - old);
-            pods = pods.saturating_add(after.number);
+            pods = pods.saturating_add(after.pod_count);
         } else {
             freed_bytes = freed_bytes.saturating_add(old - new);
         }

@@ -16,8 +16,11 @@ pub(super) fn run_check_with_ruleset_compatibility<'p>(
     check: impl Fn(&Workload) -> Vec<Violation>,
 ) -> Vec<Assessment<'p>> {
     let mut findings = run_check_and_flag_unproven_findings(policy, workload, &check);
-    let hidden =
-        if should_read_projected_volumes_with_secrets(policy.ruleset) { None } else { workload.hidden_by_secrets() };
+    let hidden = if should_read_projected_volumes_with_secrets(policy.ruleset) {
+        None
+    } else {
+        workload.to_model_with_secret_volumes_unknown()
+    };
     let Some(hidden) = hidden else { return findings };
     let under_old_ruleset = run_check_and_flag_unproven_findings(policy, &hidden, &check);
     for assessment in findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none()) {
@@ -48,7 +51,7 @@ fn run_check_and_flag_unproven_findings<'p>(
     let mut findings: Vec<_> = check(workload).into_iter().map(|finding| Assessment::new(policy, finding)).collect();
     let Some(proven) = workload.without_assumptions() else { return findings };
     let proven = check(&proven);
-    if workload.rests_on_link() && !should_enforce_findings_behind_symlinks(policy.ruleset) {
+    if workload.has_fact_read_through_symlink() && !should_enforce_findings_behind_symlinks(policy.ruleset) {
         // Older rulesets do not read a configuration behind a symbolic link, so they keep the fixes found without it.
         for assessment in &mut findings {
             match proven.iter().find(|other| other.needs.is_none() && other.is_same(&assessment.violation)) {
@@ -60,7 +63,7 @@ fn run_check_and_flag_unproven_findings<'p>(
             }
         }
     }
-    let assuming = describe_assumptions(workload.assumed_facts().flat_map(|assumed| &assumed.assumptions));
+    let assuming = describe_assumptions(workload.list_assumed_facts().flat_map(|assumed| &assumed.assumptions));
     for Assessment { violation, assumed_fact: assumed, .. } in
         findings.iter_mut().filter(|assessment| assessment.violation.needs.is_none())
     {
@@ -70,7 +73,7 @@ fn run_check_and_flag_unproven_findings<'p>(
             .any(|other| other.needs.is_none() && other.is_same(violation) && other.severity >= violation.severity)
         {
             violation.remarks.push(ViolationRemark::Assumption(assuming.clone()));
-            *assumed = workload.assumed_facts().next().map(|assumed| assumed.unknown.fact);
+            *assumed = workload.list_assumed_facts().next().map(|assumed| assumed.unknown.fact);
         }
     }
     findings

@@ -30,7 +30,7 @@ impl<'a> ChartMessages<'a> {
             .components
             .first()
             .filter(|component| component.expanded.is_none() && component.model.operator.is_none())?;
-        let release = ChartRelease::of(resource.object, &component.model.servers().next()?.name)?;
+        let release = ChartRelease::recognise_from_workload(resource.object, &component.model.servers().next()?.name)?;
         let context = assessor.build_rule_context(resource.object, component);
         Some(Self { context, object: resource.object, workload: &component.model, release, parent })
     }
@@ -112,7 +112,7 @@ impl<'a> ChartMessages<'a> {
         let release = Some(self.release).filter(|release| release.chart.hides_config)?;
         let server = self.workload.servers().next()?;
         let bytes = self.context.maxmemory_for(self.workload, server, server.memory.limit_bytes()?)?;
-        let assignment = release.section(false)?.directives?.assignment(
+        let assignment = release.section_for_container(false)?.directives?.format_assignment_for_advice(
             self.subchart_values_prefix(),
             size::MAXMEMORY,
             &size::format_redis_size(bytes),
@@ -135,14 +135,14 @@ impl<'a> ChartMessages<'a> {
         let prefix = self.subchart_values_prefix();
         let chart_values = prefix.split_terminator('.').fold(values, |values, key| &values[key]);
         if let Some(directive) = entry.info.adds_directive
-            && let Some(ignored) = self.release.find_ignored_directive(chart_values, directive)
+            && let Some(ignored) = self.release.find_ignored_key_setting_directive(chart_values, directive)
         {
             finding.remarks.push(ViolationRemark::IgnoredValue(format!("{prefix}{ignored}")));
         }
         if !entry.traits.follows_resources {
             return;
         }
-        let Some(ignored) = self.release.find_ignored_size(values, prefix, ineffective_keys) else { return };
+        let Some(ignored) = self.release.find_ignored_resources(values, prefix, ineffective_keys) else { return };
         if finding.severity == Severity::High {
             finding.remarks.push(ViolationRemark::IgnoredValue(ignored.key.clone()));
         }
@@ -153,7 +153,7 @@ impl<'a> ChartMessages<'a> {
         finding.remarks.retain(|remark| !remark.is_about_fix());
         finding.set_helm_values_advice(format!(
             "first move `{}` to {} (Helm values of {chart})",
-            ignored.key, ignored.home
+            ignored.key, ignored.correct_key
         ));
     }
 

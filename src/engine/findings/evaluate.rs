@@ -7,8 +7,8 @@ use super::causes::group_unknown_facts_by_cause;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::message::format_unknown_facts;
-use crate::kubernetes::{Place, text};
-use crate::policy::{Action, Facts, MemorySize, Policies, Policy, RuleSetting, Target};
+use crate::kubernetes::{Place, text_at};
+use crate::policy::{Action, CustomRuleInput, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
     Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, UNKNOWN_FACT, Urgency, Violation, ViolationMessage,
@@ -56,12 +56,14 @@ impl Scope<'_> {
                 harm == Some(Harm::FailedStart) && !rule.doors.include(Door::Admission)
             }
             Self::Patching => {
-                rule.reported_with.is_some() || setting.may_respond(|response| response.action == Action::Mutate)
+                rule.reported_with.is_some()
+                    || setting.any_severity_has_actions(|response| response.action == Action::Mutate)
             }
             Self::Outcome(ids) => {
                 rule.adds_directive.is_some()
                     || setting_group_of_rule(rule.id) == Some(SettingGroup::Request)
-                    || setting.may_respond(|response| matches!(response.action, Action::Mutate | Action::Deny))
+                    || setting
+                        .any_severity_has_actions(|response| matches!(response.action, Action::Mutate | Action::Deny))
                     || ids.contains(&rule.id)
             }
         }
@@ -86,12 +88,12 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         let scene = scene.with_default_memory_limit(policy.default_memory.map(MemorySize::bytes));
         let mut findings = Vec::new();
         if scope == Scope::Changes {
-            for setting in policy.active_on_changes() {
+            for setting in policy.list_active_rules_on_changes() {
                 setting.check.check_scene(&scene, &mut findings);
             }
             return findings;
         }
-        for setting in policy.active_at(door).filter(|setting| scope.includes_rule(setting)) {
+        for setting in policy.list_rules_active_at(door).filter(|setting| scope.includes_rule(setting)) {
             setting.check.check_scene(&scene, &mut findings);
         }
         findings
@@ -143,12 +145,14 @@ fn run_custom_rules(
     scene: &Scene,
     purpose: Option<&KnownPurpose>,
 ) -> Vec<Violation> {
-    let facts = Facts::of(workload).with_maps(workload, scene.object(), &policy.custom).with_purpose(purpose);
-    let facts = facts.with_servers(&scene.with_workload_model(workload), &policy.custom);
-    let context = facts.context();
+    let facts = CustomRuleInput::from_workload(workload)
+        .with_fields_from_raw_object(workload, scene.object(), &policy.custom)
+        .with_purpose(purpose);
+    let facts = facts.with_server_count_if_read(&scene.with_workload_model(workload), &policy.custom);
+    let context = facts.to_cel_context();
     let mut findings = Vec::new();
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {
-        rule.check(&context, &mut findings, workload);
+        rule.evaluate_and_add_finding(&context, &mut findings, workload);
     }
     findings.into_iter().map(Violation::from).collect()
 }
@@ -175,9 +179,10 @@ pub(crate) fn findings_for_unreferenced_object<'p>(
     object: &Value,
 ) -> Vec<Assessment<'p>> {
     let policy = policies.of(&Target::namespace(namespace));
-    let kind = text(object, "/kind");
+    let kind = text_at(object, "/kind");
     let mut findings = Vec::new();
-    for setting in policy.active_at(Door::Admission).filter(|setting| setting.info.fixes_kind == Some(kind)) {
+    for setting in policy.list_rules_active_at(Door::Admission).filter(|setting| setting.info.fixes_kind == Some(kind))
+    {
         setting.check.check_object_without_workload(&mut findings, object);
     }
     findings.into_iter().map(|finding| Assessment::new(policy, finding)).collect()
@@ -248,7 +253,7 @@ fn list_rules_with_unknown_input(
     if scene.workload().is_dragonfly() {
         return unchecked_rules;
     }
-    for setting in policy.active_at(scene.context().door) {
+    for setting in policy.list_rules_active_at(scene.context().door) {
         let id = setting.info.id;
         let input = crate::rules::entry(id).and_then(|entry| entry.traits.input);
         let is_hidden = input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));

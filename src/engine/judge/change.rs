@@ -27,7 +27,7 @@ pub(crate) fn judge_manifest_change(
         None => ComponentModel::from_plain_workload(Arc::new(changed.workload.clone())),
     };
     let webhook_policy = component_model.policy(policies, changed.resource);
-    let policy = webhook_policy.with_ruleset(Ruleset::FOR_CHECK_BEFORE);
+    let policy = webhook_policy.with_ruleset_raised_to(Ruleset::FOR_CHECK_BEFORE);
     let assessor = Assessor {
         policy: Some(&policy),
         door: Door::Files,
@@ -75,5 +75,5 @@ fn find_strongest_action_on_update(policies: &Policies, policy: &Policy, assessm
     if assessment.assumed_fact.is_some() {
         cap = cap.min(Action::Warn);
     }
-    policy.action_on(&assessment.violation).0.min(cap)
+    policy.action_and_fallback_for(&assessment.violation).0.min(cap)
 }

@@ -87,7 +87,8 @@ impl SimulatedCreate {
         if let Some(action) = find_strongest_action_for_finding(&self.validated.judged, violation).max(reported) {
             return action;
         }
-        let action = if violation.needs.is_some() { Action::Audit } else { policy.action_on(violation).0 };
+        let action =
+            if violation.needs.is_some() { Action::Audit } else { policy.action_and_fallback_for(violation).0 };
         let is_checked =
             rules::entry(&violation.rule).is_none_or(|entry| admission_detects_all_findings_of(entry.info));
         // A finding that is gone after the mutation was fixed, perhaps by another finding's fix: a derived limit, for

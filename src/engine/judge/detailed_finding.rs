@@ -88,11 +88,12 @@ impl FailAdjustments {
         let Assessment { policy, violation, .. } = assessment;
         let mut weight = Self {
             counted_action: None,
-            ruleset_to_count: policy.ruleset_to_count(violation),
-            ruleset_to_raise: policy.ruleset_to_raise(violation),
+            ruleset_to_count: policy.find_ruleset_needed_to_affect_exit_code(violation),
+            ruleset_to_raise: policy.find_ruleset_with_stronger_action(violation),
         };
         let is_proven = violation.needs.is_none() && assessment.assumed_fact.is_none();
-        let is_denied = policy.action_on(violation).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
+        let is_denied =
+            policy.action_and_fallback_for(violation).0 == Action::Deny && policies.mode(policy).cap() == Action::Deny;
         if ruleset::should_fail_on_denials_found_only_in_files(policy.ruleset)
             && is_denied
             && is_proven

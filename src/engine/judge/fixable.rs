@@ -19,7 +19,7 @@ use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object}
 use crate::engine::purpose::find_purpose_outside_admission;
 use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
-use crate::kubernetes::{Inventory, text};
+use crate::kubernetes::{Inventory, text_at};
 use crate::policy::{Action, Policies};
 use crate::purpose::PurposeSource;
 use crate::rules::lines::AdviceSnippet;
@@ -46,15 +46,15 @@ pub(crate) struct FixableFinding {
 
 impl FixableFinding {
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
-        let can_fail =
-            assessment.policy.ruleset_to_count(&assessment.violation).is_none() && assessment.violation.needs.is_none();
+        let can_fail = assessment.policy.find_ruleset_needed_to_affect_exit_code(&assessment.violation).is_none()
+            && assessment.violation.needs.is_none();
         let costs = assessment.violation.take_cost_remarks();
         for alternative in &mut alternatives {
             alternative.costs.clone_from(&costs);
         }
         Self {
             container: assessment.violation.container.clone(),
-            action: can_fail.then(|| assessment.policy.action_on(&assessment.violation).0),
+            action: can_fail.then(|| assessment.policy.action_and_fallback_for(&assessment.violation).0),
             purpose_source: assessment.violation.purpose_source,
             possible_follow_up_rules: assessment.violation.list_follow_up_rules().to_vec(),
             lines: std::mem::take(&mut assessment.violation.lines),
@@ -93,7 +93,7 @@ pub(crate) fn list_fixable_findings(
     least_trusted_to_list: FixTrust,
 ) -> Vec<FixableFinding> {
     let mut components =
-        expand_components(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+        expand_components(object, Surroundings::from(inventory).with_image_aliases(policies.image_aliases()));
     if components.is_empty() {
         components.push(ComponentModel::from_plain_workload(Arc::new(workload.clone())));
     }
@@ -143,7 +143,7 @@ pub(crate) fn list_fixable_findings(
 
 /// Returns the fix that admission applies to a new Service that no workload refers to.
 pub(crate) fn find_fixable_finding_on_new_service(policies: &Policies, service: &Value) -> Option<FixableFinding> {
-    let assessments = findings_for_unreferenced_object(policies, text(service, "/metadata/namespace"), service);
+    let assessments = findings_for_unreferenced_object(policies, text_at(service, "/metadata/namespace"), service);
     assessments
         .into_iter()
         .filter(|assessment| is_enabled_and_not_suppressed(policies, assessment, service))
@@ -161,8 +161,8 @@ fn to_fixable_if_automatic_fix(
 }
 
 fn is_enabled_and_not_suppressed(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
-    assessment.policy.action_on(&assessment.violation).0 != Action::Off
-        && assessment.policy.unnamed_widening(&assessment.violation).is_none()
+    assessment.policy.action_and_fallback_for(&assessment.violation).0 != Action::Off
+        && assessment.policy.find_newer_ruleset_adding_violation(&assessment.violation).is_none()
         && !is_ignored_by_annotation(object, &assessment.violation.rule)
         && assessment.find_exception_title(policies).is_none()
 }

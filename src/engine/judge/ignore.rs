@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Pointer, json, printable};
+use crate::kubernetes::{Pointer, json, to_printable_line};
 use crate::policy::Action;
 use crate::rules::{self, Finding, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
@@ -61,7 +61,7 @@ pub(crate) fn read_ignore_reason(object: &Value) -> String {
 /// Returns `reason` as one printable line of at most `MAX_REASON_CHARS` characters.
 pub(crate) fn shorten_ignore_reason(reason: &str) -> String {
     let words: Vec<&str> = reason.split_whitespace().collect();
-    printable(&words.join(" ")).chars().take(MAX_REASON_CHARS).collect()
+    to_printable_line(&words.join(" ")).chars().take(MAX_REASON_CHARS).collect()
 }
 
 fn read_annotation<'a>(object: &'a Value, key: &str) -> &'a str {

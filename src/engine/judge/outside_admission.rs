@@ -19,7 +19,8 @@ pub(super) fn with_assessor_outside_admission<'p, T>(
 ) -> T {
     let Resource { object, components } = resource;
     let cache = ModelCache::default();
-    let defaults = Assessor::new(policies, Surroundings::new(inventory, &cache).with_aliases(policies.image_aliases()));
+    let defaults =
+        Assessor::new(policies, Surroundings::new(inventory, &cache).with_image_aliases(policies.image_aliases()));
     if json::at(object, "/metadata/uid").is_some()
         || components.iter().any(|component| !component.model.live.is_empty())
     {

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::ignore::ignore_item_matches_rule;
 use crate::engine::verdict::Judged;
-use crate::policy::{Action, Ignored};
+use crate::policy::{Action, IgnoredRule};
 use crate::rules::Ruleset;
 use crate::workload::{ParentChart, RenderingFacts};
 
@@ -16,7 +16,7 @@ pub(crate) struct Provenance<'a> {
     /// The assumptions under which the manifest was rendered, as a clause for messages.
     pub(crate) assuming: Option<&'a str>,
     /// The rules that the settings of the manifest's Helm release or repository ignore.
-    pub(crate) ignored: &'a [&'a Ignored],
+    pub(crate) ignored: &'a [&'a IgnoredRule],
     /// The chart that the user installs, if one of its subcharts rendered the manifest.
     pub(crate) parent_chart: Option<&'a ParentChart>,
     /// The Helm values with which the manifest's release was rendered.
@@ -40,14 +40,15 @@ impl Provenance<'_> {
     }
 
     /// Finds the ignore setting that matches `rule_id`.
-    pub(super) fn find_ignore_setting(&self, rule_id: &str) -> Option<&Ignored> {
+    pub(super) fn find_ignore_setting(&self, rule_id: &str) -> Option<&IgnoredRule> {
         self.ignored.iter().copied().find(|ignored| ignore_item_matches_rule(&ignored.rule, rule_id))
     }
 
     /// Suppresses a finding whose rule the settings ignore, unless the finding is already suppressed.
     pub(super) fn suppress_if_ignored(&self, judged: &mut Judged) {
         if judged.suppressed_by.is_none() {
-            judged.suppressed_by = self.find_ignore_setting(&judged.finding.rule).map(|ignored| ignored.by.clone());
+            judged.suppressed_by =
+                self.find_ignore_setting(&judged.finding.rule).map(|ignored| ignored.origin_and_reason.clone());
         }
     }
 }

@@ -80,7 +80,7 @@ fn judge_operator_component(
     let mut component_models = vec![ComponentModel::from_component(component.clone(), workload.clone(), Vec::new())];
     if !component.is_twin {
         let all_components =
-            expand_components(object, Surroundings::from(inventory).with_aliases(policies.image_aliases()));
+            expand_components(object, Surroundings::from(inventory).with_image_aliases(policies.image_aliases()));
         component_models.extend(all_components.into_iter().filter(|other| other.name() != component.name));
     }
     let resource = Resource { object, components: &component_models };

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::warning::{object_name_or_kind, pack_items_into_warnings};
-use crate::kubernetes::{ObjectRef, Pointer, plain};
+use crate::kubernetes::{ObjectRef, Pointer, scalar_to_string};
 use crate::rules::maxmemory::size;
 use crate::rules::{Edit, OutputBufferClass, Violation, ViolationRemark};
 
@@ -70,8 +70,8 @@ fn change_from_field(at: &Pointer, value: &Value) -> Change<'static> {
     let key = keys.next().unwrap_or_default();
     let parent = keys.next().unwrap_or_default();
     let (setting, value) = match (parent, key) {
-        ("requests", _) => (format!("{key} request"), plain(value)),
-        ("limits", _) => (format!("{key} limit"), plain(value)),
+        ("requests", _) => (format!("{key} request"), scalar_to_string(value)),
+        ("limits", _) => (format!("{key} limit"), scalar_to_string(value)),
         (probe, "timeoutSeconds") => (format!("{probe} timeout"), format!("{value}s")),
         (probe, "initialDelaySeconds") => (format!("{probe} initial delay"), format!("{value}s")),
         ("command", _) => (format!("{} command", keys.nth(1).unwrap_or("probe")), String::new()),

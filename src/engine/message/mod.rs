@@ -12,7 +12,7 @@ pub(super) mod warning;
 use self::clauses::list_problem_and_fix_clauses;
 pub(super) use self::clauses::{format_fix_advice, format_problem_with_location};
 use self::warning::MAX_WARNING_LENGTH;
-use crate::kubernetes::{ObjectRef, printable};
+use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::rules::Finding;
 use crate::workload::{FactName, Needs};
 
@@ -24,7 +24,7 @@ const MAX_TOTAL_WARNING_LENGTH: usize = 4096;
 pub(crate) fn format_denial_line(finding: &Finding, target: &ObjectRef) -> String {
     // A custom rule has no page for `plimsoll explain`; its author provides only the message.
     let more = if finding.rule.is_custom() { String::new() } else { format!(" (plimsoll explain {})", finding.rule) };
-    printable(&format!("{}: {}{more}", finding.rule, list_problem_and_fix_clauses(finding, target).join("; ")))
+    to_printable_line(&format!("{}: {}{more}", finding.rule, list_problem_and_fix_clauses(finding, target).join("; ")))
 }
 
 /// A finding, or a group of unknown facts, as it is reported to the user.
@@ -78,7 +78,7 @@ pub(crate) fn fit_warnings_to_api_limits(warnings: Vec<String>) -> Vec<String> {
     let mut fitting: Vec<String> = Vec::new();
     let mut total_length = 0;
     for warning in warnings {
-        let warning = truncate_to_warning_length(&printable(&warning));
+        let warning = truncate_to_warning_length(&to_printable_line(&warning));
         if total_length + warning.len() > MAX_TOTAL_WARNING_LENGTH {
             break;
         }

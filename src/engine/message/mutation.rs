@@ -181,6 +181,6 @@ fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Violation) -> bool {
 /// it, and no exception covers it.
 fn should_warn_of_finding_made_relevant_by_fix(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
     fixed.iter().any(|violation| is_made_relevant_by_fix(unfixed, violation))
-        && unfixed.policy.action_on(&unfixed.violation).0 == Action::Audit
+        && unfixed.policy.action_and_fallback_for(&unfixed.violation).0 == Action::Audit
         && unfixed.find_exception_title(policies).is_none()
 }

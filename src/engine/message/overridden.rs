@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::review::Review;
-use crate::kubernetes::{plain, shell_word};
+use crate::kubernetes::{quote_for_shell, scalar_to_string};
 use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, OverwrittenRequest, ParsedMark};
 use crate::patch::{Mark, resource};
 use crate::rules::{Edit, Fix, SettingGroup, Violation, setting_group_of_rule};
@@ -53,7 +53,7 @@ pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, 
     if (replaces || raises || !warnings.is_empty()) && !is_opted_out(received.object) {
         let [kind, name, namespace] =
             [&request.target.kind.to_lowercase(), &request.target.name, &request.target.namespace]
-                .map(|word| shell_word(word));
+                .map(|word| quote_for_shell(word));
         warnings.push(format!(
             "to restart it without Plimsoll's values, as far as the policy allows: kubectl annotate {kind} {name} \
              -n {namespace} {OPT_OUT}=true"
@@ -78,7 +78,7 @@ fn warn_that_memory_request_stays_raised(request: &OverwrittenRequest) -> String
 fn format_owned_values(mark: &Mark) -> String {
     let mut values = Vec::new();
     for (key, entry) in &mark.entries {
-        let value = if entry.set.is_object() { String::new() } else { format!(" {}", plain(&entry.set)) };
+        let value = if entry.set.is_object() { String::new() } else { format!(" {}", scalar_to_string(&entry.set)) };
         values.push(format!("{}{value}", key.path));
     }
     values.join(", ")

@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory, KindRole, json};
 use crate::rules::Finding;
-use crate::workload::{Needs, Workload, is_path_of_image};
+use crate::workload::{Needs, Workload, is_default_path_of_known_image};
 
 /// The placeholder for a redacted word.
 const REDACTED: &str = "…";
@@ -139,7 +139,7 @@ impl<'a> Redactor<'a> {
     /// Returns a name or path with only the segments that the object under review contains. Redacting only the text
     /// found in other objects would not be enough, because a start script can transform that text arbitrarily.
     fn redact_segments_not_in_object(&self, name_or_path: &str) -> String {
-        if !self.reads_other_objects || is_path_of_image(name_or_path) {
+        if !self.reads_other_objects || is_default_path_of_known_image(name_or_path) {
             return name_or_path.to_owned();
         }
         let (mut shown, mut end) = (String::new(), 0);

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::kubernetes::{Pointer, plain};
+use crate::kubernetes::{Pointer, scalar_to_string};
 use crate::rules::Edit;
 use crate::workload::{Container, Delivery, Workload};
 
@@ -97,7 +97,7 @@ impl Snippet {
         let mut lines = vec![format!("{}:", self.heading)];
         match &self.body {
             Value::Object(fields) => write_yaml_block(&mut lines, fields, "  "),
-            other => lines.extend(plain(other).lines().map(|line| format!("  {line}"))),
+            other => lines.extend(scalar_to_string(other).lines().map(|line| format!("  {line}"))),
         }
         lines
     }

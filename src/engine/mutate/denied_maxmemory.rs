@@ -42,7 +42,7 @@ pub(crate) fn find_excessive_external_maxmemory<'p>(
 /// has an exception is not denied.
 pub(crate) fn is_denied_by_policy(policies: &Policies, assessment: &Assessment) -> bool {
     let is_proved = assessment.assumed_fact.is_none() && assessment.find_exception_title(policies).is_none();
-    is_proved && assessment.policy.action_on(&assessment.violation).0 == Action::Deny
+    is_proved && assessment.policy.action_and_fallback_for(&assessment.violation).0 == Action::Deny
 }
 
 /// Restores each owned maxmemory that would be replaced by a value which the policy denies. Returns a warning for each

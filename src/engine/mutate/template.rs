@@ -23,7 +23,7 @@ use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::validate::ratchet::component_at_last_rollout;
-use crate::kubernetes::{Inventory, KindRole, Lookup, is_updated_in_place, json};
+use crate::kubernetes::{Inventory, KindRole, Lookup, is_kruise_in_place_update, json};
 use crate::patch::ownership::{
     self, EarlierRevision, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ObjectStates, ParsedMark, Record, Rollout,
     Update,
@@ -111,7 +111,7 @@ fn patch_rollout<'p>(
     // Adding a value would turn an in-place update (OpenKruise) into a restart of the Pods.
     let mode = policies.mode(policy);
     let only_keeps_owned =
-        mode != Mode::Enforce || stored.is_some_and(|stored| is_updated_in_place(stored.object, &rollout.object));
+        mode != Mode::Enforce || stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
         warnings = keep_owned_maxmemory_over_denied_value(policies, review, &prior_maxmemory, &mut rollout);
@@ -197,7 +197,7 @@ fn keep_owned_values_without_fixes<'p>(
     }
     let states = received_and_stored_objects(review);
     // Adding a memory limit would turn an in-place update (OpenKruise) into a restart of the Pods.
-    if !is_updated_in_place(states.stored, &rollout.object) {
+    if !is_kruise_in_place_update(states.stored, &rollout.object) {
         let staying = prior_maxmemory.rollback_revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
         keep_limit_range_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
     }
@@ -352,7 +352,7 @@ fn list_directives_awaiting_configuration(policy: &Policy, workload: &Workload, 
     if !workload.references.iter().any(|lookup| is_unreadable_configuration_object(lookup, inventory)) {
         return awaited;
     }
-    for setting in policy.fixing() {
+    for setting in policy.list_rules_that_mutate_workloads() {
         // `save` is never added later, because a running server keeps its snapshot schedule.
         let Some(name) = setting.info.adds_directive.filter(|name| *name != SAVE) else { continue };
         for server in workload.servers() {

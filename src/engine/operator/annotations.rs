@@ -9,7 +9,7 @@ use crate::engine::judge::ignore::{IGNORE, IGNORE_REASON};
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::prior::find_orphaned_workload;
 use crate::engine::resource::{ComponentModel, expand_components};
-use crate::kubernetes::{ObjectRef, field, list};
+use crate::kubernetes::{ObjectRef, array_at, string_in_map};
 use crate::operators::{Operator, operator_of};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::policy::Mode;
@@ -55,7 +55,7 @@ impl Assessor<'_, '_> {
         let components = expand_components(received, self.surroundings);
         let may_list =
             self.is_patch_feature_enabled(received, &components, ruleset::should_keep_annotations_out_of_operator_pods);
-        let listed = self.prior_object().map_or(&[][..], |stored| list(stored, at));
+        let listed = self.prior_object().map_or(&[][..], |stored| array_at(stored, at));
         let mut hidden = None;
         for name in names {
             if listed.iter().any(|listed| listed == name)
@@ -71,7 +71,7 @@ impl Assessor<'_, '_> {
     /// change increments `metadata.generation`.
     pub(super) fn newly_excludes_annotation_from_pods(&self, operator: &dyn Operator, resource: &Value) -> bool {
         let Some((stored, at)) = self.prior_object().zip(operator.ignored_annotations()) else { return false };
-        let lists = |object: &Value, name: &str| list(object, at).iter().any(|listed| listed == name);
+        let lists = |object: &Value, name: &str| array_at(object, at).iter().any(|listed| listed == name);
         ANNOTATIONS_NEEDING_NO_RESTART.into_iter().any(|name| lists(resource, name) && !lists(stored, name))
     }
 
@@ -88,7 +88,7 @@ impl Assessor<'_, '_> {
         }
         let mut orphans =
             components.iter().filter_map(|component| find_orphaned_workload(component, self.surroundings.inventory));
-        orphans.any(|orphan| field(orphan, "/spec/template/metadata/annotations", annotation_key).is_some())
+        orphans.any(|orphan| string_in_map(orphan, "/spec/template/metadata/annotations", annotation_key).is_some())
     }
 
     /// Returns a warning if the update restarts the Pods by changing one of Plimsoll's annotations that the operator

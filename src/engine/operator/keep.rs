@@ -10,7 +10,7 @@ use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::capacity::default_limit::{OwnedMemory, denies_low_memory_request};
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource, expand_components, find_components_reading_field};
-use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::operators::Field;
 use crate::patch::Entry;
 use crate::patch::resource::{FieldEntries, ResourceDraft, has_users_original_value};
@@ -64,7 +64,7 @@ pub(super) fn keep_limit_range_default_limits(
             draft.restore_owned_value(&request, entry);
         }
         if draft.field_mark.owned.contains_key(&request)
-            && request.get(&draft.object).as_ref().and_then(bytes) > bytes(&value)
+            && request.get(&draft.object).as_ref().and_then(parse_quantity_as_bytes) > parse_quantity_as_bytes(&value)
         {
             draft.write_owned_value(&request, &value, None);
         }
@@ -102,7 +102,7 @@ pub(super) fn restore_needed_owned_values(
         let readers = find_components_reading_field(&draft.object, &components, field);
         // A memory limit at or below the user's own maxmemory would get the server OOM-killed.
         let is_too_low = field.name() == LIMIT
-            && readers.iter().any(|(_, component)| read_maxmemory(component) >= bytes(&entry.set));
+            && readers.iter().any(|(_, component)| read_maxmemory(component) >= parse_quantity_as_bytes(&entry.set));
         if !is_too_low
             && has_users_original_value(&draft.object, field, entry)
             && is_owned_value_still_needed(assessor, draft, (field, &readers), unfixed)
@@ -212,10 +212,17 @@ fn read_maxmemory(component: &ComponentModel) -> Option<u64> {
 pub(super) fn keep_requests_within_limits(draft: &mut ResourceDraft) {
     for field in draft.field_mark.owned.keys().cloned().collect::<Vec<_>>() {
         let [request, limit] = [REQUEST, LIMIT].map(|name| field.sibling(name).get(&draft.object));
-        let Some((request, limit)) = request.zip(limit).filter(|(_, limit)| bytes(limit) > Some(0)) else { continue };
+        let Some((request, limit)) = request.zip(limit).filter(|(_, limit)| parse_quantity_as_bytes(limit) > Some(0))
+        else {
+            continue;
+        };
         match field.name() {
-            REQUEST if bytes(&request) > bytes(&limit) => draft.write_owned_value(&field, &limit, None),
-            LIMIT if bytes(&request) > bytes(&limit) => draft.write_owned_value(&field, &request, None),
+            REQUEST if parse_quantity_as_bytes(&request) > parse_quantity_as_bytes(&limit) => {
+                draft.write_owned_value(&field, &limit, None)
+            }
+            LIMIT if parse_quantity_as_bytes(&request) > parse_quantity_as_bytes(&limit) => {
+                draft.write_owned_value(&field, &request, None)
+            }
             _ => continue,
         };
     }

@@ -8,8 +8,8 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory, find_maxmemory_and_limit};
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
-use crate::kubernetes::capacity::{bytes, count_updated};
-use crate::kubernetes::{Lookup, ObjectRef, json, shell_word};
+use crate::kubernetes::capacity::{count_updated_pods, parse_quantity_as_bytes};
+use crate::kubernetes::{Lookup, ObjectRef, json, quote_for_shell};
 use crate::operators::Field;
 use crate::patch::resource::FieldMark;
 use crate::patch::{self, earlier_maxmemory};
@@ -67,8 +67,8 @@ impl Assessor<'_, '_> {
                  run: kubectl patch {} {name} -n {} --type=merge -p '{{}}'",
                 write.field.path(),
                 target.kind.to_lowercase(),
-                shell_word(&target.namespace),
-                name = shell_word(&target.name),
+                quote_for_shell(&target.namespace),
+                name = quote_for_shell(&target.name),
             )));
         }
         if let Some(fix) = &mut assessment.violation.fix
@@ -279,8 +279,8 @@ impl Assessor<'_, '_> {
         let Some(child) = self.surroundings.inventory.object(child).found() else { return false };
         let Some(server) = component.operator_generated_redis_server() else { return false };
         let limit = patch::container_at(child, &server.name).map(|at| at.join("resources/limits/memory"));
-        limit.and_then(|at| bytes(at.find(child)?)) == server.memory.limit_bytes()
-            && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated(child))
+        limit.and_then(|at| parse_quantity_as_bytes(at.find(child)?)) == server.memory.limit_bytes()
+            && json::at(child, "/status/replicas").and_then(Value::as_u64) == Some(count_updated_pods(child))
     }
 }
 

@@ -7,7 +7,7 @@ use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::FieldBlocker;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
-use crate::kubernetes::{Place, Pointer, plain};
+use crate::kubernetes::{Place, Pointer, scalar_to_string};
 use crate::operators::{Component, Switch, field_name};
 use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, Fix, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
@@ -139,8 +139,10 @@ impl Assessor<'_, '_> {
 
             is_maxmemory_applied_before_limit: self.must_change_maxmemory_after_rollout(assessment, resource),
         };
-        let setting =
-            assessment.policy.active_at(self.door).find(|setting| assessment.violation.rule == *setting.info.id);
+        let setting = assessment
+            .policy
+            .list_rules_active_at(self.door)
+            .find(|setting| assessment.violation.rule == *setting.info.id);
         let rule_description = setting.and_then(|setting| setting.check.describe_fix_for_custom_resource(&terms));
         Some(match (rule_description, assessment.violation.remedies.as_slice()) {
             (Some(rule_description), _) => rule_description,
@@ -194,7 +196,7 @@ fn format_fields_to_set(assessment: &Assessment, component: &Component) -> Optio
 fn describe_edit(edit: &Edit, component: &Component) -> Option<String> {
     match edit {
         Edit::Set { object: None, at, value } if !value.is_object() && !value.is_array() => {
-            Some(format!("set {} to {}", field_name(&component.field_of(at)?), plain(value)))
+            Some(format!("set {} to {}", field_name(&component.field_of(at)?), scalar_to_string(value)))
         }
         Edit::Set { .. } => None,
         Edit::Directive { name, value, .. } => {

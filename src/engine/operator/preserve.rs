@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::engine::request::intent::is_opted_out;
-use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Snapshot, json};
 use crate::operators::{CONTAINER, Component, Field, Operator, expand, operator_of, same_meaning};
 use crate::patch::ownership::MarkedObject;
@@ -103,7 +103,8 @@ fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<F
     for (field, entry) in &draft.field_mark.owned {
         if field.is_live()
             && field.name() == MAXMEMORY
-            && min_memory_limit_of_components_using(&draft.object, field).as_ref().and_then(bytes) > entry.limit_bytes()
+            && min_memory_limit_of_components_using(&draft.object, field).as_ref().and_then(parse_quantity_as_bytes)
+                > entry.limit_bytes()
         {
             reopened.push(field.clone());
         }

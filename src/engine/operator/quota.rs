@@ -12,7 +12,7 @@ use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::resource::{
     ComponentModel, Resource, expand_components, find_component, find_components_reading_field,
 };
-use crate::kubernetes::capacity::{bytes, count_updated};
+use crate::kubernetes::capacity::{count_updated_pods, parse_quantity_as_bytes};
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::Field;
 use crate::patch;
@@ -90,8 +90,8 @@ impl Assessor<'_, '_> {
     /// Returns the resource field that the fix raises above its stored value; `None` if the fix raises no amount.
     fn find_request_or_limit_raised_by_fix(&self, assessment: &Assessment) -> Option<Field> {
         let write = assessment.field_writes.first().filter(|write| write.field.name().starts_with("resources."))?;
-        let stored = self.prior_object().and_then(|stored| bytes(&write.field.get(stored)?));
-        (bytes(&write.value) > stored).then(|| write.field.clone())
+        let stored = self.prior_object().and_then(|stored| parse_quantity_as_bytes(&write.field.get(stored)?));
+        (parse_quantity_as_bytes(&write.value) > stored).then(|| write.field.clone())
     }
 
     /// Returns the reason why the namespace lacks capacity for the fix; `None` if the fix fits. The components in
@@ -129,7 +129,7 @@ impl Assessor<'_, '_> {
                     readers.iter().filter_map(|(_, reader)| find_component(self.old_components, reader.name()));
                 let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
                 stored["status"] =
-                    json!({"updatedReplicas": children.iter().map(|child| count_updated(child)).sum::<u64>()});
+                    json!({"updatedReplicas": children.iter().map(|child| count_updated_pods(child)).sum::<u64>()});
                 stored
             });
         let no_mark = ParsedMark::default();

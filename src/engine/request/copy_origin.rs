@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::kind::RequestKind;
 use crate::engine::verdict::{Operation, Request};
-use crate::kubernetes::{field, json, text};
+use crate::kubernetes::{json, string_in_map, text_at};
 
 /// The labels and annotations that Velero and Portworx's Stork put on restored objects.
 const RESTORE_KEYS: [&str; 3] =
@@ -45,7 +45,7 @@ impl CopyOrigin {
 
     /// Returns the origin of a copied Pod or ReplicaSet from the object alone, regardless of the requesting user.
     pub(crate) fn from_object(object: &Value) -> Option<Self> {
-        match text(object, "/kind") {
+        match text_at(object, "/kind") {
             "Pod" | "ReplicaSet" | "ReplicationController" if has_backup_restore_metadata(object) => {
                 Some(Self::Restored)
             }
@@ -74,7 +74,7 @@ pub(crate) fn is_restored_by_velero(request: &Request) -> bool {
 /// Returns true if `object` is a Pod from a backup. Such a Pod is never patched, because it already has the values that
 /// it ran with.
 pub(crate) fn is_pod_restored_from_backup(object: &Value) -> bool {
-    text(object, "/kind") == "Pod" && has_backup_restore_metadata(object)
+    text_at(object, "/kind") == "Pod" && has_backup_restore_metadata(object)
 }
 
 /// Returns true if `object` has a label or annotation of a known backup tool. Other tools are recognised by a key such
@@ -89,7 +89,7 @@ fn has_backup_restore_metadata(object: &Value) -> bool {
 fn is_replica_set_revision_scaled_to_zero(object: &Value) -> bool {
     let revisions = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
     json::at(object, "/spec/replicas").and_then(Value::as_u64) == Some(0)
-        && revisions.iter().any(|key| field(object, "/metadata/annotations", key).is_some())
+        && revisions.iter().any(|key| string_in_map(object, "/metadata/annotations", key).is_some())
 }
 
 fn is_velero_service_account(user: &str) -> bool {

@@ -8,8 +8,8 @@ use serde_json::Value;
 use super::marks::RequestMarks;
 use super::sender::{Sender, read_last_applied_configuration};
 use crate::engine::verdict::Request;
-use crate::kubernetes::capacity::bytes;
-use crate::kubernetes::field;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
+use crate::kubernetes::string_in_map;
 use crate::operators::{Field, operator_of};
 use crate::patch::ownership::owned::read_field_at_key;
 use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark, Update};
@@ -19,7 +19,7 @@ use crate::patch::{Entry, Mark, resource};
 pub(crate) const OPT_OUT: &str = "plimsoll.dev/opt-out";
 
 pub(crate) fn is_opted_out(object: &Value) -> bool {
-    field(object, "/metadata/annotations", OPT_OUT) == Some("true")
+    string_in_map(object, "/metadata/annotations", OPT_OUT) == Some("true")
 }
 
 /// The changes to the owned values that the user intends with an update.
@@ -106,13 +106,18 @@ impl Intent {
             } else if key.path == MEMORY_REQUEST_PATH {
                 let requested =
                     field.map_or_else(|| read_field_at_key(received, key).cloned(), |field| field.get(received));
-                let requested = requested.as_ref().and_then(bytes);
-                let is_original = requested == entry.was.as_ref().and_then(bytes);
+                let requested = requested.as_ref().and_then(parse_quantity_as_bytes);
+                let is_original = requested == entry.was.as_ref().and_then(parse_quantity_as_bytes);
                 // A copy of the object from before its limit was raised has the request that Plimsoll set at that time.
-                let is_copied =
-                    requested == received_mark.entries.get(key).and_then(|received_entry| bytes(&received_entry.set));
-                lowers_request |=
-                    requested.is_some() && requested < bytes(&entry.set) && !is_copied && (is_edit || !is_original);
+                let is_copied = requested
+                    == received_mark
+                        .entries
+                        .get(key)
+                        .and_then(|received_entry| parse_quantity_as_bytes(&received_entry.set));
+                lowers_request |= requested.is_some()
+                    && requested < parse_quantity_as_bytes(&entry.set)
+                    && !is_copied
+                    && (is_edit || !is_original);
             }
         }
         let mark_after_takeover = is_taken_over.then(|| {

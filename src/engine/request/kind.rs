@@ -2,7 +2,7 @@
 
 use super::maker::Maker;
 use crate::engine::verdict::Request;
-use crate::kubernetes::{Kind, KindRole, ObjectRef, is_made_from_another};
+use crate::kubernetes::{Kind, KindRole, ObjectRef, is_controlled_by_deployment_or_custom_resource};
 
 /// The category of a request, which determines how the request is reviewed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,7 +37,9 @@ impl RequestKind {
             (KindRole::Workload, _, None) => Self::Workload,
             (KindRole::Workload, _, Some("scale")) => Self::Scale,
             (KindRole::Controller, _, None) if is_orphaning_update(request) => Self::Other,
-            (KindRole::Controller, _, None) if !is_made_from_another(&request.object) => Self::Workload,
+            (KindRole::Controller, _, None) if !is_controlled_by_deployment_or_custom_resource(&request.object) => {
+                Self::Workload
+            }
             (_, "ConfigMap", None) => Self::ConfigMap,
             (_, "Service", None) => Self::Service,
             (_, "PersistentVolumeClaim", None) => Self::Claim,
@@ -61,7 +63,10 @@ impl RequestKind {
 /// unchanged.
 fn is_orphaning_update(request: &Request) -> bool {
     let spec = request.object.get("spec");
-    request.old.as_deref().is_some_and(|old| is_made_from_another(old) && old.get("spec") == spec)
+    request
+        .old
+        .as_deref()
+        .is_some_and(|old| is_controlled_by_deployment_or_custom_resource(old) && old.get("spec") == spec)
 }
 
 /// Returns true if a Redis operator sends an object that it generates from a custom resource. The custom resource is

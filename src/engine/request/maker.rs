@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, controller};
+use crate::kubernetes::{ObjectRef, find_controller_owner};
 use crate::operators::resource_of;
 use crate::workload::{CustomOwner, Needs, Workload};
 
@@ -40,10 +40,11 @@ const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 impl Maker {
     /// Finds the maker from the object's owners and the requesting user; `None` if that user wrote the object.
     pub(crate) fn from_owner_and_user(object: &Value, user: &str) -> Option<Self> {
-        if let Some(owner) = CustomOwner::of(object).filter(|_| user.starts_with(SERVICE_ACCOUNT)) {
+        if let Some(owner) = CustomOwner::find_in_owner_references(object).filter(|_| user.starts_with(SERVICE_ACCOUNT))
+        {
             return Some(if owner.is_redis_operator { Self::Operator } else { Self::Controller });
         }
-        let owner = controller(object)?;
+        let owner = find_controller_owner(object)?;
         let is_owners_controller = find_user_name_of_builtin_controller(&owner)
             .is_some_and(|account| account == user || user == CONTROLLER_MANAGER);
         is_owners_controller.then_some(Self::Controller)
@@ -63,25 +64,27 @@ impl Maker {
 /// creates it.
 #[must_use]
 pub fn usual_user(object: &Value) -> Option<String> {
-    if CustomOwner::of(object).is_some() {
+    if CustomOwner::find_in_owner_references(object).is_some() {
         return Some(format!("{SERVICE_ACCOUNT}operators:operator"));
     }
-    controller(object).as_ref().and_then(find_user_name_of_builtin_controller)
+    find_controller_owner(object).as_ref().and_then(find_user_name_of_builtin_controller)
 }
 
 /// Returns the kind of the owner from which a controller or operator creates `object`; `None` if a user writes the
 /// object.
 pub(crate) fn find_managing_owner_kind(object: &Value) -> Option<String> {
-    if let Some(owner) = CustomOwner::of(object) {
+    if let Some(owner) = CustomOwner::find_in_owner_references(object) {
         return Some(owner.kind.to_owned());
     }
-    controller(object).filter(|owner| find_user_name_of_builtin_controller(owner).is_some()).map(|owner| owner.kind)
+    find_controller_owner(object)
+        .filter(|owner| find_user_name_of_builtin_controller(owner).is_some())
+        .map(|owner| owner.kind)
 }
 
 /// Returns `workload`, with its Redis configuration marked as incomplete if a Redis operator owns `object`. The
 /// operator gives its servers further settings from the custom resource.
 pub(crate) fn with_operator_settings_unknown<'w>(workload: &'w Workload, object: &Value) -> Cow<'w, Workload> {
-    let Some(CustomOwner { kind, is_redis_operator: true }) = CustomOwner::of(object) else {
+    let Some(CustomOwner { kind, is_redis_operator: true }) = CustomOwner::find_in_owner_references(object) else {
         return Cow::Borrowed(workload);
     };
     let mut adjusted = workload.clone();

@@ -58,7 +58,7 @@ impl LookupNeeds {
     /// Returns the needs of the fixes that a mutation may apply.
     fn for_mutation(policy: &Policy, received: MarkedObject) -> Self {
         let mut needs = Self::default();
-        for setting in policy.fixing() {
+        for setting in policy.list_rules_that_mutate_workloads() {
             // No fix may restart Pods that are already running.
             needs.pods = true;
             needs.claims |= setting.info.fix == FixSafety::SafeOnCreate;
@@ -71,7 +71,7 @@ impl LookupNeeds {
 
     /// Adds the needs of the rules that may deny.
     fn add_needs_of_denying_rules(&mut self, policy: &Policy) {
-        for setting in policy.active_at(Door::Admission).filter(|setting| setting.may_deny()) {
+        for setting in policy.list_rules_active_at(Door::Admission).filter(|setting| setting.may_deny()) {
             self.kinds.extend(setting.info.needs);
             self.services |= rules::entry(setting.info.id).is_some_and(|entry| entry.traits.lists_services);
         }
@@ -83,11 +83,13 @@ impl LookupNeeds {
     fn for_validation(policy: &Policy, mode: Mode) -> Self {
         let claims = mode == Mode::Enforce && has_fixes_safe_only_on_create(policy);
         let mut needs = Self { pods: claims, claims, ..Self::default() };
-        for setting in policy.active_at(Door::Admission) {
-            if !setting.info.needs.is_empty() && setting.may_respond(|response| response.action != Action::Off) {
+        for setting in policy.list_rules_active_at(Door::Admission) {
+            if !setting.info.needs.is_empty()
+                && setting.any_severity_has_actions(|response| response.action != Action::Off)
+            {
                 needs.kinds.extend(setting.info.needs);
             }
-            needs.pods |= setting.may_respond(|response| match response.action {
+            needs.pods |= setting.any_severity_has_actions(|response| match response.action {
                 Action::Mutate => response.otherwise == Action::Deny,
                 action => action == Action::Deny,
             });
@@ -96,8 +98,8 @@ impl LookupNeeds {
             rules::entries().filter(|entry| entry.traits.lists_services && entry.info.doors.include(Door::Admission))
         {
             let setting = policy.rules.get(entry.info.id);
-            needs.services |=
-                setting.is_some_and(|setting| setting.may_respond(|response| response.action != Action::Off));
+            needs.services |= setting
+                .is_some_and(|setting| setting.any_severity_has_actions(|response| response.action != Action::Off));
         }
         needs.custom_rules = policy.custom.iter().any(|rule| rule.action() != Action::Off);
         needs.pods |= policy.custom.iter().any(|rule| rule.action() == Action::Deny);
@@ -128,7 +130,7 @@ impl LookupNeeds {
     }
 
     fn includes_kind(&self, kind: &Kind) -> bool {
-        let is_read_by_custom_rules = self.custom_rules && custom_rules::can_read(kind);
+        let is_read_by_custom_rules = self.custom_rules && custom_rules::can_rules_read_related_kind(kind);
         is_read_by_custom_rules || kind.role == KindRole::Configuration || self.kinds.contains(&kind.name)
     }
 }
@@ -149,7 +151,9 @@ pub(crate) fn may_be_patched(kind: RequestKind, request: &Request, policies: &Po
         RequestKind::Workload => true,
         RequestKind::Child => request.operation == Operation::Create && request.target.kind == "Pod",
         RequestKind::ConfigMap => may_change_config_map_lines(request, policies),
-        RequestKind::Service => request.operation == Operation::Create && policies.any(fixes_objects_besides_workload),
+        RequestKind::Service => {
+            request.operation == Operation::Create && policies.any_policy(fixes_objects_besides_workload)
+        }
         RequestKind::Claim | RequestKind::Resize | RequestKind::Scale | RequestKind::Other => false,
     }
 }
@@ -159,23 +163,23 @@ fn may_change_config_map_lines(request: &Request, policies: &Policies) -> bool {
     let is_created = request.operation == Operation::Create;
     let stored = request.old.as_deref().unwrap_or(&request.object);
     !patch::list_lines_in_mark(stored).is_empty()
-        || (is_created && policies.any(|policy| policy.adds_to_config_map("maxmemory")))
+        || (is_created && policies.any_policy(|policy| policy.adds_directive_to_config_map("maxmemory")))
 }
 
 /// Returns true if `policy` applies a fix to an object other than the workload, such as its Service.
 fn fixes_objects_besides_workload(policy: &Policy) -> bool {
-    let mut fixing = policy.active_at(Door::Admission).filter(|setting| setting.info.fixes_kind.is_some());
-    fixing.any(|setting| setting.may_respond(|response| response.action == Action::Mutate))
+    let mut fixing = policy.list_rules_active_at(Door::Admission).filter(|setting| setting.info.fixes_kind.is_some());
+    fixing.any(|setting| setting.any_severity_has_actions(|response| response.action == Action::Mutate))
 }
 
 /// Returns true if `policy` applies a fix that is safe only for a workload without existing data.
 fn has_fixes_safe_only_on_create(policy: &Policy) -> bool {
-    policy.fixing().any(|setting| setting.info.fix == FixSafety::SafeOnCreate)
+    policy.list_rules_that_mutate_workloads().any(|setting| setting.info.fix == FixSafety::SafeOnCreate)
 }
 
 /// Returns true if `policy` applies fixes to memory requests or limits. The namespace's capacity must then be checked.
 pub(crate) fn fixes_requests_or_limits(policy: &Policy) -> bool {
-    policy.fixing().any(|setting| {
+    policy.list_rules_that_mutate_workloads().any(|setting| {
         matches!(setting_group_of_rule(setting.info.id), Some(SettingGroup::Limit | SettingGroup::Request))
     })
 }
@@ -204,7 +208,7 @@ mod tests {
 
     fn is_needed_at_admission(kind: &Kind) -> bool {
         let mut rules = rules::entries().filter(|entry| entry.info.doors.include(Door::Admission));
-        custom_rules::can_read(kind) || rules.any(|entry| entry.info.needs.contains(&kind.name))
+        custom_rules::can_rules_read_related_kind(kind) || rules.any(|entry| entry.info.needs.contains(&kind.name))
     }
 
     /// Returns the strings of a JSON array.

@@ -9,8 +9,8 @@ use serde_json::Value;
 use super::kind::RequestKind;
 use crate::engine::verdict::Request;
 use crate::kubernetes::{
-    Inventory, Kind, Layered, Lookup, ObjectRef, Seen, controller, is_external, json, list, member,
-    referenced_deployment,
+    Inventory, Kind, Layered, Lookup, ObjectRef, Seen, array_at, find_controller_owner,
+    find_deployment_of_argo_rollout, is_exposed_outside_cluster, json, json_member,
 };
 use crate::operators::resource_of;
 use crate::rules::{Finding, may_expose_workload_externally};
@@ -71,17 +71,17 @@ pub(crate) fn find_workloads_referring_to_object(
 fn mentions_config_map(object: &Value, config_map_name: &str) -> bool {
     let Some(spec) = json::at(object, "/spec/template/spec") else { return false };
     let mentions_name =
-        |value: &Value, field: &str| member(value, field).is_some_and(|value| json::holds(value, config_map_name));
-    if list(spec, "/volumes")
+        |value: &Value, field: &str| json_member(value, field).is_some_and(|value| json::holds(value, config_map_name));
+    if array_at(spec, "/volumes")
         .iter()
         .any(|volume| mentions_name(volume, "configMap") || mentions_name(volume, "projected"))
     {
         return true;
     }
-    let mut containers = list(spec, "/containers").iter().chain(list(spec, "/initContainers"));
+    let mut containers = array_at(spec, "/containers").iter().chain(array_at(spec, "/initContainers"));
     containers.any(|container| {
         mentions_name(container, "envFrom")
-            || list(container, "/env").iter().any(|variable| mentions_name(variable, "valueFrom"))
+            || array_at(container, "/env").iter().any(|variable| mentions_name(variable, "valueFrom"))
     })
 }
 
@@ -118,7 +118,7 @@ pub(crate) fn read_related_workloads(
 /// Returns true for a Service that is reachable from outside the cluster. Such a Service affects every workload that it
 /// selects.
 pub(crate) fn is_externally_reachable_service(request: &Request) -> bool {
-    request.target.kind == "Service" && is_external(&request.object)
+    request.target.kind == "Service" && is_exposed_outside_cluster(&request.object)
 }
 
 /// Lists the operators' custom resources whose Pods the Service under review exposes. Only the custom resource shows
@@ -151,12 +151,14 @@ pub(crate) fn list_owner_chain(request: &Request, inventory: &dyn Inventory) -> 
     let namespace = &request.target.namespace;
     let Some(first) = find_controlling_workload(&request.object, namespace) else { return Vec::new() };
     let second = inventory.object(&first).found().and_then(|object| find_controlling_workload(object, namespace));
-    let referenced = second.as_ref().and_then(|owner| referenced_deployment(inventory.object(owner).found()?));
+    let referenced =
+        second.as_ref().and_then(|owner| find_deployment_of_argo_rollout(inventory.object(owner).found()?));
     std::iter::once(first).chain(second).chain(referenced).collect()
 }
 
 fn find_controlling_workload(object: &Value, namespace: &str) -> Option<ObjectRef> {
-    let mut owner = controller(object).filter(|owner| Kind::of(owner).is_some_and(|kind| kind.template.is_some()))?;
+    let mut owner =
+        find_controller_owner(object).filter(|owner| Kind::of(owner).is_some_and(|kind| kind.template.is_some()))?;
     namespace.clone_into(&mut owner.namespace); // A Pod under review may not have a namespace yet.
     Some(owner)
 }

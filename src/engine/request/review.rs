@@ -24,7 +24,7 @@ use crate::kubernetes::{Lookup, ObjectRef, is_being_deleted, json};
 use crate::operators::{Operator, operator_of, same_meaning};
 use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
 use crate::patch::resource::FieldMark;
-use crate::policy::{Policies, Policy, Target, WriteTo};
+use crate::policy::{FixDestination, Policies, Policy, Target};
 use crate::rules::{Lifecycle, ruleset};
 use crate::workload::{Reading, Surroundings, Workload};
 
@@ -248,7 +248,7 @@ impl<'a> Review<'a> {
     pub(crate) fn should_write_plan(&self, policies: &Policies) -> bool {
         self.operator.is_none()
             && self.request.target.kind != "Pod"
-            && self.policy(policies).is_some_and(|policy| policy.write_to == WriteTo::Pods)
+            && self.policy(policies).is_some_and(|policy| policy.write_to == FixDestination::Pods)
     }
 
     /// Returns the prior object and its model; `None` unless it is a plain workload, because only a plain workload's

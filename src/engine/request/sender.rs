@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::engine::verdict::Request;
-use crate::kubernetes::{field, parse_object, text, tree_bytes};
+use crate::kubernetes::{estimate_parsed_json_bytes, parse_object, string_in_map, text_at};
 use crate::patch::MARK_ANNOTATION;
 use crate::patch::ownership::{MarkedObject, Update, classify_update, have_same_pod_template, mark_text};
 
@@ -64,7 +64,8 @@ impl Sender {
             return Some(object.clone());
         }
         // Helm 3 resets each field of its manifest, but only in built-in kinds.
-        let sends_all = self.is_apply || (self.manager.starts_with("helm") && text(object, "/apiVersion") == "apps/v1");
+        let sends_all =
+            self.is_apply || (self.manager.starts_with("helm") && text_at(object, "/apiVersion") == "apps/v1");
         if !sends_all || (received.has_mark() && mark_text(object) != mark_text(stored.object)) {
             return None;
         }
@@ -82,8 +83,8 @@ impl Sender {
 /// Returns the manifest of the last `kubectl apply`. A manifest with a mark is ignored, because it is a copy of a
 /// stored object, such as `kubectl edit` leaves behind.
 pub(crate) fn read_last_applied_configuration(object: &Value) -> Option<Value> {
-    let text = field(object, "/metadata/annotations", LAST_APPLIED)?;
-    if tree_bytes(text) > Sender::MAX_TREE_BYTES {
+    let text = string_in_map(object, "/metadata/annotations", LAST_APPLIED)?;
+    if estimate_parsed_json_bytes(text) > Sender::MAX_TREE_BYTES {
         return None;
     }
     parse_object(text).ok().filter(|manifest| mark_text(manifest).is_none())

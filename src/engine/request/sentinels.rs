@@ -62,7 +62,7 @@ impl OtherWorkloads {
         let peers = [std::slice::from_ref(&own_peer), self.peers.as_slice()].concat();
         let mut ties = find_ties(&peers, |_, _, _| false, |_, _| true).into_iter().next().unwrap_or_default();
         if !self.is_complete {
-            own_peer.doubt_short_counts(&mut ties);
+            own_peer.mark_low_sentinel_counts_unknown(&mut ties);
         }
         Arc::make_mut(workload).tie(&ties);
     }

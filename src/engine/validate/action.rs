@@ -72,7 +72,7 @@ pub(super) fn action_for_unfixed_finding(assessment: &Assessment) -> Action {
 
 fn policy_action_or_fallback(assessment: &Assessment) -> Action {
     let Assessment { policy, violation, .. } = assessment;
-    let (action, otherwise) = policy.action_on(violation);
+    let (action, otherwise) = policy.action_and_fallback_for(violation);
     if action != Action::Mutate {
         return action;
     }
@@ -103,11 +103,15 @@ mod tests {
             (Ruleset::V0_4, Some(Ruleset::V0_4), Action::Deny, None),
             (Ruleset::V0_3, Some(Ruleset::V0_3), Action::Deny, None),
         ] {
-            let policies = Policies::pinned_profile("baseline", named).unwrap();
+            let policies = Policies::load_profile_with_ruleset("baseline", named).unwrap();
             let policy = policies.of(&Target::namespace("shop"));
             let assessment = Assessment::new(policy, violation.clone().since_ruleset(since));
             assert_eq!(action_for_unfixed_finding(&assessment), action, "{since} under {named:?}");
-            assert_eq!(policy.ruleset_to_count(&assessment.violation), waits_for, "{since} under {named:?}");
+            assert_eq!(
+                policy.find_ruleset_needed_to_affect_exit_code(&assessment.violation),
+                waits_for,
+                "{since} under {named:?}"
+            );
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::engine::message::warning::{warn_of_unfixed_finding_unshortened, warn_
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
-use crate::kubernetes::{printable, shell_word};
+use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::operator_of;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::ruleset::should_omit_warnings_from_denials;
@@ -113,12 +113,12 @@ fn format_exception_command(judged: &[Judged], review: &Review, policies: &Polic
         Some(exception_namespace) => ("run", format!(" --in {exception_namespace} | kubectl apply -f -")),
         None => ("allow and apply this exception", String::new()),
     };
-    Some(printable(&format!(
+    Some(to_printable_line(&format!(
         "To deploy it as it is, ask an administrator to {request}: plimsoll exception create {}/{} -n {} {} --for 7d \
          --reason TEXT{ending}",
         workload.kind.to_lowercase(),
-        shell_word(&workload.name),
-        shell_word(&workload.namespace),
+        quote_for_shell(&workload.name),
+        quote_for_shell(&workload.namespace),
         Vec::from_iter(options).join(" ")
     )))
 }

@@ -7,7 +7,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::kind::{RequestKind, is_sent_by_redis_operator};
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
-use crate::kubernetes::{ObjectRef, json, printable};
+use crate::kubernetes::{ObjectRef, json, to_printable_line};
 use crate::rules::{
     self, ConfigLoadEffect, Door, Finding, Harm, SettingGroup, Severity, ruleset, setting_group_of_rule,
 };
@@ -97,7 +97,7 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
         });
     }
     if review.is_lone_edit {
-        return lines.iter().map(|line| printable(line)).collect();
+        return lines.iter().map(|line| to_printable_line(line)).collect();
     }
     if let Some(reader) = review.related.iter().find(|related| has_checksum_in_pod_template(&related.object)) {
         let ObjectRef { kind, name, .. } = &reader.workload.object;
@@ -106,7 +106,7 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
              stored ConfigMap, and again if you revert it. Run `plimsoll check` before you merge"
         ));
     }
-    lines.iter().map(|line| printable(line)).collect()
+    lines.iter().map(|line| to_printable_line(line)).collect()
 }
 
 fn is_effective_maxmemory_set_elsewhere(review: &Review, finding: &Finding) -> bool {

@@ -9,7 +9,7 @@ use crate::engine::message::{ReportedFinding, group_findings};
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::ruleset::should_omit_warnings_from_denials;
@@ -124,11 +124,11 @@ fn is_implied_by_finding_or_maxmemory_warning(finding: &Finding, reported: &[&Fi
 /// audit reads only stored objects.
 fn format_command_to_show_findings(policies: &Policies, review: &Review, will_be_stored: bool) -> String {
     let mut command = if will_be_stored {
-        format!("plimsoll audit -n {}", shell_word(&review.request.target.namespace))
+        format!("plimsoll audit -n {}", quote_for_shell(&review.request.target.namespace))
     } else {
         "plimsoll check PATH".to_owned()
     };
-    let defaults = policies.defaults();
+    let defaults = policies.installation_defaults();
     if defaults.profile != "baseline" {
         command = format!("{command} --profile {}", defaults.profile);
     }

@@ -7,7 +7,7 @@ use crate::engine::message::{format_fix_advice, format_problem_with_location};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Pointer, printable};
+use crate::kubernetes::{Pointer, to_printable_line};
 use crate::rules::{
     ADOPT, AdviceOption, AdviceStep, Decision, Finding, Lifecycle, ProposedFix, SettingGroup, SuggestionTarget,
     Violation, ViolationRemark, has_no_maxmemory, setting_group_of_rule,
@@ -28,8 +28,8 @@ impl DenialFormatter<'_> {
         let target = &self.review.request.target;
         let object = format!("{} {}", target.kind, target.name);
         match self.review.request.operation {
-            Operation::Create => printable(&format!("Plimsoll refused {}.", object.trim_end())),
-            Operation::Update => printable(&format!("Plimsoll refused this change to {object}.")),
+            Operation::Create => to_printable_line(&format!("Plimsoll refused {}.", object.trim_end())),
+            Operation::Update => to_printable_line(&format!("Plimsoll refused this change to {object}.")),
         }
     }
 
@@ -46,7 +46,7 @@ impl DenialFormatter<'_> {
             Some(violation) => self.append_fix_alternatives(&mut lines, violation),
             None => lines.extend(format_fix_advice(finding).map(|advice| format!("  Fix: {advice}"))),
         }
-        lines.iter().map(|line| printable(line)).collect()
+        lines.iter().map(|line| to_printable_line(line)).collect()
     }
 
     fn append_fix_alternatives(&self, lines: &mut Vec<String>, violation: &Violation) {
@@ -97,8 +97,9 @@ impl DenialFormatter<'_> {
     fn find_workload_unless_chart_or_operator(&self) -> Option<&Workload> {
         let review = self.review;
         let workload = &*review.new.first()?.model;
-        let is_of_chart =
-            workload.servers().any(|server| ChartRelease::of(&review.request.object, &server.name).is_some());
+        let is_of_chart = workload
+            .servers()
+            .any(|server| ChartRelease::recognise_from_workload(&review.request.object, &server.name).is_some());
         (review.kind == RequestKind::Workload && review.operator.is_none() && !is_of_chart).then_some(workload)
     }
 

@@ -6,7 +6,7 @@ use crate::engine::mutate::prior_maxmemory::find_maxmemory_and_limit;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 use crate::patch::ownership;
 use crate::patch::ownership::ParsedMark;
 use crate::policy::{Action, Policies};
@@ -43,7 +43,7 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                     ),
                     format!(
                         "`plimsoll adopt -n {} --live-secrets` measures the data",
-                        shell_word(&request.target.namespace)
+                        quote_for_shell(&request.target.namespace)
                     ),
                     "the earlier manifest restores maxmemory".to_owned(),
                 ];

@@ -15,7 +15,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Hook, Verdict};
-use crate::kubernetes::{printable, shell_word};
+use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::Operator;
 use crate::patch::ownership::receipt::{has_legacy_receipt_without_uid, has_valid_receipt};
 use crate::patch::ownership::{self, MarkedObject, ParsedMark, Record, mark_text};
@@ -57,9 +57,9 @@ pub(super) fn check_update_for_missed_mutation(policies: &Policies, review: &Rev
             let denial = format!(
                 "try again: the mutating webhook gave no answer, so this update would drop what Plimsoll wrote ({dropped}). \
                  To store it as it is, suspend GitOps syncs, then: kubectl label namespace {} plimsoll.dev/mode=off --overwrite",
-                shell_word(&request.target.namespace)
+                quote_for_shell(&request.target.namespace)
             );
-            Some(MissedUpdate::Denied(printable(&denial)))
+            Some(MissedUpdate::Denied(to_printable_line(&denial)))
         }
         Mode::Warn => Some(MissedUpdate::Warned(format!(
             "the mutating webhook gave no answer, so this update drops what Plimsoll wrote: {dropped}"

@@ -200,7 +200,7 @@ fn warn_of_unchecked_workloads(policies: &Policies, review: &Review) -> Option<S
     {
         return None;
     }
-    let namespace = crate::kubernetes::shell_word(namespace);
+    let namespace = crate::kubernetes::quote_for_shell(namespace);
     Some(format!("it was not checked with all workloads that may use it; run `plimsoll audit -n {namespace}`"))
 }
 

@@ -17,7 +17,7 @@ use crate::engine::request::related::{RelatedWorkload, list_exposed_custom_resou
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, plain};
+use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, scalar_to_string};
 use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -34,7 +34,8 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
     if review.kind == RequestKind::Service {
         // This request is not responsible for findings that other Services cause.
         let services = Lookup::All(&Kind::SERVICE, review.request.target.namespace.clone());
-        (before, after) = (before.alone_in(services.clone()), after.alone_in(services));
+        (before, after) =
+            (before.with_object_as_only_item_of(services.clone()), after.with_object_as_only_item_of(services));
     }
     let before = review.surroundings.with(&before);
     let mut findings = RequestFindings::default();
@@ -151,7 +152,7 @@ pub(super) fn warn_of_edits_overridden_by_owned_values(policies: &Policies, revi
             warnings.push(if key.path == MAXMEMORY && (is_denied || lacks_maxmemory) {
                 format!(
                     "{kind}/{name} keeps Plimsoll's maxmemory {} until this ConfigMap has one that fits its limit",
-                    plain(&entry.set)
+                    scalar_to_string(&entry.set)
                 )
             } else {
                 format!("{} takes effect at the next rollout of {kind}/{name}", key.path)

@@ -12,7 +12,7 @@ use super::action::action_for_unfixed_finding;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
-use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, field};
+use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, string_in_map};
 use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
 use crate::policy::{Action, Policies, Policy, Target};
 use crate::purpose::PURPOSE;
@@ -125,7 +125,7 @@ fn digest_policy_replicas_and_purpose(
     object_with_purpose: &Value,
 ) -> String {
     let purposes = ["/metadata/annotations", "/spec/template/metadata/annotations"]
-        .map(|at| field(object_with_purpose, at, PURPOSE));
+        .map(|at| string_in_map(object_with_purpose, at, PURPOSE));
     let replicas = object_with_replicas["spec"]["replicas"].as_u64().unwrap_or(1);
     format!("{:.8}", digest(&json!([policy.name, policy.checksum, policy.ruleset, replicas, purposes])))
 }

@@ -5,8 +5,8 @@ use super::ratchet::PriorFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::review::Review;
 use crate::engine::resource::find_component;
-use crate::kubernetes::capacity::bytes;
-use crate::kubernetes::plain;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
+use crate::kubernetes::scalar_to_string;
 use crate::patch::ownership::receipt::has_valid_receipt;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, Record};
 use crate::patch::{Key, resource};
@@ -82,5 +82,5 @@ fn find_owned_memory_request_lowered_by_webhook(
         None => Key::directive(&assessment.violation.subject, MEMORY_REQUEST_PATH),
     };
     let set = &received.all_mark_entries().entries.get(&key)?.set;
-    (is_mutated && bytes(set)? > memory_request.bytes).then(|| plain(set))
+    (is_mutated && parse_quantity_as_bytes(set)? > memory_request.bytes).then(|| scalar_to_string(set))
 }

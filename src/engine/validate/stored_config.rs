@@ -7,7 +7,7 @@ use super::recorded_findings::ConfigMapChange;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, printable, shell_word};
+use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, quote_for_shell, to_printable_line};
 use crate::patch::ownership::Record;
 use crate::policy::{Action, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -46,11 +46,11 @@ pub(super) fn explain_config_map_changed_since_rollout(
     }
     let previous_maxmemory =
         changed.into_iter().flatten().find_map(format_maxmemory_in_parentheses).unwrap_or_default();
-    Some(printable(&format!(
+    Some(to_printable_line(&format!(
         "ConfigMap {} is already stored, and the next restart of any Pod will load it despite this denial. To go back, apply \
          its previous content{previous_maxmemory} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
         names.join(", "),
-        shell_word(&old.object.namespace)
+        quote_for_shell(&old.object.namespace)
     )))
 }
 
@@ -62,11 +62,11 @@ pub(super) fn explain_half_applied_helm_release(review: &Review, judged: &[Judge
     }
     let mut denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
     let config_map = &denied.find(|judged| judged.finding.at.object.kind == "ConfigMap")?.finding.at.object;
-    Some(printable(&format!(
+    Some(to_printable_line(&format!(
         "ConfigMap {} stays stored despite this denial. If this release changed it, the release is half applied: correct it \
          and deploy again, or run `helm -n {} rollback RELEASE`",
         config_map.name,
-        shell_word(&config_map.namespace)
+        quote_for_shell(&config_map.namespace)
     )))
 }
 

@@ -27,7 +27,7 @@ pub(super) enum Amount {
 impl Amount {
     /// Determines how `template` produces the quantity at `at` in the rendered `object`.
     pub(super) fn read(template: &str, object: &Value, at: &Pointer) -> Self {
-        let Some(outline) = Outline::read(template) else { return Self::Unknown };
+        let Some(outline) = Outline::parse(template) else { return Self::Unknown };
         let keys: Vec<String> = at.segments().collect();
         let documents = outline.find_documents(object);
         Self::agree(documents.iter().filter_map(|lines| read_members(&outline, lines, object, &keys)).collect())

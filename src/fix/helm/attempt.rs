@@ -28,7 +28,7 @@ pub(super) struct Attempt {
     /// True if the edit makes a template compute maxmemory from the memory limit.
     pub(super) follows_limit: bool,
     /// The description of the edit, if it is made in another place than the advice names.
-    pub(super) words: Option<String>,
+    pub(super) description: Option<String>,
     /// A note about a related value of the user's that the chart ignores.
     pub(super) note: Option<Unwritable>,
     /// The reason why the edit can't be written, if any.

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::masked::Masked;
 use super::tree::{Assignment, below, find, set};
-use crate::kubernetes::{Pointer, list_differences};
+use crate::kubernetes::{Pointer, list_differing_fields};
 use crate::yaml::{Change, Path, edit_with_aliases, print_block, read_part, split_parts};
 
 /// The indentation of a list's dashes in a document that was empty, and so has no style to copy.
@@ -54,7 +54,7 @@ pub(super) fn write_values_apart(document: &str, at: &Pointer, assignments: &[As
     }
     let edited = write_values(document, at, assignments)?;
     let mut restored = Vec::new();
-    for place in list_differences(&wanted, &read_values(&edited, at)?) {
+    for place in list_differing_fields(&wanted, &read_values(&edited, at)?) {
         restored.push(place.ancestors().find_map(|above| Some((above.clone(), find(&wanted, &above)?.clone())))?);
     }
     if restored.is_empty() { Some(edited) } else { write_values(&edited, at, &restored) }
@@ -84,6 +84,6 @@ pub(super) fn edit_yaml(text: &str, at: &Pointer, assignments: &[Assignment]) ->
     };
     let read = parse(&edited)?;
     let is_right = assignments.iter().all(|(path, value)| find(&read, path).unwrap_or(&Value::Null) == value)
-        && list_differences(&new, &read).iter().all(|place| place.is_within(at));
+        && list_differing_fields(&new, &read).iter().all(|place| place.is_within(at));
     is_right.then_some(edited)
 }

@@ -11,7 +11,7 @@ use super::tree::{Assignment, Change, Words, below, find, list_nodes};
 use super::unwritable::Unwritable;
 use super::value_edits::assign_edit;
 use super::values::name_key;
-use crate::kubernetes::{Pointer, field, plain};
+use crate::kubernetes::{Pointer, scalar_to_string, string_in_map};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, ChartKeys, Edit, Stage};
 
@@ -32,7 +32,8 @@ impl Keys<'_> {
         let keys = self.step.container.as_ref()?.section?.directives?;
         let [Edit::Directive { name, value, .. }] = self.step.edits() else { return None };
         let subchart_values = |values| find(values, &self.step.prefix).unwrap_or(&Value::Null);
-        let named = keys.set_named(name, value, subchart_values(self.merged), subchart_values(release_values));
+        let named =
+            keys.list_dedicated_key_values(name, value, subchart_values(self.merged), subchart_values(release_values));
         Some(named.into_iter().map(|(key, value)| (self.key(key), value.into())).collect())
     }
 
@@ -76,10 +77,12 @@ impl Keys<'_> {
         let container = self.step.container.as_ref()?;
         let (release, section) = container.release.zip(container.section)?;
         let is_sized = matches!(self.step.stage(), Some(Stage::Limit | Stage::Request | Stage::Maxmemory));
-        let is_derived = is_sized && release.section(false)?.resources == section.resources;
-        match release.find_ignored_size(self.merged, &self.dotted_prefix(), &self.step.unread_keys) {
+        let is_derived = is_sized && release.section_for_container(false)?.resources == section.resources;
+        match release.find_ignored_resources(self.merged, &self.dotted_prefix(), &self.step.unread_keys) {
             // A new value under the correct key would conflict with renaming the user's misplaced key.
-            Some(size) if is_derived || size.is_stray => Some(Unwritable::IgnoredSize(size.key, size.home)),
+            Some(size) if is_derived || size.is_outside_chart_prefix => {
+                Some(Unwritable::IgnoredSize(size.key, size.correct_key))
+            }
             None if is_derived && self.has_preset() => self.describe_ignored_maxmemory(),
             _ => None,
         }
@@ -88,9 +91,10 @@ impl Keys<'_> {
     /// Returns a note if the server has no maxmemory because the user set it under a key that the chart ignores.
     pub(super) fn describe_ignored_maxmemory(&self) -> Option<Unwritable> {
         let container = self.step.container.as_ref().filter(|container| container.lacks_maxmemory)?;
-        let ignored = container.release?.find_ignored_directive(find(self.merged, &self.step.prefix)?, MAXMEMORY)?;
-        let [ignored, home] =
-            [ignored, container.section?.directives?.key(MAXMEMORY)].map(|key| name_key(&self.key(&key)));
+        let ignored =
+            container.release?.find_ignored_key_setting_directive(find(self.merged, &self.step.prefix)?, MAXMEMORY)?;
+        let [ignored, home] = [ignored, container.section?.directives?.values_key_for_directive(MAXMEMORY)]
+            .map(|key| name_key(&self.key(&key)));
         Some(Unwritable::IgnoredDirectives(ignored, home))
     }
 
@@ -121,7 +125,7 @@ impl Keys<'_> {
     /// Finds the assignments for a container's field in the bjw-s app-template chart, or in a chart built on its
     /// library.
     pub(super) fn find_in_controllers(&self, change: &Change) -> Vec<Assignment> {
-        let label = |key: &str| field(&self.step.old, "/metadata/labels", &format!("app.kubernetes.io/{key}"));
+        let label = |key: &str| string_in_map(&self.step.old, "/metadata/labels", &format!("app.kubernetes.io/{key}"));
         let (Some(container), Some(keys)) = (&self.step.container, self.in_container(change)) else {
             return Vec::new();
         };
@@ -180,7 +184,7 @@ impl Keys<'_> {
         if let Some(words) = change.texts().and_then(|(old, new)| Words::compare(old, new))
             && let ([old], [new]) = (words.removed.as_slice(), words.inserted.as_slice())
         {
-            let places = nodes.iter().filter(|(_, value)| plain(value) == *old).map(|(at, _)| at);
+            let places = nodes.iter().filter(|(_, value)| scalar_to_string(value) == *old).map(|(at, _)| at);
             assignments
                 .extend(self.rank(places.collect(), &change.at).into_iter().map(|at| (at.clone(), Value::from(*new))));
         }
@@ -261,7 +265,7 @@ fn is_part_of(value: &Value, rendered: &Value) -> bool {
             !fields.is_empty() && fields.iter().all(|(key, member)| is_part_of(member, &rendered[key]))
         }
         Value::Array(items) => !items.is_empty() && value == rendered,
-        _ => plain(value) == plain(rendered),
+        _ => scalar_to_string(value) == scalar_to_string(rendered),
     }
 }
 

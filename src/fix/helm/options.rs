@@ -79,7 +79,7 @@ impl Sources<'_> {
         self.add_values(&mut attempts, &start, &merged, &[(Pointer::root(), wanted)], None);
         if let (Some((at, _)), [ValueEdit::Directive(edit)]) = (&own_line, edits) {
             for attempt in attempts.iter_mut().filter(|attempt| attempt.values == own_line.as_slice()) {
-                attempt.words = Some(format!("set `{} {}` in {}", edit.name, edit.value, name_key(at)));
+                attempt.description = Some(format!("set `{} {}` in {}", edit.name, edit.value, name_key(at)));
             }
         }
         attempts

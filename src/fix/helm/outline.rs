@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::masked::{Masked, is_only_actions, list_actions, may_print};
 use super::tree::below;
-use crate::kubernetes::{Pointer, plain};
+use crate::kubernetes::{Pointer, scalar_to_string};
 
 const OPENERS: [&str; 5] = ["if", "with", "range", "define", "block"];
 
@@ -52,7 +52,7 @@ pub(super) struct Outline {
 }
 
 impl Outline {
-    pub(super) fn read(template: &str) -> Option<Self> {
+    pub(super) fn parse(template: &str) -> Option<Self> {
         let masked = Masked::of_template(template)?;
         let (mut lines, mut references, mut scopes, mut start) = (Vec::new(), Vec::new(), Scopes::default(), 0);
         for text in masked.text.split_inclusive('\n') {
@@ -145,7 +145,7 @@ impl Outline {
     fn may_have(&self, lines: &Range<usize>, key: &str, rendered: &Value) -> bool {
         let entries = self.find_keys(lines, key);
         let mut written = entries.iter().map(|entry| self.split(entry).1.trim_matches(['"', '\'']));
-        entries.is_empty() || written.any(|text| may_print(text, &plain(&rendered[key])))
+        entries.is_empty() || written.any(|text| may_print(text, &scalar_to_string(&rendered[key])))
     }
 
     /// Lists the masked lines whose template actions print whole entries of the map in `lines`.

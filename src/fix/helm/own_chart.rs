@@ -11,7 +11,7 @@ use super::keys::Keys;
 use super::outline::{write_lookup, write_reference};
 use super::tree::{Assignment, Change, change_words, find};
 use crate::fix::growth::is_memory;
-use crate::kubernetes::{Pointer, plain, text};
+use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 use crate::rules::maxmemory::size::MAXMEMORY;
 
 const HELPERS: &str = "templates/_helpers.tpl";
@@ -159,7 +159,7 @@ impl<'a> ChartEdit<'a> {
         }
         let Keys { step, merged_values: merged } = *self.keys;
         let container = fix.container.as_ref().map_or("redis", |container| &container.name);
-        let names = [container, text(&fix.new, "/metadata/name")];
+        let names = [container, text_at(&fix.new, "/metadata/name")];
         let mut sections =
             names.map(|name| Pointer::root().key(to_camel_case(name.trim_start_matches(&format!("{}-", fix.chart)))));
         sections.sort_by_key(|section| find(merged, section).is_none());
@@ -173,7 +173,12 @@ impl<'a> ChartEdit<'a> {
         let action = format!("{{{{ {expression} }}}}");
         Some(self.write(
             file,
-            &replace_added(self.so_far.drafts.text(file), text_with_literal, &plain(self.change.new), &action)?,
+            &replace_added(
+                self.so_far.drafts.text(file),
+                text_with_literal,
+                &scalar_to_string(self.change.new),
+                &action,
+            )?,
         ))
     }
 

@@ -7,7 +7,7 @@ use super::drafts::Drafts;
 use super::state::RenderedFix;
 use super::tree::{below, find, list_nodes};
 use super::unwritable::Unwritable;
-use crate::kubernetes::{Pointer, field};
+use crate::kubernetes::{Pointer, string_in_map};
 use crate::purpose::{PURPOSE, PurposeSource};
 
 /// The usual keys for the annotations of a workload.
@@ -41,8 +41,8 @@ impl Sources<'_> {
     ) -> Vec<Attempt> {
         let mut on_workload = Vec::new();
         let mut on_pods = Vec::new();
-        let controller = field(&fix.old, "/metadata/labels", "app.kubernetes.io/controller")
-            .or_else(|| field(&fix.old, "/metadata/labels", "app.kubernetes.io/component"));
+        let controller = string_in_map(&fix.old, "/metadata/labels", "app.kubernetes.io/controller")
+            .or_else(|| string_in_map(&fix.old, "/metadata/labels", "app.kubernetes.io/component"));
         let nodes = list_nodes(merged_values, &fix.prefix);
         if let Some(controller) = controller {
             let ending = format!("/controllers/{controller}");
@@ -85,8 +85,8 @@ impl Sources<'_> {
 
 /// Returns the new value of the purpose annotation; `None` if the fix does not change that annotation.
 pub(super) fn annotated_purpose(fix: &RenderedFix) -> Option<&str> {
-    let before = field(&fix.old, "/metadata/annotations", PURPOSE);
-    field(&fix.new, "/metadata/annotations", PURPOSE).filter(|purpose| before != Some(purpose))
+    let before = string_in_map(&fix.old, "/metadata/annotations", PURPOSE);
+    string_in_map(&fix.new, "/metadata/annotations", PURPOSE).filter(|purpose| before != Some(purpose))
 }
 
 /// Lists the sections of the Helm values that may configure the server.

@@ -255,7 +255,7 @@ fn add_later_directive(values: &mut Value, fix: &RenderedFix) -> Option<()> {
     let [Edit::Directive { name, value, .. }] = fix.edits() else { return None };
     let keys = fix.container.as_ref()?.section?.directives?;
     let prefix: String = fix.prefix.segments().map(|key| key + ".").collect();
-    let (at, lines) = assign_edit(values, &ValueEdit::Directive(keys.to_edit(&prefix, name, value, &[])))?;
+    let (at, lines) = assign_edit(values, &ValueEdit::Directive(keys.build_directive_edit(&prefix, name, value, &[])))?;
     find(values, &at).filter(|earlier| earlier.is_string())?;
     set(values, &at, lines).map(drop)
 }

@@ -87,7 +87,7 @@ impl Search {
             match prover.prove(progress, &attempt.drafts, release_index, std::slice::from_ref(&id), Some(&tolerance)) {
                 Ok(_) => {
                     (applied.changed_file, applied.chosen.description) =
-                        (file, attempt.words.unwrap_or(applied.chosen.description));
+                        (file, attempt.description.unwrap_or(applied.chosen.description));
                     self.followed.push(applied);
                     self.next.retain(|id, _| !self.made.iter().any(|made| made.step.id == *id));
                     self.reopen_postponed();

@@ -18,7 +18,7 @@ use crate::patch::stages::stage_of_finding;
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, Applicability, Edit, Stage};
-use crate::workload::{ChartRelease, Role, Section, Topology};
+use crate::workload::{ChartRelease, ChartSection, Role, Topology};
 
 /// The rendered Redis container that a fix applies to.
 #[derive(Clone)]
@@ -27,7 +27,7 @@ pub(super) struct Container {
     pub(super) at: Pointer,
     pub(super) release: Option<ChartRelease>,
     /// The container's values keys in Plimsoll's table of known charts.
-    pub(super) section: Option<&'static Section>,
+    pub(super) section: Option<&'static ChartSection>,
     pub(super) topology: Topology,
     pub(super) lacks_maxmemory: bool,
     /// True if the release was rendered with a substitute chart of another version or publisher.
@@ -190,11 +190,12 @@ fn list_containers(set: &ManifestSet, policies: &Policies) -> (BTreeMap<(Documen
         let subchart = list_subcharts(&template).pop();
         let release = model.servers().next().and_then(|server| {
             let (object, name) = (workload.object(), &server.name);
-            ChartRelease::of(object, name).or_else(|| ChartRelease::of_alias(object, name, subchart?))
+            ChartRelease::recognise_from_workload(object, name)
+                .or_else(|| ChartRelease::recognise_from_aliased_workload(object, name, subchart?))
         });
         is_public_chart |= release.is_some() && subchart.is_none();
         for container in model.redis_containers() {
-            let section = release.and_then(|release| release.section(container.role == Role::Sentinel));
+            let section = release.and_then(|release| release.section_for_container(container.role == Role::Sentinel));
             let (name, at) = (container.name.clone(), container.at.clone());
             let lacks_maxmemory = container.config.as_ref().is_some_and(|config| config.maxmemory.is_unset());
             let (has_stand_in, topology) = (workload.has_stand_in(), model.topology);

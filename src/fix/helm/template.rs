@@ -25,7 +25,7 @@ pub(super) enum Trace {
 /// Lists the places where `change` can be made, with edits of the template last. `object` is the rendered object with
 /// the change applied.
 pub(super) fn trace(template: &str, object: &Value, change: &Change) -> Vec<Trace> {
-    let Some(outline) = Outline::read(template) else { return Vec::new() };
+    let Some(outline) = Outline::parse(template) else { return Vec::new() };
     let mut tracer = Tracer { outline: &outline, object, change, traces: Vec::new() };
     let keys: Vec<String> = change.at.segments().collect();
     for document in outline.find_documents(object) {

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::kubernetes::{Pointer, list_differences};
+use crate::kubernetes::{Pointer, list_differing_fields};
 
 /// A path in a chart's values, with the value to set there.
 pub(super) type Assignment = (Pointer, Value);
@@ -16,7 +16,7 @@ pub(super) struct Change<'a> {
 
 impl<'a> Change<'a> {
     pub(super) fn list(old: &'a Value, new: &'a Value) -> Vec<Self> {
-        let places = list_differences(old, new).into_iter();
+        let places = list_differing_fields(old, new).into_iter();
         places.filter_map(|at| Some(Self { old: find(old, &at), new: find(new, &at)?, at })).collect()
     }
 

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::tree::{Assignment, below, find, list_nodes, merge, set};
 use crate::fix::words::{add_line, replace_value};
-use crate::kubernetes::{Pointer, Quantity, plain};
+use crate::kubernetes::{Pointer, Quantity, scalar_to_string};
 use crate::workload::{DirectiveEdit, DirectiveForm, ValueEdit};
 
 /// Returns `values` with `edits` applied; `None` if a key has a different type than the chart expects.
@@ -25,7 +25,7 @@ pub(super) fn assign_edit(values: &Value, edit: &ValueEdit) -> Option<Assignment
     let bytes = |text: &str| Quantity::parse(text).ok()?.bytes();
     match edit {
         ValueEdit::Set { value, .. } => merge(&mut new, value),
-        ValueEdit::AtLeast { size, .. } if bytes(&plain(&new)) < bytes(size) => new = size.as_str().into(),
+        ValueEdit::AtLeast { size, .. } if bytes(&scalar_to_string(&new)) < bytes(size) => new = size.as_str().into(),
         ValueEdit::AtLeast { .. } => {}
         ValueEdit::Directive(edit) => new = set_directive(written, edit)?,
     }
@@ -58,7 +58,7 @@ fn set_directive(written: Option<&Value>, edit: &DirectiveEdit) -> Option<Value>
         DirectiveForm::Items(items) => items.clone(),
     };
     let mut items = written.map_or(Some(Vec::new()), |list| list.as_array().cloned())?;
-    let is_next_option = |item: &Value| plain(item).starts_with("--");
+    let is_next_option = |item: &Value| scalar_to_string(item).starts_with("--");
     match items.iter().rposition(|item| *item == format!("--{name}")) {
         Some(start) => {
             let length = 1 + items.iter().skip(start + 1).take_while(|item| !is_next_option(item)).count();
@@ -85,7 +85,7 @@ mod tests {
     use crate::workload::{Directives, ValueEdit};
 
     fn directive(keys: Directives, name: &str, value: &str) -> ValueEdit {
-        ValueEdit::Directive(keys.to_edit("", name, value, &[]))
+        ValueEdit::Directive(keys.build_directive_edit("", name, value, &[]))
     }
 
     #[test]

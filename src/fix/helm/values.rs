@@ -12,7 +12,7 @@ use super::document::{read_values, write_values, write_values_apart};
 use super::drafts::{Drafts, SourceFile, SourceFiles};
 use super::tree::{Assignment, below, find, merge, set};
 use super::unwritable::Unwritable;
-use crate::kubernetes::{Pointer, list_differences, plain};
+use crate::kubernetes::{Pointer, list_differing_fields, scalar_to_string};
 use crate::manifests::{HelmRelease, ValuesKind, ValuesSource};
 use crate::yaml::{Location, split_parts};
 
@@ -90,7 +90,7 @@ impl Layer {
             layer.add_site(files, &location, &at);
         }
         let written = layer.sites.first().map(|site| site.written.clone()).unwrap_or_default();
-        for place in list_differences(&written, &source.value) {
+        for place in list_differing_fields(&written, &source.value) {
             let keys: Vec<String> = place.segments().collect();
             if let Some(location) = source.locate(&keys) {
                 layer.add_site(files, &location, &at);
@@ -124,7 +124,7 @@ impl Layer {
     /// values too.
     fn is_cut(&self) -> bool {
         let Some(site) = self.sites.first() else { return false };
-        list_differences(&site.written, &self.value).iter().any(|at| find(&self.value, at).is_none())
+        list_differing_fields(&site.written, &self.value).iter().any(|at| find(&self.value, at).is_none())
     }
 
     /// Returns the layer's values with the edits in `drafts`. An edit is ignored if a patch or a substituted
@@ -133,7 +133,7 @@ impl Layer {
         let mut value = self.value.clone();
         for (index, site) in self.sites.iter().enumerate().filter(|(_, site)| drafts.0.contains_key(&site.file.real)) {
             let edited = site.current(drafts);
-            for at in list_differences(&site.written, &edited) {
+            for at in list_differing_fields(&site.written, &edited) {
                 let is_hidden = self.sites.iter().skip(index + 1).any(|patch| find(&patch.written, &at).is_some())
                     || (index == 0 && find(&self.value, &at) != find(&site.written, &at));
                 if !is_hidden {
@@ -279,11 +279,12 @@ pub(super) fn list_leaves(merged_values: &Value, assignments: &[Assignment]) -> 
         set(&mut wanted, at, value.clone())?;
     }
     let mut leaves: Vec<Assignment> = Vec::new();
-    for at in list_differences(merged_values, &wanted) {
+    for at in list_differing_fields(merged_values, &wanted) {
         let list = at.ancestors().filter(|above| find(&wanted, above).is_some_and(Value::is_array)).last();
         let at = list.unwrap_or(at);
         let Some(value) = find(&wanted, &at) else { continue };
-        let is_same = find(merged_values, &at).is_some_and(|old| old.is_number() && plain(old) == plain(value));
+        let is_same = find(merged_values, &at)
+            .is_some_and(|old| old.is_number() && scalar_to_string(old) == scalar_to_string(value));
         if !is_same && !leaves.iter().any(|(known, _)| *known == at) {
             leaves.push((at, value.clone()));
         }

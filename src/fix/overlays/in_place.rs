@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::difference::{Difference, PathKey, name_of};
 use super::locks::Locks;
-use crate::kubernetes::{Pointer, plain, text};
+use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 use crate::manifests::{Address, Form, Piece, Pieces};
 
 /// A value to write, with its address in a file.
@@ -83,8 +83,8 @@ fn reach<'a>(piece: &'a Piece, path: &[PathKey]) -> Option<Reached<'a>> {
 
 /// Returns the path segments of a JSON Patch `add` or `replace` operation; `None` for other operations.
 fn read_path(operation: &Piece) -> Option<Vec<String>> {
-    let writes = matches!(text(&operation.value, "/op"), "add" | "replace");
-    writes.then(|| Pointer::new(text(&operation.value, "/path")).segments().collect())
+    let writes = matches!(text_at(&operation.value, "/op"), "add" | "replace");
+    writes.then(|| Pointer::new(text_at(&operation.value, "/path")).segments().collect())
 }
 
 /// Returns the edit of a JSON Patch operation, if exactly one list item changes and that operation writes the item.
@@ -156,7 +156,8 @@ fn transfer_words(written: &str, old: &str, new: &str) -> Option<String> {
 fn write_variable(pieces: &Pieces, written: &Value, difference: &Difference) -> Option<Write> {
     let name = written.as_str()?.strip_prefix("${")?.strip_suffix('}')?.split([':', '=']).next()?;
     let variables = pieces.of_form(Form::Variables).next()?;
-    let is_source = variables.value.get(name).is_some_and(|value| plain(value) == plain(&difference.old));
-    let value = Value::from(plain(&difference.new));
+    let is_source =
+        variables.value.get(name).is_some_and(|value| scalar_to_string(value) == scalar_to_string(&difference.old));
+    let value = Value::from(scalar_to_string(&difference.new));
     is_source.then(|| Write { address: variables.address.below(&[name]), value })
 }

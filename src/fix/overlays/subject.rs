@@ -12,7 +12,7 @@ use crate::fix::finding_id::FindingId;
 use crate::fix::plan::{Applied, Key, PlannedFixes};
 use crate::fix::proof::{Proof, Rendering};
 use crate::fix::selection::Selection;
-use crate::kubernetes::{ObjectRef, strip_hash};
+use crate::kubernetes::{ObjectRef, strip_kustomize_hash_suffix};
 use crate::manifests::{DocumentId, Drafts, Form, ManifestSet, Overlay, Pieces, Project, is_deployer};
 use crate::policy::Policies;
 
@@ -202,7 +202,7 @@ impl Subject {
     /// Returns the name that a patch in the outermost kustomization must target to match the `rendered` object.
     pub(super) fn name_target(&self, rendered: &ObjectRef, [prefix, suffix]: &[String; 2]) -> ObjectRef {
         let is_generated = rendered.kind == "ConfigMap" && self.pieces.find_base(rendered).is_none();
-        let name = strip_hash(&rendered.name).filter(|_| is_generated).unwrap_or(&rendered.name);
+        let name = strip_kustomize_hash_suffix(&rendered.name).filter(|_| is_generated).unwrap_or(&rendered.name);
         let name = name.strip_prefix(prefix).and_then(|name| name.strip_suffix(suffix)).unwrap_or(name);
         let namesakes = self.names.iter().filter(|other| other.kind == rendered.kind && other.name == rendered.name);
         let namespace = if namesakes.count() > 1 { rendered.namespace.as_str() } else { "" };
@@ -233,9 +233,10 @@ impl Subject {
         let mut is_renamed = false;
         for new in names.iter().filter(|name| name.kind == "ConfigMap" && !self.names.contains(name)) {
             let mut removed = self.names.iter().filter(|old| old.kind == new.kind && !names.contains(old));
-            if let Some(old) =
-                removed.find(|old| strip_hash(&old.name).is_some_and(|stem| strip_hash(&new.name) == Some(stem)))
-            {
+            if let Some(old) = removed.find(|old| {
+                strip_kustomize_hash_suffix(&old.name)
+                    .is_some_and(|stem| strip_kustomize_hash_suffix(&new.name) == Some(stem))
+            }) {
                 text = text.replace(&new.name, &old.name);
                 is_renamed = true;
             }

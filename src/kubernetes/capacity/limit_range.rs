@@ -5,23 +5,28 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::pods::{Counted, MemoryRequestAndLimit, Pods, bytes};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Pointer, Quantity, json, list, plain, text};
+use super::pods::{MemoryRequestAndLimit, PodGroup, RequestsOrLimits, parse_quantity_as_bytes};
+use crate::kubernetes::{
+    Inventory, Kind, Lookup, ObjectRef, Pointer, Quantity, array_at, json, scalar_to_string, text_at,
+};
 
 /// Returns the reason why one of the LimitRanges would make the API server reject these Pods; `None` if all allow them.
 /// A missing memory limit is not reported, because there is no amount to compare.
-pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Option<String> {
+pub(crate) fn explain_limit_range_rejection(pods: &PodGroup, ranges: &[Arc<Value>]) -> Option<String> {
     for range in ranges {
-        for entry in list(range, "/spec/limits") {
-            let (scope, amounts) = match text(entry, "/type") {
-                "Container" => ("container", pods.amounts_of_containers()),
+        for entry in array_at(range, "/spec/limits") {
+            let (scope, amounts) = match text_at(entry, "/type") {
+                "Container" => ("container", pods.list_container_memory()),
                 "Pod" => {
-                    let (request, limit) = (pods.memory(Counted::Requests), pods.memory(Counted::Limits));
+                    let (request, limit) = (
+                        pods.memory_per_pod(RequestsOrLimits::Requests),
+                        pods.memory_per_pod(RequestsOrLimits::Limits),
+                    );
                     ("Pod", vec![MemoryRequestAndLimit { request, limit }])
                 }
                 _ => continue,
             };
-            let exceeded = amounts.into_iter().find_map(|amounts| find_exceeded_bound(entry, amounts));
+            let exceeded = amounts.into_iter().find_map(|amounts| describe_exceeded_memory_bound(entry, amounts));
             if let Some(reason) = exceeded {
                 return Some(format!("LimitRange {} allows each {scope} {reason}", ObjectRef::of(range).name));
             }
@@ -31,32 +36,41 @@ pub(crate) fn refusal_by_limit_range(pods: &Pods, ranges: &[Arc<Value>]) -> Opti
 }
 
 /// Returns the LimitRanges of a workload's namespace; empty if the inventory has none.
-pub(crate) fn limit_ranges_of<'a>(workload: &Value, inventory: &'a dyn Inventory) -> &'a [Arc<Value>] {
-    let lookup = Lookup::All(&Kind::LIMIT_RANGE, text(workload, "/metadata/namespace").to_owned());
+pub(crate) fn list_limit_ranges_for_workload<'a>(workload: &Value, inventory: &'a dyn Inventory) -> &'a [Arc<Value>] {
+    let lookup = Lookup::All(&Kind::LIMIT_RANGE, text_at(workload, "/metadata/namespace").to_owned());
     inventory.look(&lookup).found().unwrap_or_default()
 }
 
 /// Returns true if no LimitRange rejects a workload's Pods when `container` has `bytes` as its memory request and
 /// limit.
-pub(crate) fn allows_memory(workload: &Value, container: &Pointer, bytes: u64, inventory: &dyn Inventory) -> bool {
+pub(crate) fn limit_ranges_allow_memory(
+    workload: &Value,
+    container: &Pointer,
+    bytes: u64,
+    inventory: &dyn Inventory,
+) -> bool {
     let mut sized = workload.clone();
     let memory = serde_json::json!({"memory": Quantity::of_bytes(bytes).to_string()});
     if let Some(container) = sized.pointer_mut(container.as_str()) {
         json_patch::merge(container, &serde_json::json!({"resources": {"requests": memory, "limits": memory}}));
     }
-    refusal_by_limit_range(&Pods::read(&sized, inventory), limit_ranges_of(workload, inventory)).is_none()
+    explain_limit_range_rejection(
+        &PodGroup::from_workload(&sized, inventory),
+        list_limit_ranges_for_workload(workload, inventory),
+    )
+    .is_none()
 }
 
 /// Describes the bound of a LimitRange entry that a memory request and limit exceed; `None` if they fit.
-fn find_exceeded_bound(limit_range_entry: &Value, memory: MemoryRequestAndLimit) -> Option<String> {
+fn describe_exceeded_memory_bound(limit_range_entry: &Value, memory: MemoryRequestAndLimit) -> Option<String> {
     let MemoryRequestAndLimit { request, limit } = memory;
-    let max = json::at(limit_range_entry, "/max/memory").and_then(bytes);
+    let max = json::at(limit_range_entry, "/max/memory").and_then(parse_quantity_as_bytes);
     if let Some(max) = max.filter(|max| request.max(limit) > *max) {
         let [max, amount] = [max, request.max(limit)].map(|bytes| Quantity::of_bytes(bytes).to_string());
         return Some(format!("{max} of memory, and it would have {amount}"));
     }
-    let ratio = json::at(limit_range_entry, "/maxLimitRequestRatio/memory").map(plain)?;
-    let [limit, max_limit] = [Quantity::of_bytes(limit), Quantity::parse(&ratio).ok()?.times(request)];
+    let ratio = json::at(limit_range_entry, "/maxLimitRequestRatio/memory").map(scalar_to_string)?;
+    let [limit, max_limit] = [Quantity::of_bytes(limit), Quantity::parse(&ratio).ok()?.saturating_mul(request)];
     (limit > max_limit).then(|| format!("a memory limit of {ratio} times its request, and it would have {limit}"))
 }
 
@@ -74,7 +88,7 @@ mod tests {
             {"name": "exporter", "resources": {"requests": {"memory": "64Mi"}, "limits": {"memory": "128Mi"}}},
         ]}});
         let range = json!({"kind": "LimitRange", "metadata": {"name": "all"}, "spec": {"limits": [entry]}});
-        refusal_by_limit_range(&Pods::read(&pod, &Snapshot::complete([])), &[Arc::new(range)])
+        explain_limit_range_rejection(&PodGroup::from_workload(&pod, &Snapshot::complete([])), &[Arc::new(range)])
     }
 
     #[test]

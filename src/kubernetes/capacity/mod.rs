@@ -9,12 +9,15 @@ mod resource_quota;
 mod scope;
 mod surge;
 
-pub(crate) use self::limit_range::{allows_memory, limit_ranges_of, refusal_by_limit_range};
-pub(crate) use self::nodes::{Node, NodeMemory, PodRequest};
-pub(crate) use self::placement::{
-    UsableNode, list_usable_nodes, may_change_nodes, reduce_node, reduce_pod, requested_memory,
+pub(crate) use self::limit_range::{
+    explain_limit_range_rejection, limit_ranges_allow_memory, list_limit_ranges_for_workload,
 };
-pub(crate) use self::pods::{Counted, Pods, bytes, take_out_uncounted};
-pub(crate) use self::resource_quota::{Bound, ResourceQuota};
-pub(crate) use self::scope::{ScopeError, Scopes};
-pub(crate) use self::surge::{count_surge, count_updated};
+pub(crate) use self::nodes::{NodeMemory, PodMemoryRequest, SchedulableNode};
+pub(crate) use self::placement::{
+    UsableNode, list_usable_nodes, pods_can_move_to_other_nodes, reduce_node_to_scheduling_fields,
+    reduce_pod_to_scheduling_fields, requested_memory_bytes,
+};
+pub(crate) use self::pods::{PodGroup, RequestsOrLimits, parse_quantity_as_bytes, strip_fields_irrelevant_to_quota};
+pub(crate) use self::resource_quota::{QuotaMemoryBound, ResourceQuota};
+pub(crate) use self::scope::{QuotaScopes, ScopeError};
+pub(crate) use self::surge::{count_surge_pods, count_updated_pods};

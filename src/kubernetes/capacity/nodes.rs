@@ -5,8 +5,10 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::pods::{Counted, Pods};
-use crate::kubernetes::{Quantity, Snapshot, deserialize_object, json, list, parse_object, plain, text};
+use super::pods::{PodGroup, RequestsOrLimits};
+use crate::kubernetes::{
+    Quantity, Snapshot, array_at, deserialize_object, json, parse_object, scalar_to_string, text_at,
+};
 
 /// The memory totals of a cluster, in bytes. Cordoned, unhealthy and control-plane nodes are not counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,7 +26,7 @@ pub(crate) struct NodeMemory {
 
 /// The memory request of a Pod that has not terminated.
 #[derive(Debug)]
-pub(crate) struct PodRequest {
+pub(crate) struct PodMemoryRequest {
     /// The name of the Pod's node; empty while the Pod is unscheduled.
     node: String,
     bytes: u64,
@@ -32,14 +34,14 @@ pub(crate) struct PodRequest {
 
 /// A node that accepts new Pods.
 #[derive(Debug)]
-pub(crate) struct Node {
+pub(crate) struct SchedulableNode {
     name: String,
     allocatable: u64,
 }
 
 impl NodeMemory {
     /// Sums the memory of the nodes and the requests of the Pods; `None` if there is no schedulable node.
-    pub(crate) fn measure(nodes: &[Node], pods: &[PodRequest]) -> Option<Self> {
+    pub(crate) fn sum_over_cluster(nodes: &[SchedulableNode], pods: &[PodMemoryRequest]) -> Option<Self> {
         let names: HashSet<&str> = nodes.iter().map(|node| &*node.name).chain([""]).collect();
         let counted = pods.iter().filter(|pod| names.contains(&*pod.node));
         Some(Self {
@@ -50,15 +52,15 @@ impl NodeMemory {
     }
 
     /// Returns the bytes that remain free if `added_bytes` more are requested. A negative result is the shortfall.
-    pub(crate) fn left_after(&self, added_bytes: i64) -> i64 {
+    pub(crate) fn free_bytes_after_adding(&self, added_bytes: i64) -> i64 {
         let remaining = i128::from(self.allocatable) - i128::from(self.requested) - i128::from(added_bytes);
         i64::try_from(remaining).unwrap_or(if remaining < 0 { i64::MIN } else { i64::MAX })
     }
 }
 
-impl PodRequest {
+impl PodMemoryRequest {
     /// Reads the memory request from a Pod's JSON text; `None` if the text is invalid or the Pod has terminated.
-    pub(crate) fn read(pod_json: &str) -> Option<Self> {
+    pub(crate) fn parse_json(pod_json: &str) -> Option<Self> {
         #[derive(Deserialize)]
         struct Pod {
             #[serde(deserialize_with = "deserialize_object")]
@@ -67,38 +69,41 @@ impl PodRequest {
             status: Value,
         }
         let Pod { spec, status } = serde_json::from_str(pod_json).ok()?;
-        Self::of(&Value::from_iter([("kind", "Pod".into()), ("spec", spec), ("status", status)]))
+        Self::from_pod(&Value::from_iter([("kind", "Pod".into()), ("spec", spec), ("status", status)]))
     }
 
     /// Returns a Pod's memory request and node; `None` if the Pod has terminated.
-    pub(crate) fn of(pod: &Value) -> Option<Self> {
-        let node = text(pod, "/spec/nodeName").to_owned();
+    pub(crate) fn from_pod(pod: &Value) -> Option<Self> {
+        let node = text_at(pod, "/spec/nodeName").to_owned();
         let empty_inventory = Snapshot::new();
-        let pods = Pods::read(pod, &empty_inventory);
-        (pods.number > 0).then(|| Self { node, bytes: pods.memory(Counted::Requests) })
+        let pods = PodGroup::from_workload(pod, &empty_inventory);
+        (pods.pod_count > 0).then(|| Self { node, bytes: pods.memory_per_pod(RequestsOrLimits::Requests) })
     }
 }
 
-impl Node {
+impl SchedulableNode {
     /// Parses a Node's JSON text; `None` if the text is invalid or the node accepts no Pods.
-    pub(crate) fn read(node_json: &str) -> Option<Self> {
-        Self::of(&parse_object(node_json).ok()?)
+    pub(crate) fn parse_json(node_json: &str) -> Option<Self> {
+        Self::from_node_object(&parse_object(node_json).ok()?)
     }
 
     /// Reads a Node's name and allocatable memory; `None` if the node accepts no Pods.
-    pub(crate) fn of(node: &Value) -> Option<Self> {
-        let mut taints = list(node, "/spec/taints").iter();
-        if taints.any(keeps_away) || json::at(node, "/spec/unschedulable") == Some(&Value::Bool(true)) {
+    pub(crate) fn from_node_object(node: &Value) -> Option<Self> {
+        let mut taints = array_at(node, "/spec/taints").iter();
+        if taints.any(taint_makes_node_unschedulable)
+            || json::at(node, "/spec/unschedulable") == Some(&Value::Bool(true))
+        {
             return None;
         }
-        let allocatable = Quantity::parse(&plain(json::at(node, "/status/allocatable/memory")?)).ok()?.bytes()?;
+        let allocatable =
+            Quantity::parse(&scalar_to_string(json::at(node, "/status/allocatable/memory")?)).ok()?.bytes()?;
         Some(Self { name: json::at(node, "/metadata/name")?.as_str()?.to_owned(), allocatable })
     }
 }
 
 /// Returns true if a taint marks a node as temporarily unavailable or as reserved for the control plane. Other taints
 /// are ignored: Redis may tolerate a custom taint, and every Pod with a memory request tolerates memory pressure.
-fn keeps_away(taint: &Value) -> bool {
+fn taint_makes_node_unschedulable(taint: &Value) -> bool {
     let text = |field: &str| taint.get(field).and_then(Value::as_str).unwrap_or_default();
     let is_blocking_key = match text("key").split_once('/') {
         Some(("node.kubernetes.io", condition)) => condition != "memory-pressure",
@@ -114,18 +119,20 @@ mod tests {
 
     use super::*;
 
-    fn node(name: &str, memory: &str, taints: &Value) -> Option<Node> {
+    fn node(name: &str, memory: &str, taints: &Value) -> Option<SchedulableNode> {
         let status = json!({"allocatable": {"memory": memory}});
-        Node::read(&json!({"metadata": {"name": name}, "spec": {"taints": taints}, "status": status}).to_string())
+        SchedulableNode::parse_json(
+            &json!({"metadata": {"name": name}, "spec": {"taints": taints}, "status": status}).to_string(),
+        )
     }
 
-    fn pod(node: Option<&str>, phase: &str) -> Option<PodRequest> {
+    fn pod(node: Option<&str>, phase: &str) -> Option<PodMemoryRequest> {
         let container = json!({"name": "a", "resources": {"requests": {"memory": "1Ki"}}});
         let mut pod = json!({"metadata": {}, "spec": {"containers": [container]}, "status": {"phase": phase}});
         if let Some(node) = node {
             pod["spec"]["nodeName"] = node.into();
         }
-        PodRequest::read(&pod.to_string())
+        PodMemoryRequest::parse_json(&pod.to_string())
     }
 
     #[test]
@@ -133,11 +140,11 @@ mod tests {
         let nodes = [node("a", "4Ki", &json!([])), node("b", "8Ki", &Value::Null)].map(Option::unwrap);
         let pods =
             [pod(Some("a"), "Running"), pod(Some("a"), "Succeeded"), pod(None, "Pending"), pod(Some("c"), "Running")];
-        let pods: Vec<PodRequest> = pods.into_iter().flatten().collect();
-        let memory = NodeMemory::measure(&nodes, &pods).unwrap();
+        let pods: Vec<PodMemoryRequest> = pods.into_iter().flatten().collect();
+        let memory = NodeMemory::sum_over_cluster(&nodes, &pods).unwrap();
         assert_eq!(memory, NodeMemory { allocatable: 12 << 10, requested: 2 << 10, largest: 8 << 10 });
-        assert_eq!((memory.left_after(10 << 10), memory.left_after(11 << 10)), (0, -1024));
-        assert_eq!(NodeMemory::measure(&[], &pods), None);
+        assert_eq!((memory.free_bytes_after_adding(10 << 10), memory.free_bytes_after_adding(11 << 10)), (0, -1024));
+        assert_eq!(NodeMemory::sum_over_cluster(&[], &pods), None);
     }
 
     #[test]

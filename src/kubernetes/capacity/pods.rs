@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, json};
 
 /// The fields of a Pod spec that determine the Pod's resource usage and which quotas count the Pod.
-const COUNTED_BY: [&str; 8] = [
+const QUOTA_RELEVANT_FIELDS: [&str; 8] = [
     "activeDeadlineSeconds",
     "affinity",
     "containers",
@@ -19,7 +19,7 @@ const COUNTED_BY: [&str; 8] = [
 
 /// Selects which memory amount of a Pod is counted: the requests or the limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Counted {
+pub(crate) enum RequestsOrLimits {
     Requests,
     Limits,
 }
@@ -33,68 +33,70 @@ pub(super) struct MemoryRequestAndLimit {
 
 /// The identical Pods that a workload's controller creates, or a single bare Pod.
 #[derive(Debug)]
-pub(crate) struct Pods<'a> {
+pub(crate) struct PodGroup<'a> {
     spec: Option<&'a Value>,
     /// The number of Pods; 1 for a DaemonSet that has no status yet.
-    pub(crate) number: u64,
+    pub(crate) pod_count: u64,
     /// True for a DaemonSet without a status: it has one Pod per node, and the number of nodes is unknown.
-    pub(crate) each_node: bool,
-    defaults: Defaults,
-    class: Class<'a>,
+    pub(crate) is_one_per_node: bool,
+    defaults: LimitRangeDefaults,
+    class: PodPriorityClass<'a>,
     /// The memory overhead of the Pods' `RuntimeClass`, in bytes; `None` if that class is not in the inventory.
     overhead: Option<u64>,
 }
 
 /// The `PriorityClass` of a workload's Pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Class<'a> {
+pub(crate) enum PodPriorityClass<'a> {
     Named(&'a str),
     /// A stored Pod has no `PriorityClass`, so no default will be added.
     None,
     /// The spec names no `PriorityClass`, and the cluster's default class is unknown.
-    Unwritten,
+    Unspecified,
 }
 
 /// The defaults that a namespace's LimitRanges give to containers without a request or limit.
 #[derive(Debug, Clone, Copy, Default)]
-struct Defaults {
+struct LimitRangeDefaults {
     /// The default memory request, in bytes.
     request: Option<u64>,
     /// The default memory limit, in bytes.
     limit: Option<u64>,
     /// True if there is a default for memory or CPU, which takes a Pod out of the `BestEffort` QoS class.
-    any: bool,
+    has_any_default: bool,
 }
 
-impl<'a> Pods<'a> {
+impl<'a> PodGroup<'a> {
     /// Reads the Pods of a workload or bare Pod, applying the LimitRanges and default `PriorityClass` from the
     /// inventory.
-    pub(crate) fn read(object: &'a Value, inventory: &'a dyn Inventory) -> Self {
+    pub(crate) fn from_workload(object: &'a Value, inventory: &'a dyn Inventory) -> Self {
         let name = ObjectRef::of(object);
         let spec = json::at(object, "/spec/template/spec").or_else(|| object.get("spec"));
         let scheduled = json::at(object, "/status/desiredNumberScheduled").and_then(Value::as_u64);
         let (number, each_node) = match name.kind.as_str() {
             "DaemonSet" => (scheduled.unwrap_or(1), scheduled.is_none()),
-            "Pod" if has_ended(object) => (0, false),
+            "Pod" if has_pod_terminated(object) => (0, false),
             "Pod" => (1, false),
             _ => (json::at(object, "/spec/replicas").and_then(Value::as_u64).unwrap_or(1), false),
         };
-        let written = spec.and_then(|spec| text(spec, "/priorityClassName")).filter(|class| !class.is_empty());
+        let written =
+            spec.and_then(|spec| find_string_at(spec, "/priorityClassName")).filter(|class| !class.is_empty());
         // Admission writes the default `PriorityClass` into a new Pod, so the class of a stored Pod is final.
         let is_stored = name.kind == "Pod" && json::at(object, "/metadata/uid").is_some();
-        let class = match written.or_else(|| default_class(inventory).filter(|_| !is_stored)) {
-            Some(class) => Class::Named(class),
-            None if is_stored => Class::None,
-            None => Class::Unwritten,
+        let class = match written.or_else(|| find_default_priority_class(inventory).filter(|_| !is_stored)) {
+            Some(class) => PodPriorityClass::Named(class),
+            None if is_stored => PodPriorityClass::None,
+            None => PodPriorityClass::Unspecified,
         };
-        let defaults = Defaults::read(&name.namespace, inventory);
-        Self { spec, number, is_one_per_node: each_node, defaults, class, overhead: None }.with_overhead(inventory)
+        let defaults = LimitRangeDefaults::for_namespace(&name.namespace, inventory);
+        Self { spec, pod_count: number, is_one_per_node: each_node, defaults, class, overhead: None }
+            .with_runtime_class_overhead(inventory)
     }
 
     /// Returns these Pods with the memory overhead of their `RuntimeClass`, looked up in `inventory`.
-    pub(crate) fn with_overhead(self, inventory: &dyn Inventory) -> Self {
-        let memory = |object, at| json::at(object, at).and_then(bytes).unwrap_or(0);
-        let overhead = match self.runtime_class() {
+    pub(crate) fn with_runtime_class_overhead(self, inventory: &dyn Inventory) -> Self {
+        let memory = |object, at| json::at(object, at).and_then(parse_quantity_as_bytes).unwrap_or(0);
+        let overhead = match self.runtime_class_to_look_up() {
             Some(class) => inventory.object(&class).found().map(|class| memory(class, "/overhead/podFixed/memory")),
             None => Some(self.spec.map_or(0, |spec| memory(spec, "/overhead/memory"))),
         };
@@ -103,9 +105,9 @@ impl<'a> Pods<'a> {
 
     /// Returns the `RuntimeClass` whose overhead the API server adds to each Pod; `None` if the spec names none or
     /// already has an overhead.
-    pub(crate) fn runtime_class(&self) -> Option<ObjectRef> {
+    pub(crate) fn runtime_class_to_look_up(&self) -> Option<ObjectRef> {
         let spec = self.spec.filter(|spec| json::at(spec, "/overhead/memory").is_none())?;
-        let name = text(spec, "/runtimeClassName").filter(|name| !name.is_empty())?;
+        let name = find_string_at(spec, "/runtimeClassName").filter(|name| !name.is_empty())?;
         Some(ObjectRef::new(Kind::RUNTIME_CLASS.api_version, Kind::RUNTIME_CLASS.name, "", name))
     }
 
@@ -114,100 +116,101 @@ impl<'a> Pods<'a> {
         self.overhead.is_some()
     }
 
-    pub(crate) fn class(&self) -> Class<'a> {
+    pub(crate) fn priority_class(&self) -> PodPriorityClass<'a> {
         self.class
     }
 
     /// Returns the effective memory request or limit of one Pod in bytes, including the overhead. A Pod-level amount
     /// takes precedence. Otherwise it is the sum over the containers and sidecars, or, if larger, an init container
     /// plus the sidecars that start before it.
-    pub(crate) fn memory(&self, amount_kind: Counted) -> u64 {
+    pub(crate) fn memory_per_pod(&self, amount_kind: RequestsOrLimits) -> u64 {
         let (mut sidecars, mut init_peak) = (0_u64, 0);
-        for container in self.containers("initContainers") {
-            let memory = self.memory_of(container, amount_kind);
-            if text(container, "/restartPolicy") == Some("Always") {
+        for container in self.containers_in_field("initContainers") {
+            let memory = self.container_memory_bytes(container, amount_kind);
+            if find_string_at(container, "/restartPolicy") == Some("Always") {
                 sidecars = sidecars.saturating_add(memory);
                 init_peak = init_peak.max(sidecars);
             } else {
                 init_peak = init_peak.max(sidecars.saturating_add(memory));
             }
         }
-        let running = self.containers("containers").map(|container| self.memory_of(container, amount_kind));
+        let running =
+            self.containers_in_field("containers").map(|container| self.container_memory_bytes(container, amount_kind));
         let containers = running.fold(sidecars, u64::saturating_add).max(init_peak);
-        let (request, limit) = (self.spec.and_then(memory_request), self.spec.and_then(memory_limit));
+        let (request, limit) = (self.spec.and_then(memory_request_bytes), self.spec.and_then(memory_limit_bytes));
         let pod = match amount_kind {
-            Counted::Requests if containers == 0 => request.or(limit).unwrap_or(0),
-            Counted::Requests => request.unwrap_or(containers),
-            Counted::Limits => limit.unwrap_or(containers),
+            RequestsOrLimits::Requests if containers == 0 => request.or(limit).unwrap_or(0),
+            RequestsOrLimits::Requests => request.unwrap_or(containers),
+            RequestsOrLimits::Limits => limit.unwrap_or(containers),
         };
         match amount_kind {
             // The overhead is added to a limit only if the Pod has a limit.
-            Counted::Limits if pod == 0 => 0,
+            RequestsOrLimits::Limits if pod == 0 => 0,
             _ => pod.saturating_add(self.overhead.unwrap_or(0)),
         }
     }
 
     /// Returns the memory request and limit of each container and init container.
-    pub(super) fn amounts_of_containers(&self) -> Vec<MemoryRequestAndLimit> {
-        let containers = self.containers("containers").chain(self.containers("initContainers"));
+    pub(super) fn list_container_memory(&self) -> Vec<MemoryRequestAndLimit> {
+        let containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         containers
             .map(|container| MemoryRequestAndLimit {
-                request: self.memory_of(container, Counted::Requests),
-                limit: self.memory_of(container, Counted::Limits),
+                request: self.container_memory_bytes(container, RequestsOrLimits::Requests),
+                limit: self.container_memory_bytes(container, RequestsOrLimits::Limits),
             })
             .collect()
     }
 
     /// Returns true if every container has this memory request or limit, from its spec or from a known default.
-    pub(crate) fn names_all(&self, amount_kind: Counted) -> bool {
-        let mut containers = self.containers("containers").chain(self.containers("initContainers"));
-        containers.all(|container| self.memory_of(container, amount_kind) > 0)
+    pub(crate) fn all_containers_set_memory(&self, amount_kind: RequestsOrLimits) -> bool {
+        let mut containers = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
+        containers.all(|container| self.container_memory_bytes(container, amount_kind) > 0)
     }
 
     /// Returns true if the Pods' QoS class is `BestEffort`: they have no request or limit for memory or CPU.
     pub(crate) fn is_best_effort(&self) -> bool {
-        let all = self.containers("containers").chain(self.containers("initContainers"));
+        let all = self.containers_in_field("containers").chain(self.containers_in_field("initContainers"));
         let containers: Vec<&Value> = all.collect();
-        let has_defaults = self.defaults.any && !containers.is_empty();
-        let has_amounts =
-            self.spec.is_some_and(names_amounts) || containers.iter().any(|container| names_amounts(container));
+        let has_defaults = self.defaults.has_any_default && !containers.is_empty();
+        let has_amounts = self.spec.is_some_and(has_memory_or_cpu_resources)
+            || containers.iter().any(|container| has_memory_or_cpu_resources(container));
         !has_defaults && !has_amounts
     }
 
     /// Returns true if the Pods have `activeDeadlineSeconds`, which puts them in the quota scope `Terminating`.
-    pub(crate) fn is_terminating(&self) -> bool {
+    pub(crate) fn has_active_deadline(&self) -> bool {
         let deadline = self.spec.and_then(|spec| spec.get("activeDeadlineSeconds")).and_then(Value::as_i64);
         deadline.is_some_and(|seconds| seconds >= 0)
     }
 
     /// Returns true if a term of the Pods' inter-Pod affinity or anti-affinity refers to other namespaces.
-    pub(crate) fn crosses_namespaces(&self) -> bool {
+    pub(crate) fn has_cross_namespace_affinity(&self) -> bool {
         let Some(affinity) = self.spec.and_then(|spec| spec.get("affinity")) else { return false };
         ["podAffinity", "podAntiAffinity"].iter().filter_map(|kind| affinity.get(kind)).any(|terms| {
-            let required = list(terms, "requiredDuringSchedulingIgnoredDuringExecution");
-            let preferred = list(terms, "preferredDuringSchedulingIgnoredDuringExecution");
-            required.chain(preferred.filter_map(|term| term.get("podAffinityTerm"))).any(names_namespaces)
+            let required = array_items_under_key(terms, "requiredDuringSchedulingIgnoredDuringExecution");
+            let preferred = array_items_under_key(terms, "preferredDuringSchedulingIgnoredDuringExecution");
+            required.chain(preferred.filter_map(|term| term.get("podAffinityTerm"))).any(refers_to_other_namespaces)
         })
     }
 
-    fn containers(&self, spec_field: &'a str) -> impl Iterator<Item = &'a Value> {
-        self.spec.into_iter().flat_map(move |spec| list(spec, spec_field))
+    fn containers_in_field(&self, spec_field: &'a str) -> impl Iterator<Item = &'a Value> {
+        self.spec.into_iter().flat_map(move |spec| array_items_under_key(spec, spec_field))
     }
 
     /// Returns a container's memory request or limit in bytes, or 0 if it has none. As in the API server, a missing
     /// request defaults to the limit, and then to the LimitRange's default.
-    fn memory_of(&self, container: &Value, amount_kind: Counted) -> u64 {
-        let limit = memory_limit(container);
+    fn container_memory_bytes(&self, container: &Value, amount_kind: RequestsOrLimits) -> u64 {
+        let limit = memory_limit_bytes(container);
         match amount_kind {
-            Counted::Requests => memory_request(container).or(limit).or(self.defaults.request),
-            Counted::Limits => limit.or(self.defaults.limit),
+            RequestsOrLimits::Requests => memory_request_bytes(container).or(limit).or(self.defaults.request),
+            RequestsOrLimits::Limits => limit.or(self.defaults.limit),
         }
         .unwrap_or(0)
     }
 }
 
 /// Removes the fields of a workload that don't affect quota usage, to save memory when many objects are kept.
-pub(crate) fn take_out_uncounted(object: &mut Value) {
+pub(crate) fn strip_fields_irrelevant_to_quota(object: &mut Value) {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|field, _| ["name", "namespace", "uid"].contains(&field.as_str()));
     }
@@ -220,7 +223,7 @@ pub(crate) fn take_out_uncounted(object: &mut Value) {
         template.shift_remove("metadata");
     }
     let Some(spec) = object.pointer_mut(at).and_then(Value::as_object_mut) else { return };
-    spec.retain(|field, _| COUNTED_BY.contains(&field.as_str()));
+    spec.retain(|field, _| QUOTA_RELEVANT_FIELDS.contains(&field.as_str()));
     for field in ["containers", "initContainers"] {
         let containers = spec.get_mut(field).and_then(Value::as_array_mut).into_iter().flatten();
         for container in containers.filter_map(Value::as_object_mut) {
@@ -229,42 +232,43 @@ pub(crate) fn take_out_uncounted(object: &mut Value) {
     }
 }
 
-impl Defaults {
+impl LimitRangeDefaults {
     /// Reads the container defaults of a namespace; the first LimitRange that sets a value wins. As in the API server,
     /// `defaultRequest` falls back to `default`, then to `max`, and then to `min`.
-    fn read(namespace: &str, inventory: &dyn Inventory) -> Self {
+    fn for_namespace(namespace: &str, inventory: &dyn Inventory) -> Self {
         let ranges = inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, namespace.to_owned())).found().unwrap_or_default();
-        let limits = ranges.iter().filter_map(|range| range.get("spec")).flat_map(|spec| list(spec, "limits"));
+        let limits =
+            ranges.iter().filter_map(|range| range.get("spec")).flat_map(|spec| array_items_under_key(spec, "limits"));
         let mut defaults = Self::default();
-        for limit in limits.filter(|limit| text(limit, "/type") == Some("Container")) {
-            let (memory, cpu) = (default_request(limit, "memory"), default_request(limit, "cpu"));
-            defaults.request = defaults.request.or_else(|| bytes(memory?));
+        for limit in limits.filter(|limit| find_string_at(limit, "/type") == Some("Container")) {
+            let (memory, cpu) = (find_default_request(limit, "memory"), find_default_request(limit, "cpu"));
+            defaults.request = defaults.request.or_else(|| parse_quantity_as_bytes(memory?));
             let given = ["default", "max"].iter().find_map(|kind| json::at(limit, &format!("/{kind}/memory")));
-            defaults.limit = defaults.limit.or_else(|| bytes(given?));
-            defaults.any |= memory.is_some() || cpu.is_some();
+            defaults.limit = defaults.limit.or_else(|| parse_quantity_as_bytes(given?));
+            defaults.has_any_default |= memory.is_some() || cpu.is_some();
         }
         defaults
     }
 }
 
 /// Returns the request that a LimitRange entry gives to a container that requests none of `resource`.
-fn default_request<'a>(limit_range_entry: &'a Value, resource: &str) -> Option<&'a Value> {
+fn find_default_request<'a>(limit_range_entry: &'a Value, resource: &str) -> Option<&'a Value> {
     let kinds = ["defaultRequest", "default", "max", "min"];
     kinds.iter().find_map(|kind| json::at(limit_range_entry, &format!("/{kind}/{resource}")))
 }
 
 /// Returns the memory request of a container or a Pod spec, in bytes.
-fn memory_request(container_or_pod: &Value) -> Option<u64> {
-    bytes(json::at(container_or_pod, "/resources/requests/memory")?)
+fn memory_request_bytes(container_or_pod: &Value) -> Option<u64> {
+    parse_quantity_as_bytes(json::at(container_or_pod, "/resources/requests/memory")?)
 }
 
 /// Returns the memory limit of a container or a Pod spec, in bytes.
-fn memory_limit(container_or_pod: &Value) -> Option<u64> {
-    bytes(json::at(container_or_pod, "/resources/limits/memory")?)
+fn memory_limit_bytes(container_or_pod: &Value) -> Option<u64> {
+    parse_quantity_as_bytes(json::at(container_or_pod, "/resources/limits/memory")?)
 }
 
 /// Returns true if a container or a Pod spec has a request or limit for memory or CPU.
-fn names_amounts(container_or_pod: &Value) -> bool {
+fn has_memory_or_cpu_resources(container_or_pod: &Value) -> bool {
     ["requests/memory", "requests/cpu", "limits/memory", "limits/cpu"].iter().any(|at| {
         let amount = json::at(container_or_pod, &format!("/resources/{at}")).and_then(parse_quantity);
         amount.is_some_and(|amount| amount > Quantity::of_bytes(0))
@@ -272,28 +276,31 @@ fn names_amounts(container_or_pod: &Value) -> bool {
 }
 
 /// Returns true if an affinity term has `namespaces` or a `namespaceSelector`.
-fn names_namespaces(affinity_term: &Value) -> bool {
+fn refers_to_other_namespaces(affinity_term: &Value) -> bool {
     let names = affinity_term.get("namespaces").and_then(Value::as_array);
     names.is_some_and(|names| !names.is_empty())
         || affinity_term.get("namespaceSelector").is_some_and(|selector| !selector.is_null())
 }
 
 /// Returns the name of the cluster's default `PriorityClass`, if the inventory has it.
-fn default_class(inventory: &dyn Inventory) -> Option<&str> {
+fn find_default_priority_class(inventory: &dyn Inventory) -> Option<&str> {
     let classes = inventory.look(&Lookup::All(&Kind::PRIORITY_CLASS, String::new())).found()?;
-    text(classes.iter().find(|class| class.get("globalDefault") == Some(&Value::Bool(true)))?, "/metadata/name")
+    find_string_at(
+        classes.iter().find(|class| class.get("globalDefault") == Some(&Value::Bool(true)))?,
+        "/metadata/name",
+    )
 }
 
 /// Returns true if a Pod has succeeded or failed. Such a Pod counts against no quota.
-fn has_ended(pod: &Value) -> bool {
-    matches!(text(pod, "/status/phase"), Some("Succeeded" | "Failed"))
+fn has_pod_terminated(pod: &Value) -> bool {
+    matches!(find_string_at(pod, "/status/phase"), Some("Succeeded" | "Failed"))
 }
 
-fn list<'a>(value: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
+fn array_items_under_key<'a>(value: &'a Value, key: &str) -> impl Iterator<Item = &'a Value> {
     value.get(key).and_then(Value::as_array).into_iter().flatten()
 }
 
-fn text<'a>(value: &'a Value, pointer: &str) -> Option<&'a str> {
+fn find_string_at<'a>(value: &'a Value, pointer: &str) -> Option<&'a str> {
     json::at(value, pointer)?.as_str()
 }
 
@@ -306,7 +313,7 @@ fn parse_quantity(amount: &Value) -> Option<Quantity> {
 }
 
 /// Parses a Kubernetes quantity as bytes; `None` if it is invalid or negative.
-pub(crate) fn bytes(quantity: &Value) -> Option<u64> {
+pub(crate) fn parse_quantity_as_bytes(quantity: &Value) -> Option<u64> {
     parse_quantity(quantity)?.bytes()
 }
 
@@ -331,13 +338,20 @@ mod tests {
         let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
         let empty_inventory = Snapshot::new();
         let counted = |object: &Value| {
-            let pods = Pods::read(object, &empty_inventory);
-            let memory = [Counted::Requests, Counted::Limits].map(|counted| pods.memory(counted));
-            (memory, pods.number, format!("{:?}", pods.class()), pods.is_terminating(), pods.crosses_namespaces())
+            let pods = PodGroup::from_workload(object, &empty_inventory);
+            let memory =
+                [RequestsOrLimits::Requests, RequestsOrLimits::Limits].map(|counted| pods.memory_per_pod(counted));
+            (
+                memory,
+                pods.pod_count,
+                format!("{:?}", pods.priority_class()),
+                pods.has_active_deadline(),
+                pods.has_cross_namespace_affinity(),
+            )
         };
         for object in [set, pod] {
             let mut stripped = object.clone();
-            take_out_uncounted(&mut stripped);
+            strip_fields_irrelevant_to_quota(&mut stripped);
             assert!(!stripped.to_string().contains("image"), "{stripped}");
             assert_eq!(counted(&stripped), counted(&object));
             assert!(counted(&object).0[0] > 0);

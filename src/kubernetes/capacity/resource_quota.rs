@@ -2,31 +2,34 @@
 
 use serde_json::Value;
 
-use super::pods::{Counted, Pods, bytes};
-use super::scope::{ScopeError, Scopes};
+use super::pods::{PodGroup, RequestsOrLimits, parse_quantity_as_bytes};
+use super::scope::{QuotaScopes, ScopeError};
 use crate::kubernetes::{ObjectRef, json};
 
 /// The resources of a quota that count memory. `memory` is another name of `requests.memory`.
-const RESOURCES: [(&str, Counted); 3] =
-    [("requests.memory", Counted::Requests), ("memory", Counted::Requests), ("limits.memory", Counted::Limits)];
+const MEMORY_RESOURCES: [(&str, RequestsOrLimits); 3] = [
+    ("requests.memory", RequestsOrLimits::Requests),
+    ("memory", RequestsOrLimits::Requests),
+    ("limits.memory", RequestsOrLimits::Limits),
+];
 
 /// A `ResourceQuota` that bounds memory.
 #[derive(Debug)]
 pub(crate) struct ResourceQuota {
     pub(crate) name: String,
     /// The scopes that select the Pods which the quota counts, or the reason why they can't be evaluated.
-    pub(crate) scopes: Result<Scopes, ScopeError>,
+    pub(crate) scopes: Result<QuotaScopes, ScopeError>,
     /// The quota's memory bounds; never empty.
-    pub(crate) bounds: Vec<Bound>,
+    pub(crate) bounds: Vec<QuotaMemoryBound>,
 }
 
 /// The hard limit and the current usage of one memory resource in a `ResourceQuota`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Bound {
+pub(crate) struct QuotaMemoryBound {
     /// The resource's name in the quota, such as `requests.memory`.
     pub(crate) resource: &'static str,
     /// The amount of each Pod that counts against this bound: the request or the limit.
-    pub(crate) counted: Counted,
+    pub(crate) counted: RequestsOrLimits,
     /// The quota's hard limit, in bytes.
     pub(crate) hard: u64,
     /// The quota's current usage in bytes; `None` if the quota has no status yet.
@@ -35,30 +38,30 @@ pub(crate) struct Bound {
 
 impl ResourceQuota {
     /// Reads a `ResourceQuota` object; `None` if it doesn't bound memory.
-    pub(crate) fn read(quota: &Value) -> Option<Self> {
+    pub(crate) fn from_object(quota: &Value) -> Option<Self> {
         let mut bounds = Vec::new();
-        for (resource, counted) in RESOURCES {
-            let amount = |at: &str| bytes(json::at(quota, at)?.get(resource)?);
+        for (resource, counted) in MEMORY_RESOURCES {
+            let amount = |at: &str| parse_quantity_as_bytes(json::at(quota, at)?.get(resource)?);
             // The API server enforces `status.hard`, which lags behind the spec just after a change, so the lower value
             // counts.
             let hard = [amount("/spec/hard"), amount("/status/hard")].into_iter().flatten().min();
-            bounds.extend(hard.map(|hard| Bound { resource, counted, hard, used: amount("/status/used") }));
+            bounds.extend(hard.map(|hard| QuotaMemoryBound { resource, counted, hard, used: amount("/status/used") }));
         }
         let is_bound = !bounds.is_empty();
-        is_bound.then(|| Self { name: ObjectRef::of(quota).name, scopes: Scopes::read(quota), bounds })
+        is_bound.then(|| Self { name: ObjectRef::of(quota).name, scopes: QuotaScopes::from_quota(quota), bounds })
     }
 
     /// Returns true if the quota counts these Pods, or if that can't be ruled out.
-    pub(crate) fn may_count(&self, pods: &Pods) -> bool {
+    pub(crate) fn may_apply_to(&self, pods: &PodGroup) -> bool {
         match &self.scopes {
-            Ok(scopes) => scopes.may_count(pods),
+            Ok(scopes) => scopes.may_match_pods(pods),
             Err(ScopeError::Unknown(_)) => true,
             Err(ScopeError::Refused(_)) => false,
         }
     }
 
     /// Returns true if the quota certainly counts these Pods.
-    pub(crate) fn surely_counts(&self, pods: &Pods) -> bool {
-        self.scopes.as_ref().is_ok_and(|scopes| scopes.surely_count(pods))
+    pub(crate) fn certainly_applies_to(&self, pods: &PodGroup) -> bool {
+        self.scopes.as_ref().is_ok_and(|scopes| scopes.certainly_match_pods(pods))
     }
 }

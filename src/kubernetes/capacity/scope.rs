@@ -5,12 +5,12 @@ use std::fmt;
 
 use serde_json::Value;
 
-use super::pods::{Class, Pods};
-use crate::kubernetes::{Operator, json};
+use super::pods::{PodGroup, PodPriorityClass};
+use crate::kubernetes::{SelectorOperator, json};
 
 /// The scopes of a `ResourceQuota`. A quota without scopes counts all Pods.
 #[derive(Debug, Default)]
-pub(crate) struct Scopes(Vec<Scope>);
+pub(crate) struct QuotaScopes(Vec<QuotaScope>);
 
 /// The reason why the scopes of a `ResourceQuota` can't be evaluated.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -23,120 +23,122 @@ pub(crate) enum ScopeError {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Scope {
+enum QuotaScope {
     Terminating,
     NotTerminating,
     NotBestEffort,
     CrossNamespacePodAffinity,
-    PriorityClass(Operator, Vec<String>),
+    PriorityClass(SelectorOperator, Vec<String>),
 }
 
-impl Scopes {
+impl QuotaScopes {
     /// Reads the scopes of a `ResourceQuota` that bounds memory. Fails if a scope is invalid or unknown.
-    pub(crate) fn read(quota: &Value) -> Result<Self, ScopeError> {
+    pub(crate) fn from_quota(quota: &Value) -> Result<Self, ScopeError> {
         let mut scopes = Vec::new();
-        for name in list(quota, "/spec/scopes") {
-            scopes.push(Scope::new(name.as_str().unwrap_or_default(), "Exists", Vec::new())?);
+        for name in array_items_at(quota, "/spec/scopes") {
+            scopes.push(QuotaScope::parse(name.as_str().unwrap_or_default(), "Exists", Vec::new())?);
         }
-        for expression in list(quota, "/spec/scopeSelector/matchExpressions") {
-            scopes.push(Scope::read(expression)?);
+        for expression in array_items_at(quota, "/spec/scopeSelector/matchExpressions") {
+            scopes.push(QuotaScope::from_match_expression(expression)?);
         }
         scopes.dedup();
-        if scopes.contains(&Scope::Terminating) && scopes.contains(&Scope::NotTerminating) {
-            return Err(refused("Terminating and NotTerminating exclude each other"));
+        if scopes.contains(&QuotaScope::Terminating) && scopes.contains(&QuotaScope::NotTerminating) {
+            return Err(invalid_scope_error("Terminating and NotTerminating exclude each other"));
         }
         Ok(Self(scopes))
     }
 
     /// Returns true if these Pods match all of the quota's scopes.
-    pub(crate) fn count(&self, pods: &Pods) -> bool {
+    pub(crate) fn match_pods(&self, pods: &PodGroup) -> bool {
         self.0.iter().all(|scope| match scope {
-            Scope::Terminating => pods.is_terminating(),
-            Scope::NotTerminating => !pods.is_terminating(),
-            Scope::NotBestEffort => !pods.is_best_effort(),
-            Scope::CrossNamespacePodAffinity => pods.crosses_namespaces(),
-            Scope::PriorityClass(operator, values) => {
-                let class = match pods.class() {
-                    Class::Named(class) => Some(class),
-                    Class::None | Class::Unwritten => None,
+            QuotaScope::Terminating => pods.has_active_deadline(),
+            QuotaScope::NotTerminating => !pods.has_active_deadline(),
+            QuotaScope::NotBestEffort => !pods.is_best_effort(),
+            QuotaScope::CrossNamespacePodAffinity => pods.has_cross_namespace_affinity(),
+            QuotaScope::PriorityClass(operator, values) => {
+                let class = match pods.priority_class() {
+                    PodPriorityClass::Named(class) => Some(class),
+                    PodPriorityClass::None | PodPriorityClass::Unspecified => None,
                 };
-                operator.holds(class, values)
+                operator.matches_label(class, values)
             }
         })
     }
 
     /// Returns true if the quota counts these Pods, or might do so depending on the default `PriorityClass`.
-    pub(crate) fn may_count(&self, pods: &Pods) -> bool {
-        self.count(pods) || self.depend_on_default_class(pods)
+    pub(crate) fn may_match_pods(&self, pods: &PodGroup) -> bool {
+        self.match_pods(pods) || self.depend_on_default_priority_class(pods)
     }
 
     /// Returns true if the quota counts these Pods, whatever the default `PriorityClass` is.
-    pub(crate) fn surely_count(&self, pods: &Pods) -> bool {
-        self.count(pods) && !self.depend_on_default_class(pods)
+    pub(crate) fn certainly_match_pods(&self, pods: &PodGroup) -> bool {
+        self.match_pods(pods) && !self.depend_on_default_priority_class(pods)
     }
 
     /// Returns true if the cluster's default `PriorityClass` is unknown and decides if the quota counts these Pods.
-    pub(crate) fn depend_on_default_class(&self, pods: &Pods) -> bool {
-        let by_class = self.0.iter().any(|scope| matches!(scope, Scope::PriorityClass(..)));
-        pods.class() == Class::Unwritten && by_class
+    pub(crate) fn depend_on_default_priority_class(&self, pods: &PodGroup) -> bool {
+        let by_class = self.0.iter().any(|scope| matches!(scope, QuotaScope::PriorityClass(..)));
+        pods.priority_class() == PodPriorityClass::Unspecified && by_class
     }
 
     /// Returns each scope as text for a message.
-    pub(crate) fn names(&self) -> Vec<String> {
+    pub(crate) fn format_each_scope(&self) -> Vec<String> {
         self.0.iter().map(ToString::to_string).collect()
     }
 }
 
-impl Scope {
+impl QuotaScope {
     /// Reads a scope from an element of `scopeSelector.matchExpressions`.
-    fn read(expression: &Value) -> Result<Self, ScopeError> {
+    fn from_match_expression(expression: &Value) -> Result<Self, ScopeError> {
         let text = |key: &str| expression.get(key).and_then(Value::as_str).unwrap_or_default();
-        let values = list(expression, "/values").filter_map(Value::as_str).map(str::to_owned);
-        Self::new(text("scopeName"), text("operator"), values.collect())
+        let values = array_items_at(expression, "/values").filter_map(Value::as_str).map(str::to_owned);
+        Self::parse(text("scopeName"), text("operator"), values.collect())
     }
 
-    fn new(name: &str, operator: &str, values: Vec<String>) -> Result<Self, ScopeError> {
+    fn parse(name: &str, operator: &str, values: Vec<String>) -> Result<Self, ScopeError> {
         let scope = match name {
             "Terminating" => Self::Terminating,
             "NotTerminating" => Self::NotTerminating,
             "NotBestEffort" => Self::NotBestEffort,
             "CrossNamespacePodAffinity" => Self::CrossNamespacePodAffinity,
-            "PriorityClass" => return Self::by_class(operator, values),
-            "BestEffort" => return Err(refused("with scope BestEffort it can't bound memory")),
-            "VolumeAttributesClass" => return Err(refused("with scope VolumeAttributesClass it can't bound memory")),
+            "PriorityClass" => return Self::parse_priority_class_scope(operator, values),
+            "BestEffort" => return Err(invalid_scope_error("with scope BestEffort it can't bound memory")),
+            "VolumeAttributesClass" => {
+                return Err(invalid_scope_error("with scope VolumeAttributesClass it can't bound memory"));
+            }
             other => return Err(ScopeError::Unknown(format!("its scope `{other}`"))),
         };
         if operator != "Exists" || !values.is_empty() {
-            return Err(refused(&format!("the operator of scope {name} is `Exists`, without values")));
+            return Err(invalid_scope_error(&format!("the operator of scope {name} is `Exists`, without values")));
         }
         Ok(scope)
     }
 
-    fn by_class(operator: &str, values: Vec<String>) -> Result<Self, ScopeError> {
+    fn parse_priority_class_scope(operator: &str, values: Vec<String>) -> Result<Self, ScopeError> {
         let (operator, wants_values) = match operator {
-            "In" => (Operator::In, true),
-            "NotIn" => (Operator::NotIn, true),
-            "Exists" => (Operator::Exists, false),
-            "DoesNotExist" => (Operator::DoesNotExist, false),
+            "In" => (SelectorOperator::In, true),
+            "NotIn" => (SelectorOperator::NotIn, true),
+            "Exists" => (SelectorOperator::Exists, false),
+            "DoesNotExist" => (SelectorOperator::DoesNotExist, false),
             other => return Err(ScopeError::Unknown(format!("the operator `{other}` of its scope PriorityClass"))),
         };
         if values.is_empty() == wants_values {
             let needs = if wants_values { "needs" } else { "takes no" };
-            return Err(refused(&format!("the operator {operator:?} {needs} values")));
+            return Err(invalid_scope_error(&format!("the operator {operator:?} {needs} values")));
         }
         Ok(Self::PriorityClass(operator, values))
     }
 }
 
-fn list<'a>(value: &'a Value, pointer: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
+fn array_items_at<'a>(value: &'a Value, pointer: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
     json::at(value, pointer).and_then(Value::as_array).into_iter().flatten()
 }
 
-fn refused(reason: &str) -> ScopeError {
+fn invalid_scope_error(reason: &str) -> ScopeError {
     ScopeError::Refused(reason.to_owned())
 }
 
-impl fmt::Display for Scope {
+impl fmt::Display for QuotaScope {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::PriorityClass(operator, values) if values.is_empty() => {

@@ -2,24 +2,24 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{json, plain, text};
+use crate::kubernetes::{json, scalar_to_string, text_at};
 
 /// Returns the number of extra Pods during a rollout: `maxSurge`, with a percentage rounded up. The default is 25% for
 /// a Deployment and 0 for a DaemonSet. A StatefulSet never surges, because it deletes each old Pod first.
-pub(crate) fn count_surge(workload: &Value, replicas: u64) -> u64 {
-    let strategy = text(workload, "/spec/strategy/type");
-    let (at, default) = match text(workload, "/kind") {
-        _ if strategy == "Recreate" || text(workload, "/spec/updateStrategy/type") == "OnDelete" => return 0,
+pub(crate) fn count_surge_pods(workload: &Value, replicas: u64) -> u64 {
+    let strategy = text_at(workload, "/spec/strategy/type");
+    let (at, default) = match text_at(workload, "/kind") {
+        _ if strategy == "Recreate" || text_at(workload, "/spec/updateStrategy/type") == "OnDelete" => return 0,
         "Deployment" => ("/spec/strategy/rollingUpdate/maxSurge", "25%"),
         "DeploymentConfig" => ("/spec/strategy/rollingParams/maxSurge", "25%"),
-        "Rollout" if runs_both_versions(workload) => return replicas,
+        "Rollout" if runs_old_and_new_pods_in_full(workload) => return replicas,
         "Rollout" => ("/spec/strategy/canary/maxSurge", "25%"),
         "DaemonSet" => ("/spec/updateStrategy/rollingUpdate/maxSurge", "0"),
         "CloneSet" => ("/spec/updateStrategy/maxSurge", "0"),
         _ => return 0,
     };
     let written = json::at(workload, at).filter(|surge| !surge.is_null());
-    let surge = written.map_or_else(|| default.to_owned(), plain);
+    let surge = written.map_or_else(|| default.to_owned(), scalar_to_string);
     match surge.strip_suffix('%') {
         Some(share) => share.parse::<u64>().map_or(replicas, |share| replicas.saturating_mul(share).div_ceil(100)),
         None => surge.parse().unwrap_or(replicas),
@@ -27,14 +27,14 @@ pub(crate) fn count_surge(workload: &Value, replicas: u64) -> u64 {
 }
 
 /// Returns true if an Argo Rollout keeps all old Pods until traffic has moved to the new ones.
-fn runs_both_versions(rollout: &Value) -> bool {
+fn runs_old_and_new_pods_in_full(rollout: &Value) -> bool {
     let strategies = ["/spec/strategy/blueGreen", "/spec/strategy/canary/trafficRouting"];
     strategies.iter().any(|at| json::at(rollout, at).is_some_and(Value::is_object))
 }
 
 /// Returns the number of Pods that run the workload's current template; 0 if the controller has not yet observed the
 /// current generation.
-pub(crate) fn count_updated(workload: &Value) -> u64 {
+pub(crate) fn count_updated_pods(workload: &Value) -> u64 {
     let number = |at: &str| json::at(workload, at).and_then(Value::as_u64);
     if number("/status/observedGeneration") != number("/metadata/generation") {
         return 0;
@@ -52,7 +52,7 @@ mod tests {
     fn rounds_percentages_up_and_never_surges_a_stateful_set() {
         let surge = |kind: &str, strategy: Value, number: u64| {
             let field = if kind == "Deployment" { "strategy" } else { "updateStrategy" };
-            count_surge(&json!({"kind": kind, "spec": {field: strategy}}), number)
+            count_surge_pods(&json!({"kind": kind, "spec": {field: strategy}}), number)
         };
         let rolling = |surge: Value| json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": surge}});
         assert_eq!([1, 4, 5].map(|number| surge("Deployment", Value::Null, number)), [1, 1, 2]);
@@ -69,12 +69,12 @@ mod tests {
     #[test]
     fn counts_updated_pods_only_for_the_observed_generation() {
         let updated = |generation: u64, observed: u64| {
-            count_updated(&json!({
+            count_updated_pods(&json!({
                 "metadata": {"generation": generation}, "status": {"observedGeneration": observed, "updatedReplicas": 2},
             }))
         };
         assert_eq!((updated(3, 3), updated(4, 3)), (2, 0));
-        assert_eq!(count_updated(&json!({"status": {"updatedNumberScheduled": 5}})), 5);
-        assert_eq!(count_updated(&json!({})), 0);
+        assert_eq!(count_updated_pods(&json!({"status": {"updatedNumberScheduled": 5}})), 5);
+        assert_eq!(count_updated_pods(&json!({})), 0);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
-use crate::kubernetes::{ObjectRef, may_concern_redis};
+use crate::kubernetes::{ObjectRef, has_redis_keyword};
 use crate::manifests::document::Document;
 use crate::manifests::keep::may_be_redis;
 use crate::manifests::name_index::NameIndex;
@@ -40,10 +40,10 @@ pub(super) fn find_repeats(documents: &[Document], by_name: &NameIndex) -> Vec<D
 
 /// Returns true for a Redis workload, and for an object that seems to belong to one.
 fn concerns_server(document: &Document) -> bool {
-    let Some(object) = document.value.get() else { return may_concern_redis(document.name.name.as_bytes()) };
-    may_concern_redis(document.name.name.as_bytes())
+    let Some(object) = document.value.get() else { return has_redis_keyword(document.name.name.as_bytes()) };
+    has_redis_keyword(document.name.name.as_bytes())
         || may_be_redis(object)
-        || (document.name.kind == "Service" && may_concern_redis(object.to_string().as_bytes()))
+        || (document.name.kind == "Service" && has_redis_keyword(object.to_string().as_bytes()))
 }
 
 /// Returns the parent folder of a file path; an empty string if the path has no `/`.

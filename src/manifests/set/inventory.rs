@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{DocumentId, ManifestSet};
-use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, index_clients};
+use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, index_clients_by_service};
 use crate::manifests::clients::read_client;
 use crate::manifests::document::Document;
 use crate::manifests::lists::Lists;
@@ -57,7 +57,10 @@ impl ManifestSet {
             let documents = self.documents.iter();
             let running = documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::runs_pods));
             let listed = running.filter(|document| self.is_listed(document));
-            index_clients(listed.map(|document| read_client(document, self.documents_of_kind("Service"))), self)
+            index_clients_by_service(
+                listed.map(|document| read_client(document, self.documents_of_kind("Service"))),
+                self,
+            )
         })
     }
 
@@ -72,7 +75,7 @@ impl ManifestSet {
         let mut lists = Lists::new(kind);
         for document in documents.into_iter().filter(|document| self.is_listed(document)) {
             if let Some(DocumentId(position)) = self.id_of(document) {
-                lists.add(position, document);
+                lists.add_document(position, document);
             }
         }
         lists

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::read;
-use crate::kubernetes::{ObjectRef, list, text};
+use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::operators::expansion::Expansion;
 use crate::operators::field::Field;
 use crate::operators::operator::{Operator, pick};
@@ -22,9 +22,9 @@ impl Operator for Dragonfly {
 
     /// Searches all owner references, since Dragonfly's operator does not set `controller: true` on its reference.
     fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
-        let namespace = text(child, "/metadata/namespace");
-        let mut owners = list(child, "/metadata/ownerReferences").iter().map(|owner| {
-            ObjectRef::new(text(owner, "/apiVersion"), text(owner, "/kind"), namespace, text(owner, "/name"))
+        let namespace = text_at(child, "/metadata/namespace");
+        let mut owners = array_at(child, "/metadata/ownerReferences").iter().map(|owner| {
+            ObjectRef::new(text_at(owner, "/apiVersion"), text_at(owner, "/kind"), namespace, text_at(owner, "/name"))
         });
         owners.find(|owner| owner.group() == self.group())
     }

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::kubernetes::text;
+use crate::kubernetes::text_at;
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, POD, metadata};
 use crate::operators::expansion::Expansion;
@@ -86,7 +86,7 @@ fn add_server(draft: &mut Draft) {
         );
     }
     if resource.has(CRON) {
-        draft.push_from(&format!("{CONTAINER}/args"), format!("--snapshot_cron={}", resource.text(CRON)), CRON);
+        draft.push_from(&format!("{CONTAINER}/args"), format!("--snapshot_cron={}", resource.text_at(CRON)), CRON);
     }
 }
 
@@ -116,7 +116,7 @@ fn add_security(draft: &mut Draft) {
 fn add_containers(draft: &mut Draft) {
     for (index, entry) in draft.resource.list("/spec/additionalContainers").iter().enumerate() {
         let field = format!("/spec/additionalContainers/{index}");
-        if text(entry, "/name") != SERVER {
+        if text_at(entry, "/name") != SERVER {
             let pointer = draft.push(&format!("{POD}/containers"), entry.clone());
             draft.map(&pointer, &field);
             continue;

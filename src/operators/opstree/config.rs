@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::set::{CLAIM, PORT, Set};
-use crate::kubernetes::{Pointer, Quantity, Seen, field, list, plain, text};
+use crate::kubernetes::{Pointer, Quantity, Seen, array_at, scalar_to_string, string_in_map, text_at};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, Line, POD};
 use crate::operators::live_config::{self, LiveLine, MAX_LINES};
@@ -33,8 +33,8 @@ impl Gate {
     /// found.
     pub(super) fn of_children(resource: &Resource, sets: &[Set]) -> Option<Self> {
         let child = sets.iter().find_map(|set| resource.child(&set.name))?;
-        let mut init = list(child, "/spec/template/spec/initContainers").iter();
-        Some(if init.any(|container| text(container, "/name") == "init-config") { Self::On } else { Self::Off })
+        let mut init = array_at(child, "/spec/template/spec/initContainers").iter();
+        Some(if init.any(|container| text_at(container, "/name") == "init-config") { Self::On } else { Self::Off })
     }
 
     /// Returns true if the feature gate may change the configuration of this resource's servers.
@@ -94,8 +94,8 @@ pub(super) fn configure(draft: &mut Draft, set: &Set, gate: Gate, notes: &mut Ve
 fn configure_cluster(draft: &mut Draft, set: &Set) -> [Line; 3] {
     const SWITCH: &str = "/spec/storage/nodeConfVolume";
     let resource = draft.resource;
-    let is_mounted = resource.list(MOUNTS).iter().any(|mount| text(mount, "/mountPath").starts_with("/node-conf"));
-    let is_moved = resource.list("/spec/env").iter().any(|entry| text(entry, "/name") == "NODE_CONF_DIR");
+    let is_mounted = resource.list(MOUNTS).iter().any(|mount| text_at(mount, "/mountPath").starts_with("/node-conf"));
+    let is_moved = resource.list("/spec/env").iter().any(|entry| text_at(entry, "/name") == "NODE_CONF_DIR");
     if !resource.is_true(SWITCH) && !is_mounted && !is_moved {
         draft.lacks(Feature::NodesFileClaim, SWITCH, "true, with a claim template in nodeConfVolumeClaimTemplate");
     }
@@ -107,7 +107,7 @@ fn configure_cluster(draft: &mut Draft, set: &Set) -> [Line; 3] {
 pub(super) fn add_password(draft: &mut Draft) {
     let (resource, secret) = (draft.resource, "/spec/kubernetesConfig/redisSecret");
     if resource.has(secret) {
-        let (name, key) = (resource.text(&format!("{secret}/name")), resource.text(&format!("{secret}/key")));
+        let (name, key) = (resource.text_at(&format!("{secret}/name")), resource.text_at(&format!("{secret}/key")));
         draft.require_password((name, key), secret);
     } else {
         read_password_variable(draft);
@@ -117,8 +117,10 @@ pub(super) fn add_password(draft: &mut Draft) {
 /// Adds the password from `REDIS_PASSWORD` in `spec.env`, since the image makes that variable the server's password.
 fn read_password_variable(draft: &mut Draft) {
     let mut variables = draft.resource.list("/spec/env").iter().enumerate();
-    let Some((index, entry)) = variables.rfind(|(_, entry)| text(entry, "/name") == "REDIS_PASSWORD") else { return };
-    if text(entry, "/value").is_empty() && !entry["valueFrom"].is_object() {
+    let Some((index, entry)) = variables.rfind(|(_, entry)| text_at(entry, "/name") == "REDIS_PASSWORD") else {
+        return;
+    };
+    if text_at(entry, "/value").is_empty() && !entry["valueFrom"].is_object() {
         return;
     }
     for argument in ["--requirepass", "$(REDIS_PASSWORD)", "--masterauth", "$(REDIS_PASSWORD)"] {
@@ -146,7 +148,9 @@ fn is_persistent(resource: &Resource, set: &Set) -> bool {
 /// Returns the maxmemory that `maxMemoryPercentOfLimit` gives; `None` without a percentage or a memory limit.
 pub(super) fn share_of_limit(draft: &Draft) -> Option<u64> {
     let percent = draft.resource.number(PERCENT).filter(|percent| *percent > 0)?;
-    let limit = Quantity::parse(&plain(draft.get(&format!("{CONTAINER}/resources/limits/memory"))?)).ok()?.bytes()?;
+    let limit = Quantity::parse(&scalar_to_string(draft.get(&format!("{CONTAINER}/resources/limits/memory"))?))
+        .ok()?
+        .bytes()?;
     u64::try_from(u128::from(limit) * u128::from(percent) / 100).ok().filter(|bytes| *bytes > 0)
 }
 
@@ -154,7 +158,7 @@ pub(super) fn share_of_limit(draft: &Draft) -> Option<u64> {
 fn include_additional_file(draft: &mut Draft, set: &Set, notes: &mut Vec<Note>) -> Option<Line> {
     let resource = draft.resource;
     let field = format!("{}/redisConfig/additionalRedisConfig", set.block);
-    let name = Some(resource.text(&field)).filter(|name| !name.is_empty())?;
+    let name = Some(resource.text_at(&field)).filter(|name| !name.is_empty())?;
     let volume = json!({"name": "external-config", "configMap": {"name": name}});
     draft.push_from(&format!("{POD}/volumes"), volume, &field);
     draft.mount("external-config", FOLDER, &field);
@@ -172,21 +176,21 @@ fn include_additional_file(draft: &mut Draft, set: &Set, notes: &mut Vec<Note>) 
 
 /// Returns the path of the additional configuration file, which the variable `EXTERNAL_CONFIG_FILE` can override.
 fn additional_file(resource: &Resource) -> String {
-    let variable = resource.list("/spec/env").iter().rfind(|entry| text(entry, "/name") == "EXTERNAL_CONFIG_FILE");
-    let path = variable.map(|entry| text(entry, "/value"));
+    let variable = resource.list("/spec/env").iter().rfind(|entry| text_at(entry, "/name") == "EXTERNAL_CONFIG_FILE");
+    let path = variable.map(|entry| text_at(entry, "/value"));
     let path = path.filter(|path| path.starts_with('/') && !path.contains(char::is_whitespace));
     path.map_or_else(|| format!("{FOLDER}/{FILE}"), str::to_owned)
 }
 
 fn has_key(config_map: &Value, key: &str) -> bool {
-    field(config_map, "/data", key).or_else(|| field(config_map, "/binaryData", key)).is_some()
+    string_in_map(config_map, "/data", key).or_else(|| string_in_map(config_map, "/binaryData", key)).is_some()
 }
 
 /// Returns the index of the user's own volume mount that may provide the additional configuration file.
 fn find_own_mount(resource: &Resource) -> Option<usize> {
     resource.list(MOUNTS).iter().position(|mount| {
-        let path = text(mount, "/mountPath").trim_end_matches('/');
-        let volume = resource.list(VOLUMES).iter().find(|volume| text(volume, "/name") == text(mount, "/name"));
+        let path = text_at(mount, "/mountPath").trim_end_matches('/');
+        let volume = resource.list(VOLUMES).iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"));
         match path.strip_prefix(FOLDER) {
             Some("") => volume.is_some_and(|volume| may_show_file(resource, volume)),
             Some(file) => file.strip_prefix('/') == Some(FILE),
@@ -197,12 +201,12 @@ fn find_own_mount(resource: &Resource) -> Option<usize> {
 
 fn may_show_file(resource: &Resource, volume: &Value) -> bool {
     for source in ["downwardAPI", "configMap", "secret"] {
-        let items = list(volume, &format!("/{source}/items"));
+        let items = array_at(volume, &format!("/{source}/items"));
         if !items.is_empty() {
-            return items.iter().any(|item| text(item, "/path") == FILE);
+            return items.iter().any(|item| text_at(item, "/path") == FILE);
         }
     }
-    match text(volume, "/configMap/name") {
+    match text_at(volume, "/configMap/name") {
         "" => volume.get("secret").or_else(|| volume.get("projected")).is_some(),
         name => resource
             .inventory
@@ -215,7 +219,7 @@ fn may_show_file(resource: &Resource, volume: &Value) -> bool {
 fn apply_dynamic_config(draft: &mut Draft, notes: &mut Vec<Note>) {
     let mut lines = Vec::new();
     for (index, item) in draft.resource.list(DYNAMIC).iter().take(MAX_LINES).enumerate() {
-        let (line, field) = (plain(item), format!("{DYNAMIC}/{index}"));
+        let (line, field) = (scalar_to_string(item), format!("{DYNAMIC}/{index}"));
         if let Some((name, value)) = line.split_once(' ') {
             lines.push(LiveLine { name: name.to_owned(), value: value.to_owned(), field });
         } else {

@@ -2,7 +2,7 @@
 
 use super::config::{GATE, Gate, PERCENT};
 use super::set::CLAIM;
-use crate::kubernetes::plain;
+use crate::kubernetes::scalar_to_string;
 use crate::operators::note::Note;
 use crate::operators::resource::Resource;
 
@@ -66,7 +66,7 @@ pub(super) fn embedded_tls(resource: &Resource) -> Option<Note> {
 /// Sentinels.
 pub(super) fn embedded_quorum(resource: &Resource, effective_quorum: u64) -> Option<Note> {
     const QUORUM: &str = "/spec/sentinel/quorum";
-    let given = plain(resource.get(QUORUM)?).parse::<u64>().ok()?;
+    let given = scalar_to_string(resource.get(QUORUM)?).parse::<u64>().ok()?;
     // The CRD defaults the quorum to 2, so in a stored resource that value may not come from the user.
     let is_default = given == 2 && resource.has("/metadata/uid");
     let why = format!("has no effect: the operator uses size/2+1, which is {effective_quorum}");

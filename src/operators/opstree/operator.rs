@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::read;
-use crate::kubernetes::{json, list, text};
+use crate::kubernetes::{array_at, json, text_at};
 use crate::operators::expansion::Expansion;
 use crate::operators::field::{Field, Form, is_amount, is_timing, split_probe};
 use crate::operators::operator::{Operator, pick};
@@ -31,7 +31,7 @@ enum Part {
 
 impl Part {
     fn of(resource: &Value, component: &str) -> Self {
-        match (text(resource, "/kind"), component.strip_prefix(text(resource, "/metadata/name"))) {
+        match (text_at(resource, "/kind"), component.strip_prefix(text_at(resource, "/metadata/name"))) {
             ("RedisCluster", Some("-leader")) => Self::Role("redisLeader"),
             ("RedisCluster", _) => Self::Role("redisFollower"),
             ("RedisReplication", Some("-s")) => Self::Sentinels,
@@ -77,7 +77,7 @@ impl Operator for OpsTree {
     }
 
     fn directive_fields(&self, resource: &Value, component: &str, name: &str) -> Vec<Field> {
-        if text(resource, "/kind") == "RedisSentinel" || matches!(Part::of(resource, component), Part::Sentinels) {
+        if text_at(resource, "/kind") == "RedisSentinel" || matches!(Part::of(resource, component), Part::Sentinels) {
             return Vec::new();
         }
         vec![Field::new("spec.redisConfig", Form::Lines("dynamicConfig"), name)]
@@ -103,7 +103,7 @@ impl Operator for OpsTree {
     }
 
     fn condition(&self, resource: &Value, field: &Field) -> Option<&'static str> {
-        match text(resource, "/kind") {
+        match text_at(resource, "/kind") {
             _ if !field.is_live() => None,
             "RedisCluster" => Some("it is applied only when the cluster becomes Ready"),
             _ => Some("operators before v0.26.0 ignore it"),
@@ -111,7 +111,7 @@ impl Operator for OpsTree {
     }
 
     fn gap_at_start(&self, resource: &Value, field: &Field) -> Option<&'static str> {
-        if field.name() != "maxmemory" || text(resource, "/kind") == "Redis" {
+        if field.name() != "maxmemory" || text_at(resource, "/kind") == "Redis" {
             return None;
         }
         Some("while any Pod is down, a restarted server has no maxmemory, unless you set it in additionalRedisConfig")
@@ -140,7 +140,7 @@ fn has_resources(resource: &Value, role: &str) -> bool {
 fn copied_annotations(resource: &Value) -> Value {
     let mut copied =
         json::at(resource, "/metadata/annotations").and_then(Value::as_object).cloned().unwrap_or_default();
-    for key in list(resource, IGNORED).iter().filter_map(Value::as_str).chain(NEVER_COPIED) {
+    for key in array_at(resource, IGNORED).iter().filter_map(Value::as_str).chain(NEVER_COPIED) {
         copied.swap_remove(key);
     }
     Value::Object(copied)

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::config::{self, GATE, Gate, PERCENT};
 use super::ignored;
 use super::set::Set;
-use crate::kubernetes::{ObjectRef, plain};
+use crate::kubernetes::{ObjectRef, scalar_to_string};
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD};
 use crate::operators::expansion::Expansion;
@@ -120,7 +120,7 @@ fn sentinels(resource: &Resource) -> Component {
     set.add_shared(&mut draft);
     config::add_password(&mut draft);
     let field = format!("{CONFIG}/quorum");
-    let quorum = resource.get(&field).map_or(Some(2), |quorum| plain(quorum).parse().ok());
+    let quorum = resource.get(&field).map_or(Some(2), |quorum| scalar_to_string(quorum).parse().ok());
     let replication = resource.text_or("/spec/redisSentinelConfig/redisReplicationName", &resource.name.name);
     monitor(&mut draft, replication, CONFIG, quorum.map(|quorum| (quorum, field.as_str())));
     draft.finish()
@@ -164,7 +164,8 @@ fn monitor(draft: &mut Draft, replication_name: &str, block_pointer: &str, quoru
             ("parallel-syncs", "parallelSyncs", 1),
         ] {
             let field = format!("{block_pointer}/{key}");
-            let value = draft.resource.get(&field).and_then(|value| plain(value).parse().ok()).unwrap_or(default);
+            let value =
+                draft.resource.get(&field).and_then(|value| scalar_to_string(value).parse().ok()).unwrap_or(default);
             lines.push(Line::from_field(format!("sentinel {directive} mymaster {value}"), &field));
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use crate::kubernetes::{json, said};
+use crate::kubernetes::{iter_strings_at, json};
 use crate::operators::component::CONTAINER;
 use crate::operators::draft::{Draft, POD, metadata, ping_probe};
 use crate::operators::field::HANDLERS;
@@ -100,7 +100,7 @@ impl Set {
     fn add_external_service(&self, draft: &mut Draft) {
         const TYPE: &str = "/spec/kubernetesConfig/service/serviceType";
         let resource = draft.resource;
-        let kind = resource.text(TYPE);
+        let kind = resource.text_at(TYPE);
         let is_off = resource.get("/spec/kubernetesConfig/service/additional/enabled") == Some(&Value::Bool(false));
         // `RedisReplication` and `RedisSentinel` ignore `additional.enabled`, and a `RedisCluster` also gets a NodePort
         // for each Pod.
@@ -145,7 +145,7 @@ fn copy_annotations(draft: &mut Draft) {
     let Some(mut annotations) = resource.get("/metadata/annotations").and_then(Value::as_object).cloned() else {
         return;
     };
-    let ignored: BTreeSet<_> = said(resource.object, "/spec/kubernetesConfig/ignoreAnnotations").collect();
+    let ignored: BTreeSet<_> = iter_strings_at(resource.object, "/spec/kubernetesConfig/ignoreAnnotations").collect();
     annotations.retain(|key, _| key != LAST_APPLIED && !ignored.contains(key.as_str()));
     draft.map(AT, "/metadata/annotations");
     if !annotations.is_empty() {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Quantity, field, json, plain};
+use crate::kubernetes::{Quantity, json, scalar_to_string, string_in_map};
 use crate::operators::live_config::LiveLine;
 use crate::operators::note::Note;
 use crate::operators::resource::{Resource, has_content};
@@ -16,7 +16,7 @@ pub(super) const DEFAULT_RESERVED: u64 = 10;
 
 /// Returns true if the resource has a label or a field that only Freshworks' operator supports.
 pub(super) fn is_freshworks(resource: &Value) -> bool {
-    field(resource, "/metadata/labels", GROUP_LABEL).is_some()
+    string_in_map(resource, "/metadata/labels", GROUP_LABEL).is_some()
         || [RESERVED, "/spec/engine", "/spec/sentinel/disableMyMaster"]
             .iter()
             .any(|pointer| json::at(resource, pointer).is_some_and(has_content))
@@ -32,7 +32,7 @@ pub(super) fn check(resource: &Resource, line: &LiveLine) -> Option<Note> {
     let (source, memory) = [("request", "requests"), ("limit", "limits")]
         .into_iter()
         .find_map(|(source, key)| Some((source, resource.get(&format!("/spec/redis/resources/{key}/memory"))?)))?;
-    let memory = Quantity::parse(&plain(memory)).ok()?.bytes().filter(|bytes| *bytes > 0)?;
+    let memory = Quantity::parse(&scalar_to_string(memory)).ok()?.bytes().filter(|bytes| *bytes > 0)?;
     let reserved = resource.number(RESERVED).filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED);
     let percent = 100_u64.saturating_sub(reserved);
     if u128::from(maxmemory.0) * 100 <= u128::from(memory) * u128::from(percent) {

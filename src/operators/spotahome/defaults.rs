@@ -5,13 +5,13 @@ use serde_json::Value;
 use super::ceiling::is_freshworks;
 use crate::operators::live_config::MAX_LINES;
 use crate::operators::resource::Resource;
-use crate::redis::{DATED_FACTS, Server, SetAnswer, config_set};
+use crate::redis::{ConfigSetReply, DATED_FACTS, Server, predict_config_set};
 
 const SPOTAHOME: &str = "spotahome";
 const FRESHWORKS: &str = "freshworks";
 
 pub(super) fn is_valkey(resource: &Resource) -> bool {
-    resource.text("/spec/engine").eq_ignore_ascii_case("valkey")
+    resource.text_at("/spec/engine").eq_ignore_ascii_case("valkey")
 }
 
 /// Returns the name under which the resource's likely operator appears in the table of default images.
@@ -28,16 +28,16 @@ pub(super) fn guess_operator(resource: &Resource) -> &'static str {
 /// Returns true if the resource sets no image and has a directive that only Freshworks' newer default image accepts.
 /// Either operator may run the resource, so such a directive is not reported as refused.
 fn needs_newer_default(resource: &Resource) -> bool {
-    if !resource.text("/spec/redis/image").is_empty() {
+    if !resource.text_at("/spec/redis/image").is_empty() {
         return false;
     }
     let lines = resource.list("/spec/redis/customConfig").iter().filter_map(|line| line.as_str()?.split_once(' '));
     let command: Vec<&str> = resource.list("/spec/redis/command").iter().filter_map(Value::as_str).collect();
     let pairs = command.iter().zip(command.iter().skip(1));
     let options = pairs.filter_map(|(name, value)| Some((name.strip_prefix("--")?, *value)));
-    let [older, newer] = [SPOTAHOME, FRESHWORKS].map(|name| Server::of_image(DATED_FACTS.default_server(name)));
+    let [older, newer] = [SPOTAHOME, FRESHWORKS].map(|name| Server::of_image(DATED_FACTS.default_server_image(name)));
     lines.chain(options).take(MAX_LINES).any(|(name, value)| {
-        matches!(config_set(&older, name, value), SetAnswer::Refused(_))
-            && !matches!(config_set(&newer, name, value), SetAnswer::Refused(_))
+        matches!(predict_config_set(&older, name, value), ConfigSetReply::Refused(_))
+            && !matches!(predict_config_set(&newer, name, value), ConfigSetReply::Refused(_))
     })
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::ceiling::{DEFAULT_RESERVED, RESERVED, is_freshworks};
 use super::read;
-use crate::kubernetes::{Quantity, json, list, plain, text};
+use crate::kubernetes::{Quantity, array_at, json, scalar_to_string, text_at};
 use crate::operators::expansion::Expansion;
 use crate::operators::field::{Field, Form, HANDLERS, PROBES, is_amount, is_timing, split_probe};
 use crate::operators::operator::{Ceiling, Operator, pick};
@@ -62,7 +62,7 @@ impl Operator for Spotahome {
             return Vec::new();
         }
         let live = Field::new("spec.redis", Form::Lines("customConfig"), name);
-        let program = list(resource, "/spec/redis/command").first().map(plain);
+        let program = array_at(resource, "/spec/redis/command").first().map(scalar_to_string);
         let program = program.as_deref().and_then(|program| program.rsplit('/').next());
         match program {
             None | Some("redis-server" | "valkey-server") => vec![Field::new("spec.redis", Form::Options, name), live],
@@ -84,7 +84,7 @@ impl Operator for Spotahome {
     }
 
     fn default_command(&self, resource: &Value) -> Option<Value> {
-        let program = if text(resource, "/spec/engine") == "Valkey" { "valkey-server" } else { "redis-server" };
+        let program = if text_at(resource, "/spec/engine") == "Valkey" { "valkey-server" } else { "redis-server" };
         Some(json!([program, "/redis/redis.conf"]))
     }
 
@@ -98,7 +98,7 @@ impl Operator for Spotahome {
         let amounts =
             ["requests", "limits"].map(|kind| json::at(resource, &format!("/spec/redis/resources/{kind}/memory")));
         let mut amounts =
-            amounts.into_iter().flatten().filter_map(|amount| Quantity::parse(&plain(amount)).ok()?.bytes());
+            amounts.into_iter().flatten().filter_map(|amount| Quantity::parse(&scalar_to_string(amount)).ok()?.bytes());
         let memory = amounts.find(|bytes| *bytes > 0).filter(|_| field.is_live())?;
         let reserved = json::at(resource, RESERVED).and_then(Value::as_u64);
         let percent = 100_u64.saturating_sub(reserved.filter(|percent| *percent > 0).unwrap_or(DEFAULT_RESERVED));

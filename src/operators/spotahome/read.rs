@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::ceiling;
 use super::defaults::{self, is_valkey};
-use crate::kubernetes::{ObjectRef, Pointer, plain, text};
+use crate::kubernetes::{ObjectRef, Pointer, scalar_to_string, text_at};
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, ping_probe};
 use crate::operators::expansion::Expansion;
@@ -74,7 +74,7 @@ fn find_invalid(resource: &Resource) -> Vec<Note> {
         let why = format!("is longer than {MAX_NAME} characters: the operator makes no workloads");
         notes.push(Note::refused("/metadata/name", &why, "shorten the name"));
     }
-    if resource.get(BOOTSTRAP).is_some() && resource.text("/spec/bootstrapNode/host").is_empty() {
+    if resource.get(BOOTSTRAP).is_some() && resource.text_at("/spec/bootstrapNode/host").is_empty() {
         let why = "has no host: the operator makes no workloads";
         notes.push(Note::refused(BOOTSTRAP, why, "set spec.bootstrapNode.host, or remove the block"));
     }
@@ -87,7 +87,7 @@ fn read_custom_config(resource: &Resource, block_pointer: &str) -> (Vec<LiveLine
     let mut earlier = BTreeSet::new();
     let mut lines = Vec::new();
     for (index, item) in resource.list(&format!("{block_pointer}/customConfig")).iter().take(MAX_LINES).enumerate() {
-        let (line, field) = (plain(item), format!("{block_pointer}/customConfig/{index}"));
+        let (line, field) = (scalar_to_string(item), format!("{block_pointer}/customConfig/{index}"));
         let Some((name, value)) = line.split_once(' ') else {
             return (lines, Some(Refusal { field, reason: "it has no value" }));
         };
@@ -120,7 +120,7 @@ fn servers<'a>(resource: &'a Resource<'a>, notes: &mut Vec<Note>) -> Draft<'a> {
     draft.facts.lacks_governing_service = !resource.is_true("/spec/redis/exporter/enabled");
     draft.mount_file(&name, ("/redis", "redis.conf"), &server_file(resource, &name));
     add_storage(&mut draft);
-    let secret = resource.text("/spec/auth/secretPath");
+    let secret = resource.text_at("/spec/auth/secretPath");
     if !secret.is_empty() && live_config::takes_options(&draft) {
         draft.require_password((secret, "password"), "/spec/auth/secretPath");
     } else if !secret.is_empty() {
@@ -132,7 +132,7 @@ fn servers<'a>(resource: &'a Resource<'a>, notes: &mut Vec<Note>) -> Draft<'a> {
 fn server_file(resource: &Resource, statefulset_name: &str) -> Vec<Line> {
     let port = resource.number("/spec/redis/port").filter(|port| *port > 0).unwrap_or(6379);
     // The real redis.conf names 127.0.0.1 as the master until the operator has chosen one, so the model uses Pod 0.
-    let master = match resource.text("/spec/bootstrapNode/host") {
+    let master = match resource.text_at("/spec/bootstrapNode/host") {
         host if host.is_empty() || host.contains(char::is_whitespace) => {
             Line::fixed(format!("replicaof {statefulset_name}-0 {port}"))
         }
@@ -141,7 +141,7 @@ fn server_file(resource: &Resource, statefulset_name: &str) -> Vec<Line> {
     let mut lines = vec![master, Line::from_field(format!("port {port}"), "/spec/redis/port")];
     lines.extend(["tcp-keepalive 60", "save 900 1", "save 300 10"].map(Line::fixed));
     for (index, rename) in resource.list("/spec/redis/customCommandRenames").iter().take(MAX_LINES).enumerate() {
-        let line = format!("rename-command \"{}\" \"{}\"", text(rename, "/from"), text(rename, "/to"));
+        let line = format!("rename-command \"{}\" \"{}\"", text_at(rename, "/from"), text_at(rename, "/to"));
         lines.push(Line::from_field(line, &format!("/spec/redis/customCommandRenames/{index}")));
     }
     lines
@@ -227,7 +227,7 @@ fn add_common(draft: &mut Draft, (block, component): (&str, &str), arguments: &[
         "app.kubernetes.io/part-of": "redis-failover",
     }));
     let program = if is_valkey(resource) { "valkey-server" } else { "redis-server" };
-    let image = DATED_FACTS.default_server(defaults::guess_operator(resource));
+    let image = DATED_FACTS.default_server_image(defaults::guess_operator(resource));
     draft.set(&container("name"), component);
     draft.copy_each(CONTAINER, block, &["image", "resources", "command"]);
     draft.set(&container("image"), resource.text_or(&field("image"), image));
@@ -285,7 +285,7 @@ fn add_pod(draft: &mut Draft, block_pointer: &str) {
     if draft.resource.is_true(&format!("{block_pointer}/exporter/enabled")) {
         let resources =
             json!({"requests": {"cpu": "10m", "memory": "50Mi"}, "limits": {"cpu": "1", "memory": "100Mi"}});
-        let image = DATED_FACTS.default_exporter(defaults::guess_operator(draft.resource));
+        let image = DATED_FACTS.default_exporter_image(defaults::guess_operator(draft.resource));
         let name = if block_pointer == REDIS { "redis-exporter" } else { "sentinel-exporter" };
         let pointer =
             draft.push(&format!("{POD}/containers"), json!({"name": name, "image": image, "resources": resources}));

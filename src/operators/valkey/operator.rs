@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::read::{self, CLUSTER_LABEL};
-use crate::kubernetes::{ObjectRef, controller, field, json, list, text};
+use crate::kubernetes::{ObjectRef, array_at, find_controller_owner, json, string_in_map, text_at};
 use crate::operators::expansion::Expansion;
 use crate::operators::field::{Field, Form, is_amount, is_timing, split_probe};
 use crate::operators::operator::{Operator, pick};
@@ -27,11 +27,11 @@ impl Operator for Valkey {
 
     /// A workload is owned by a `ValkeyNode`, so the name of the `ValkeyCluster` is read from the workload's label.
     fn resource_of(&self, child: &Value) -> Option<ObjectRef> {
-        let owner = controller(child).filter(|owner| owner.group() == self.group())?;
+        let owner = find_controller_owner(child).filter(|owner| owner.group() == self.group())?;
         if owner.kind != "ValkeyNode" {
             return Some(owner);
         }
-        let name = field(child, "/metadata/labels", CLUSTER_LABEL)?.to_owned();
+        let name = string_in_map(child, "/metadata/labels", CLUSTER_LABEL)?.to_owned();
         Some(ObjectRef { kind: "ValkeyCluster".to_owned(), name, ..owner })
     }
 
@@ -60,7 +60,7 @@ impl Operator for Valkey {
         let mut config = json::at(resource, "/spec/config").and_then(Value::as_object).cloned().unwrap_or_default();
         config.retain(|key, _| !LIVE.contains(&key.as_str()));
         let (servers, sidecars): (Vec<&Value>, Vec<&Value>) =
-            list(resource, "/spec/containers").iter().partition(|entry| text(entry, "/name") == "server");
+            array_at(resource, "/spec/containers").iter().partition(|entry| text_at(entry, "/name") == "server");
         json!({
             "config": config,
             "sidecars": sidecars,

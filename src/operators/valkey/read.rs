@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{ObjectRef, Pointer, json, plain, text};
+use crate::kubernetes::{ObjectRef, Pointer, json, scalar_to_string, text_at};
 use crate::operators::component::{CONTAINER, Component};
 use crate::operators::draft::{Draft, Line, POD, metadata, ping_probe};
 use crate::operators::expansion::Expansion;
@@ -62,7 +62,7 @@ fn node<'a>(
     notes: &mut Vec<Note>,
 ) -> Draft<'a> {
     let name = format!("{cluster_name}-{shard}-{index}");
-    let kind = if resource.text("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
+    let kind = if resource.text_at("/spec/workloadType") == "Deployment" { "Deployment" } else { "StatefulSet" };
     let mut draft = Draft::new(resource, (kind, &name), "/spec");
     draft.directives = Some("/spec/config");
     draft.set("/spec/replicas", 1);
@@ -87,7 +87,7 @@ fn node<'a>(
     let command = ["sh", "-c", "redis-cli ping | grep -E 'PONG|LOADING|MASTERDOWN'"];
     json_patch::merge(&mut liveness, &json!({"exec": {"command": command}}));
     let server = json!({
-        "name": "server", "image": resource.text_or("/spec/image", DATED_FACTS.default_server(OPERATOR)),
+        "name": "server", "image": resource.text_or("/spec/image", DATED_FACTS.default_server_image(OPERATOR)),
         "command": ["valkey-server", "/config/valkey.conf"],
         "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": probe(5, 20),
     });
@@ -109,7 +109,7 @@ fn node<'a>(
     add_exporter_if_enabled(&mut draft);
     merge_containers(&mut draft);
     apply_live_keys(&mut draft);
-    if resource.text("/spec/podDisruptionBudget/mode") != "Disabled" {
+    if resource.text_at("/spec/podDisruptionBudget/mode") != "Disabled" {
         let selector = json!({"matchLabels": {CLUSTER_LABEL: resource.name.name}});
         draft.protect(cluster_name, json!({"maxUnavailable": 1, "selector": selector}), "/spec/podDisruptionBudget");
     }
@@ -119,7 +119,7 @@ fn node<'a>(
 fn add_exporter_if_enabled(draft: &mut Draft) {
     let resource = draft.resource;
     if resource.get("/spec/exporter").is_none() || resource.is_true("/spec/exporter/enabled") {
-        let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter(OPERATOR)});
+        let exporter = json!({"name": "metrics-exporter", "image": DATED_FACTS.default_exporter_image(OPERATOR)});
         let pointer = draft.push(&format!("{POD}/containers"), exporter);
         draft.derive(&pointer, "/spec/exporter");
         draft.copy_each(&pointer, "/spec/exporter", &["image", "resources", "args", "securityContext"]);
@@ -134,7 +134,7 @@ fn config_file(resource: &Resource, notes: &mut Vec<Note>) -> Vec<Line> {
     let sorted: BTreeMap<&String, &Value> = config.into_iter().flatten().collect();
     let mut lines = Vec::new();
     for (name, value) in sorted {
-        let (pointer, value) = (Pointer::new("/spec/config").key(name), plain(value));
+        let (pointer, value) = (Pointer::new("/spec/config").key(name), scalar_to_string(value));
         if let Some((_, own)) = OWN_DIRECTIVES.iter().find(|(own_name, own)| own_name == name && *own != value) {
             let why = format!("has no effect: the operator sets it to {own} after it");
             notes.push(Note::ignored(pointer.as_str(), &why, "remove the entry"));
@@ -163,7 +163,7 @@ fn is_modelled(resource: &Resource, directive: &str) -> bool {
 /// Returns true if the user `default` needs no password. The operator's ACL file defines that user only if `spec.users`
 /// does.
 fn is_default_user_open(resource: &Resource) -> bool {
-    match resource.list("/spec/users").iter().find(|user| text(user, "/name") == "default") {
+    match resource.list("/spec/users").iter().find(|user| text_at(user, "/name") == "default") {
         Some(user) => user["nopass"] == true && user["enabled"] != false,
         None => !resource.has("/spec/config/requirepass"),
     }
@@ -172,7 +172,7 @@ fn is_default_user_open(resource: &Resource) -> bool {
 /// Returns true if the operator keeps the Pods of a shard apart, by node or by zone.
 fn spreads_shards(resource: &Resource) -> bool {
     let spreads = ["node/spread/shard", "node/spread/pods", "zone/spread/shard", "zone/spread/pods"];
-    let mut modes = spreads.iter().map(|spread| resource.text(&format!("/spec/scheduling/{spread}/mode")));
+    let mut modes = spreads.iter().map(|spread| resource.text_at(&format!("/spec/scheduling/{spread}/mode")));
     modes.any(|mode| matches!(mode, "Preferred" | "Required")) || resource.has("/spec/scheduling/zone/pinning")
 }
 
@@ -210,13 +210,13 @@ fn add_storage(draft: &mut Draft) {
 /// from `spec.containers`.
 fn apply_live_keys(draft: &mut Draft) {
     let resource = draft.resource;
-    let mut servers = resource.list("/spec/containers").iter().filter(|entry| text(entry, "/name") == "server");
+    let mut servers = resource.list("/spec/containers").iter().filter(|entry| text_at(entry, "/name") == "server");
     if !servers.any(|entry| entry.get("command").or_else(|| entry.get("args")).is_some()) {
         return;
     }
     for name in ["maxmemory", "maxmemory-policy", "maxclients"] {
         let field = format!("/spec/config/{name}");
-        if let Some(value) = resource.get(&field).map(plain) {
+        if let Some(value) = resource.get(&field).map(scalar_to_string) {
             live_config::apply(draft, &[LiveLine { name: name.to_owned(), value, field }]);
         }
     }
@@ -227,10 +227,10 @@ fn apply_live_keys(draft: &mut Draft) {
 fn merge_containers(draft: &mut Draft) {
     let containers = format!("{POD}/containers");
     let own: Vec<String> =
-        (0..2).filter_map(|index| draft.get(&format!("{containers}/{index}/name")).map(plain)).collect();
+        (0..2).filter_map(|index| draft.get(&format!("{containers}/{index}/name")).map(scalar_to_string)).collect();
     for (index, entry) in draft.resource.list("/spec/containers").iter().enumerate() {
         let field = Pointer::new("/spec/containers").key(index);
-        let Some(position) = own.iter().position(|name| name == text(entry, "/name")) else {
+        let Some(position) = own.iter().position(|name| name == text_at(entry, "/name")) else {
             let workload_pointer = draft.push(&containers, entry.clone());
             draft.map(&workload_pointer, field.as_str());
             continue;

@@ -9,9 +9,9 @@ use std::ops::Range;
 use serde_json::{Value, json};
 
 use super::directive::Directive;
-use crate::kubernetes::{Pointer, list};
+use crate::kubernetes::{Pointer, array_at};
 use crate::patch::edit::{self, TreeError};
-use crate::redis::{has_option, is_buffer_limit, to_arguments};
+use crate::redis::{arguments_may_set_directive, directive_to_arguments, is_buffer_limit_with_client_class};
 
 /// Writes the image's default `command` into `args`, if the container has neither `command` nor `args`.
 pub(crate) fn write_image_command_to_args_if_unset(
@@ -31,13 +31,13 @@ pub(crate) fn write_image_command_to_args_if_unset(
 pub(crate) fn runs_image_default_command(object: &Value, container: &Pointer) -> bool {
     container
         .find(object)
-        .is_some_and(|container| list(container, "/command").is_empty() && list(container, "/args").is_empty())
+        .is_some_and(|container| array_at(container, "/command").is_empty() && array_at(container, "/args").is_empty())
 }
 
 /// Appends a directive to the container's `args`, and creates the list if it is missing.
 pub(crate) fn append_directive(object: &mut Value, container: &Pointer, directive: Directive) -> Result<(), TreeError> {
     let args = container.key("args");
-    let words = to_arguments(directive.name, directive.value);
+    let words = directive_to_arguments(directive.name, directive.value);
     if !args.find(object).is_some_and(Value::is_array) {
         return edit::set(object, &args, json!(words)).map(drop);
     }
@@ -55,8 +55,11 @@ pub(crate) fn find_directive_index(object: &Value, container: &Pointer, directiv
 /// Returns true if `args` have the option `--<name>`, whether Plimsoll or the user wrote it.
 pub(crate) fn has_option_named(object: &Value, container: &Pointer, directive_name: &str) -> bool {
     let words = read_args(object, container).unwrap_or_default();
-    if is_buffer_limit(directive_name) {
-        return has_option(words.iter().filter_map(Value::as_str).flat_map(str::split_whitespace), directive_name);
+    if is_buffer_limit_with_client_class(directive_name) {
+        return arguments_may_set_directive(
+            words.iter().filter_map(Value::as_str).flat_map(str::split_whitespace),
+            directive_name,
+        );
     }
     let option = format!("--{directive_name}");
     words.iter().any(|word| starts_with_option(word, &option))
@@ -92,7 +95,7 @@ pub(crate) fn set_directive_value(object: &mut Value, container: &Pointer, direc
     if let Some(words) = words
         && let Some(range) = find_directive_range(words, directive)
     {
-        words.splice(range, to_arguments(directive.name, new_value).into_iter().map(Value::from));
+        words.splice(range, directive_to_arguments(directive.name, new_value).into_iter().map(Value::from));
     }
 }
 
@@ -101,7 +104,7 @@ fn read_args<'a>(object: &'a Value, container: &Pointer) -> Option<&'a [Value]> 
 }
 
 fn find_directive_range(words: &[Value], directive: Directive) -> Option<Range<usize>> {
-    let directive_words = to_arguments(directive.name, directive.value);
+    let directive_words = directive_to_arguments(directive.name, directive.value);
     let start = words.windows(directive_words.len()).rposition(|window| window == directive_words.as_slice())?;
     Some(start..start + directive_words.len())
 }

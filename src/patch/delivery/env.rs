@@ -8,7 +8,7 @@ use super::list::insert_into_list;
 use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
-use crate::redis::has_option;
+use crate::redis::arguments_may_set_directive;
 
 static EMPTY: Value = Value::String(String::new());
 
@@ -78,7 +78,7 @@ impl EnvVariable<'_> {
     /// Returns true if the variable has the option `--<name>`, whether Plimsoll or the user wrote it.
     pub(crate) fn has_option_named(&self, object: &Value, name: &str) -> bool {
         let value = self.find_index_and_value(object).and_then(|(_, value)| value.as_str()).unwrap_or_default();
-        has_option(value.split_whitespace(), name)
+        arguments_may_set_directive(value.split_whitespace(), name)
     }
 
     /// Returns the variable's value without the owned directives; `None` if there is no such variable.

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 use super::directive::Directive;
 use super::list::insert_into_list;
 use super::tail::{DirectiveSyntax, Tail};
-use crate::kubernetes::{Pointer, text};
+use crate::kubernetes::{Pointer, text_at};
 use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
-use crate::redis::split_directive;
+use crate::redis::split_directive_name_and_value;
 use crate::workload::{OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, is_overlay_volume, overlay_volume_name};
 
 /// The most trailing lines of the overlay file that can count as owned. A user can write any number of lines into the
@@ -83,7 +83,7 @@ fn format_file_with_directive(text: &str, directive: Directive) -> String {
     let lines = text.split_once('\n').map_or("", |(_, lines)| lines);
     let mut known_directives = vec![directive];
     for line in lines.lines().rev().take(MAX_OWNED_LINES) {
-        let name = split_directive(line).map_or(line, |(name, _)| name);
+        let name = split_directive_name_and_value(line).map_or(line, |(name, _)| name);
         known_directives.push(Directive { name, value: "" });
     }
     let mut tail = Tail::split_off_trailing_directives(DirectiveSyntax::Lines, text, &known_directives);
@@ -144,7 +144,7 @@ impl OverlayMount<'_> {
     ) -> Option<Overlay> {
         let mount = self.find_volume_mount(object)?;
         let volumes = template.join("spec/volumes").find(object)?.as_array()?;
-        let mounted_name = text(mount.find(object)?, "/name");
+        let mounted_name = text_at(mount.find(object)?, "/name");
         let volume = find_volume_replaced_by_overlay(volumes, mounted_name).unwrap_or(mounted_name);
         let source = volumes.get(find_volume_index(volumes, volume)?)?;
         Some(Overlay {
@@ -306,7 +306,7 @@ fn mounts_overlay_volume(object: &Value, mount: &Pointer) -> bool {
 /// Returns the name of the user's volume that the volume `overlay_name` replaces. Both names share a prefix.
 fn find_volume_replaced_by_overlay<'a>(volumes: &'a [Value], overlay_name: &str) -> Option<&'a str> {
     const SHARED_PREFIX_BYTES: usize = 32;
-    let names = volumes.iter().map(|volume| text(volume, "/name"));
+    let names = volumes.iter().map(|volume| text_at(volume, "/name"));
     let candidates = names.filter(|name| overlay_name.starts_with(name.get(..SHARED_PREFIX_BYTES).unwrap_or(name)));
     candidates.take(MAX_HASHED_NAMES).find(|name| overlay_volume_name(name) == overlay_name)
 }

@@ -8,7 +8,7 @@ use super::directive::Directive;
 use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::Pointer;
 use crate::patch::edit::{self, TreeError};
-use crate::redis::{EMPTY_WORD, has_option};
+use crate::redis::{EMPTY_WORD, arguments_may_set_directive};
 use crate::workload::InlineScript;
 
 /// The inline shell script of a container, with the owned directives in that script.
@@ -39,7 +39,7 @@ impl Script<'_> {
     pub(crate) fn find_index_among_owned_directives(&self, object: &Value, directive: Directive) -> Option<usize> {
         let script = self.find_inline_script(object)?;
         let mut tails = script
-            .command_texts()
+            .list_server_command_texts()
             .map(|command| Tail::split_off_trailing_directives(DirectiveSyntax::Options, command, self.owned));
         tails.find(|tail| tail.contains_directive(directive))?.find_directive_index(directive.name)
     }
@@ -47,8 +47,8 @@ impl Script<'_> {
     /// Returns true if a server command has the option `--<name>`, whether Plimsoll or the user wrote it.
     pub(crate) fn has_option_named(&self, object: &Value, name: &str) -> bool {
         let Some(script) = self.find_inline_script(object) else { return false };
-        let words = script.command_texts().flat_map(|command| command.split([' ', '\t', '\n', '"', '\'']));
-        has_option(words, name)
+        let words = script.list_server_command_texts().flat_map(|command| command.split([' ', '\t', '\n', '"', '\'']));
+        arguments_may_set_directive(words, name)
     }
 
     pub(crate) fn remove_directive(&self, object: &mut Value, directive: Directive) {
@@ -63,14 +63,14 @@ impl Script<'_> {
     }
 
     fn find_inline_script<'o>(&self, object: &'o Value) -> Option<InlineScript<'o>> {
-        InlineScript::of(self.container.find(object)?)
+        InlineScript::find_in_container(self.container.find(object)?)
     }
 
     fn replace_owned_option(&self, object: &mut Value, directive: Directive, replacement: &str) {
         let Some(script) = self.find_inline_script(object) else { return };
         let option = format_option(directive);
         let mut ranges = Vec::new();
-        for (range, command) in script.commands.iter().zip(script.command_texts()) {
+        for (range, command) in script.commands.iter().zip(script.list_server_command_texts()) {
             if Tail::split_off_trailing_directives(DirectiveSyntax::Options, command, self.owned)
                 .contains_directive(directive)
                 && let Some(start) = command.rfind(&option)

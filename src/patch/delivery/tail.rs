@@ -3,7 +3,7 @@
 //! tail belongs to the user.
 
 use super::directive::Directive;
-use crate::redis::split_directive;
+use crate::redis::split_directive_name_and_value;
 
 /// The most bytes that are searched backwards for the start of a directive. Owned directives are short, and the text
 /// may have a million bytes.
@@ -108,7 +108,7 @@ impl DirectiveSyntax {
             Self::Options => (before.trim_end(), last.strip_prefix("--")?),
             Self::Lines => (before, last.strip_suffix('\n')?),
         };
-        let (name, value) = split_directive(last)?;
+        let (name, value) = split_directive_name_and_value(last)?;
         Some((before, Directive { name, value }))
     }
 

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::mark::{ANNOTATION, Mark, parse_mark_entry};
-use crate::kubernetes::{Pointer, field, parse_object, tree_bytes};
+use crate::kubernetes::{Pointer, estimate_parsed_json_bytes, parse_object, string_in_map};
 use crate::patch::edit;
 
 const VERSION: u64 = 1;
@@ -88,7 +88,7 @@ impl Mark {
 
 /// Returns the unparsed mark of an object, for a comparison or a digest.
 pub(crate) fn mark_text(object: &Value) -> Option<&str> {
-    field(object, "/metadata/annotations", ANNOTATION)
+    string_in_map(object, "/metadata/annotations", ANNOTATION)
 }
 
 /// Returns the JSON members of a mark, except the version `v`; `None` if the text is too large, malformed or of another
@@ -102,7 +102,7 @@ fn parse_mark_json(text: &str) -> Option<Map<String, Value>> {
 }
 
 fn is_too_large_to_parse(text: &str) -> bool {
-    text.len() > MAX_TREE_BYTES / 4 || tree_bytes(text) > MAX_TREE_BYTES
+    text.len() > MAX_TREE_BYTES / 4 || estimate_parsed_json_bytes(text) > MAX_TREE_BYTES
 }
 
 fn has_too_many_directives(mark: &Mark) -> bool {

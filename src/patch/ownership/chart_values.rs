@@ -4,7 +4,7 @@
 use serde_json::{Map, Value, json};
 
 use super::takeover::extract_owned_lines;
-use crate::kubernetes::{Pointer, list};
+use crate::kubernetes::{Pointer, array_at};
 use crate::patch::container_path;
 use crate::redis::Redacted;
 use crate::workload::Workload;
@@ -32,7 +32,7 @@ pub fn chart_values(workload: &Workload, object: &Value) -> Option<ChartValues> 
     let owned_patch = extract_owned_lines(object)?;
     let mut helm_values = ChartValues { values: json!({}), left: Vec::new() };
     for field in ["containers", "initContainers"] {
-        for container in list(&owned_patch, &format!("/spec/template/spec/{field}")) {
+        for container in array_at(&owned_patch, &format!("/spec/template/spec/{field}")) {
             let Some(fields) = container.as_object().filter(|fields| fields.len() > 1) else { continue };
             let name = container["name"].as_str().unwrap_or_default();
             let section = workload.flavour.values_section(object, name)?;

@@ -8,11 +8,11 @@ use super::mark::Mark;
 use super::marked::MarkedObject;
 use super::template::have_same_pod_template;
 use super::update::with_owned_values_restored;
-use crate::kubernetes::{Pointer, list};
+use crate::kubernetes::{Pointer, array_at};
 use crate::patch::container_path;
 use crate::patch::delivery::directive::Directive;
 use crate::patch::delivery::tail::{DirectiveSyntax, Tail};
-use crate::redis::split_directive;
+use crate::redis::split_directive_name_and_value;
 use crate::workload::InlineScript;
 
 /// The container fields that can contain Redis command-line options.
@@ -77,8 +77,8 @@ struct SortedOptions {
 
 impl SortedOptions {
     fn from_container(container: &Value, marked: &[Directive]) -> Self {
-        let (mut command, mut args) = (list(container, "/command").to_vec(), list(container, "/args").to_vec());
-        let mut names = match InlineScript::of(container) {
+        let (mut command, mut args) = (array_at(container, "/command").to_vec(), array_at(container, "/args").to_vec());
+        let mut names = match InlineScript::find_in_container(container) {
             Some(script) => {
                 let words = if script.field == "command" { &mut command } else { &mut args };
                 words
@@ -88,7 +88,7 @@ impl SortedOptions {
             }
             None => sort_marked_options_in_args(&mut args, marked),
         };
-        let mut env = list(container, "/env").to_vec();
+        let mut env = array_at(container, "/env").to_vec();
         for variable in &mut env {
             if let Some(Value::String(text)) = variable.get_mut("value") {
                 let (sorted, option_names) = sort_marked_options_in_text(text, marked);
@@ -124,7 +124,7 @@ fn sort_marked_options_in_args(args: &mut Vec<Value>, marked: &[Directive]) -> V
     let mut options: Vec<(String, Vec<Value>)> = Vec::new();
     while let Some(start) = args.iter().rposition(|word| word.as_str().is_some_and(|word| word.starts_with("--"))) {
         let line = args.iter().skip(start).filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
-        let Some((name, _)) = line.strip_prefix("--").and_then(split_directive) else { break };
+        let Some((name, _)) = line.strip_prefix("--").and_then(split_directive_name_and_value) else { break };
         // If an option is given twice, Redis uses the last value, so duplicates must not be reordered.
         if marked.iter().all(|directive| directive.name != name) || options.iter().any(|(other, _)| other == name) {
             break;

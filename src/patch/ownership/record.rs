@@ -19,7 +19,7 @@ use super::digests::TemplateDigests;
 use super::earlier_revision::EarlierRevision;
 use super::mark::{Key, Mark};
 use super::marked::{MarkedObject, ParsedMark};
-use crate::kubernetes::list;
+use crate::kubernetes::array_at;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::ExternalSetting;
 
@@ -71,7 +71,7 @@ impl Record {
         let member = content.record.as_ref().filter(|member| member.to_string().len() <= MAX_RECORD_BYTES)?;
         let seen = member.get("seen")?.as_array()?;
         let revisions = seen.iter().take(MAX_REVISIONS).filter_map(RecordedRollout::parse).collect();
-        let ran = list(member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
+        let ran = array_at(member, "/ran").iter().take(MAX_REVISIONS).cloned().collect();
         let findings = member.get("found").and_then(|findings| RolloutFindings::deserialize(findings).ok());
         Some(Self {
             template_digest: member.get("template")?.as_str()?.to_owned(),

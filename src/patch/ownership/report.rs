@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::mark::{self, Entry, Key, Mark};
 use super::marked::ParsedMark;
-use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{ObjectRef, Snapshot, json};
 use crate::operators::{CONTAINER, Field, expand, operator_of};
 use crate::patch::{container_path, resource};
@@ -73,7 +73,10 @@ pub(crate) fn min_memory_limit_of_components_using(resource: &Value, field: &Fie
     let components = expand(resource, &Snapshot::new())?.components;
     let readers = components.iter().filter(|component| operator.reads(resource, &component.name, field));
     let at = format!("{CONTAINER}/resources/limits/memory");
-    readers.filter_map(|component| json::at(&component.object, &at)).min_by_key(|limit| bytes(limit)).cloned()
+    readers
+        .filter_map(|component| json::at(&component.object, &at))
+        .min_by_key(|limit| parse_quantity_as_bytes(limit))
+        .cloned()
 }
 
 impl AppliedValue {

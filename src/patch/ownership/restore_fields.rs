@@ -8,7 +8,7 @@ use super::marked::MarkedObject;
 use super::owned::{has_marked_value, read_field_at_key};
 use super::rollout::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, Rollout, lower_owned_requests_to_limits, read_quantity};
 use super::startup_probe::is_outdated_startup_probe;
-use crate::kubernetes::{Pointer, plain};
+use crate::kubernetes::{Pointer, scalar_to_string};
 use crate::patch::{container_path, edit};
 
 /// Returns true if the field at `key` is as the user wrote it before Plimsoll changed it: equal to `entry.was`, or
@@ -105,7 +105,11 @@ pub(crate) fn list_user_requests_overwritten_by_patch(
             && has_marked_value(patched, owned, key)
         {
             let place = format!("container {}", key.container);
-            overwritten.push(OverwrittenRequest { place, requested: plain(was), owned: plain(&entry.set) });
+            overwritten.push(OverwrittenRequest {
+                place,
+                requested: scalar_to_string(was),
+                owned: scalar_to_string(&entry.set),
+            });
         }
     }
     overwritten

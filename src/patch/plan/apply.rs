@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::format::{ContainerPlan, Plan};
 use super::guards::{can_replace_with_planned_value, digest_command_line_and_deliveries, read_short_image_name};
 use super::probe_argument;
-use crate::kubernetes::capacity::bytes;
-use crate::kubernetes::text;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
+use crate::kubernetes::text_at;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
 use crate::patch::ownership::owned::{
     directives_with_same_delivery, entry_as_directive, has_marked_value, read_field_at_key,
@@ -66,8 +66,16 @@ fn fit_planned_value_to_request_and_limit(object: &Value, key: &Key, planned_val
     let limit = read_field_at_key(object, &Key::directive(&key.container, MEMORY_LIMIT_PATH));
     let request = read_field_at_key(object, &Key::directive(&key.container, MEMORY_REQUEST_PATH));
     match (key.path.as_str(), limit) {
-        (MEMORY_LIMIT_PATH, _) if request.and_then(bytes) > bytes(planned_value) => None,
-        (MEMORY_REQUEST_PATH, Some(limit)) if bytes(limit) < bytes(planned_value) => Some(limit.clone()),
+        (MEMORY_LIMIT_PATH, _)
+            if request.and_then(parse_quantity_as_bytes) > parse_quantity_as_bytes(planned_value) =>
+        {
+            None
+        }
+        (MEMORY_REQUEST_PATH, Some(limit))
+            if parse_quantity_as_bytes(limit) < parse_quantity_as_bytes(planned_value) =>
+        {
+            Some(limit.clone())
+        }
         _ => Some(planned_value.clone()),
     }
 }
@@ -81,7 +89,7 @@ fn apply_planned_directives(object: &mut Value, container_name: &str, container_
     if digest_command_line_and_deliveries(object, container_name, &planned).as_ref() != Some(&container_plan.start) {
         // A Pod may already have some directives, from a `MutatingAdmissionPolicy` or an earlier call of the webhook.
         present = planned.clone();
-        present.entries.retain(|key, _| text(object, "/kind") == "Pod" && has_marked_value(object, &planned, key));
+        present.entries.retain(|key, _| text_at(object, "/kind") == "Pod" && has_marked_value(object, &planned, key));
         if present.entries.is_empty() {
             return present;
         }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::guards::default_of_probe_setting;
 use super::probe_argument;
-use crate::kubernetes::capacity::bytes;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Pointer, parse_object};
 use crate::patch::container_path;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
@@ -96,7 +96,7 @@ fn is_allowed_plan_entry(path: &str, entry: &Entry) -> bool {
             && is_image_command;
     }
     match path {
-        MEMORY_LIMIT_PATH | MEMORY_REQUEST_PATH => bytes(&entry.set).is_some_and(|bytes| bytes > 0),
+        MEMORY_LIMIT_PATH | MEMORY_REQUEST_PATH => parse_quantity_as_bytes(&entry.set).is_some_and(|bytes| bytes > 0),
         startup_probe::STARTUP_PROBE_PATH => entry.set.get("exec").is_some(),
         _ if probe_argument::is_probe_argument_path(path) => entry.set.is_object(),
         _ => {

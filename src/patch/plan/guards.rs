@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{field, json, list, text};
+use crate::kubernetes::{array_at, json, string_in_map, text_at};
 use crate::patch::container_path;
 use crate::patch::delivery::path::DeliveryPath;
 use crate::patch::ownership::digests::digest;
@@ -19,26 +19,26 @@ const LIMIT_RANGER: &str = "kubernetes.io/limit-ranger";
 
 /// Returns a container's image without registry, path and version.
 pub(super) fn read_short_image_name<'a>(object: &'a Value, container: &str) -> Option<&'a str> {
-    let image = text(container_path::find_container_pointer(object, container)?.find(object)?, "/image");
+    let image = text_at(container_path::find_container_pointer(object, container)?.find(object)?, "/image");
     image.rsplit('/').next()?.split([':', '@']).next()
 }
 
 /// Returns the digest of a container's command line, and of the variables and volumes that `directives` are added to.
 pub(super) fn digest_command_line_and_deliveries(object: &Value, container: &str, directives: &Mark) -> Option<String> {
     let container = container_path::find_container_pointer(object, container)?.find(object)?;
-    let mut digested_fields = vec![json!(list(container, "/command")), json!(list(container, "/args"))];
+    let mut digested_fields = vec![json!(array_at(container, "/command")), json!(array_at(container, "/args"))];
     for entry in directives.entries.values() {
         match entry.via.as_deref().and_then(DeliveryPath::parse) {
             Some(DeliveryPath::Env(name)) => {
-                let variable = find_last_item_by_field(list(container, "/env"), "/name", &name);
-                digested_fields.push(json!([text(variable, "/value").trim_end(), list(container, "/envFrom")]));
+                let variable = find_last_item_by_field(array_at(container, "/env"), "/name", &name);
+                digested_fields.push(json!([text_at(variable, "/value").trim_end(), array_at(container, "/envFrom")]));
             }
             Some(DeliveryPath::Overlay { mount_path, .. }) => {
-                let mount = find_last_item_by_field(list(container, "/volumeMounts"), "/mountPath", &mount_path);
-                let volumes = list(container_path::pod_template_pointer(object).find(object)?, "/spec/volumes");
-                let volume = find_last_item_by_field(volumes, "/name", text(mount, "/name"));
-                let source = json!([text(volume, "/configMap/name"), list(volume, "/configMap/items")]);
-                digested_fields.push(json!([text(mount, "/subPath"), text(mount, "/subPathExpr"), source]));
+                let mount = find_last_item_by_field(array_at(container, "/volumeMounts"), "/mountPath", &mount_path);
+                let volumes = array_at(container_path::pod_template_pointer(object).find(object)?, "/spec/volumes");
+                let volume = find_last_item_by_field(volumes, "/name", text_at(mount, "/name"));
+                let source = json!([text_at(volume, "/configMap/name"), array_at(volume, "/configMap/items")]);
+                digested_fields.push(json!([text_at(mount, "/subPath"), text_at(mount, "/subPathExpr"), source]));
             }
             Some(DeliveryPath::Args) | None => {}
         }
@@ -101,7 +101,7 @@ fn read_value_unless_from_limit_range<'a>(object: &'a Value, key: &Key) -> Optio
         _ => return read_field_at_key(object, key),
     };
     let template = container_path::pod_template_pointer(object).find(object)?;
-    let defaulted = field(template, "/metadata/annotations", LIMIT_RANGER).unwrap_or_default();
+    let defaulted = string_in_map(template, "/metadata/annotations", LIMIT_RANGER).unwrap_or_default();
     let is_defaulted = defaulted.split("; ").any(|clause| {
         let (resources, container) = clause.split_once(&format!(" {request_or_limit} for ")).unwrap_or_default();
         resources.contains("memory") && container.rsplit(' ').next() == Some(key.container.as_str())
@@ -110,5 +110,5 @@ fn read_value_unless_from_limit_range<'a>(object: &'a Value, key: &Key) -> Optio
 }
 
 fn find_last_item_by_field<'a>(items: &'a [Value], field_path: &str, wanted: &str) -> &'a Value {
-    items.iter().rfind(|item| text(item, field_path) == wanted).unwrap_or(&Value::Null)
+    items.iter().rfind(|item| text_at(item, field_path) == wanted).unwrap_or(&Value::Null)
 }

@@ -7,7 +7,7 @@
 use serde_json::Value;
 
 use super::format::{ContainerPlan, Plan};
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::patch::delivery::path::{DeliveryPath, Via};
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::mark::Entry;
@@ -38,8 +38,8 @@ struct MaxmemoryDelivery {
 pub(super) fn format_plan_memory_annotation_for_cel(plan: &Plan, workload: &Value) -> Option<Value> {
     let spec = workload.pointer("/spec/template/spec")?;
     let mut lines = Vec::new();
-    for container in list(spec, "/containers") {
-        let container_plan = plan.containers.get(text(container, "/name"));
+    for container in array_at(spec, "/containers") {
+        let container_plan = plan.containers.get(text_at(container, "/name"));
         lines.extend(
             container_plan
                 .and_then(|container_plan| format_annotation_line_for_container(spec, container, container_plan)),
@@ -66,7 +66,7 @@ fn format_annotation_line_for_container(
     let (was, request) = request.unwrap_or_default();
     let MaxmemoryDelivery { maxmemory, via, place, detail } = route.unwrap_or_default();
     let (name, sum) = (
-        text(container, "/name"),
+        text_at(container, "/name"),
         checksum(&join_start_fields_for_checksum(spec, container, &container_plan.image, &place)),
     );
     Some(format!("{name}|{limit}|{sum}|{was}|{request}|{maxmemory}|{via}|{place}|{detail}"))
@@ -81,14 +81,14 @@ fn find_maxmemory_delivery(spec: &Value, container: &Value, entry: &Entry) -> Op
         Via::Path(DeliveryPath::Env(name)) => ("env", name, String::new()),
         Via::Path(DeliveryPath::Overlay { mount_path, key }) => {
             let mount = list_items_by_field(container, "/volumeMounts", "/mountPath", &mount_path).pop()?;
-            let volume = list_items_by_field(spec, "/volumes", "/name", text(mount, "/name")).pop()?;
-            if !list(volume, "/configMap/items").is_empty() {
+            let volume = list_items_by_field(spec, "/volumes", "/name", text_at(mount, "/name")).pop()?;
+            if !array_at(volume, "/configMap/items").is_empty() {
                 return None;
             }
-            ("overlay", mount_path, format!("{key},{}", overlay_volume_name(text(volume, "/name"))))
+            ("overlay", mount_path, format!("{key},{}", overlay_volume_name(text_at(volume, "/name"))))
         }
         Via::Script => {
-            let script = InlineScript::of(container)?;
+            let script = InlineScript::find_in_container(container)?;
             (
                 "script",
                 format!("{}/{}", script.field, script.index),
@@ -116,25 +116,27 @@ fn format_ranges_split_after_server_commands(script: &InlineScript) -> Option<St
 /// builds in `deploy/plan/policy.yaml`.
 fn join_start_fields_for_checksum(spec: &Value, container: &Value, image: &str, delivery_location: &str) -> String {
     let mut texts = vec![image.to_owned()];
-    for word in list(container, "/command").iter().chain(list(container, "/args")) {
+    for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
         texts.push(word.as_str().unwrap_or_default().to_owned());
     }
-    for source in list(container, "/envFrom") {
-        texts.push([text(source, "/configMapRef/name"), text(source, "/secretRef/name")].concat());
+    for source in array_at(container, "/envFrom") {
+        texts.push([text_at(source, "/configMapRef/name"), text_at(source, "/secretRef/name")].concat());
     }
     for variable in list_items_by_field(container, "/env", "/name", delivery_location) {
-        texts.push(text(variable, "/value").to_owned());
+        texts.push(text_at(variable, "/value").to_owned());
     }
     for mount in list_items_by_field(container, "/volumeMounts", "/mountPath", delivery_location) {
-        for volume in list_items_by_field(spec, "/volumes", "/name", text(mount, "/name")) {
-            texts.push([text(volume, "/name"), text(volume, "/configMap/name"), text(mount, "/subPath")].concat());
+        for volume in list_items_by_field(spec, "/volumes", "/name", text_at(mount, "/name")) {
+            texts.push(
+                [text_at(volume, "/name"), text_at(volume, "/configMap/name"), text_at(mount, "/subPath")].concat(),
+            );
         }
     }
     texts.join(" ")
 }
 
 fn list_items_by_field<'a>(parent: &'a Value, list_path: &str, field_path: &str, wanted: &str) -> Vec<&'a Value> {
-    list(parent, list_path).iter().filter(|item| text(item, field_path) == wanted).collect()
+    array_at(parent, list_path).iter().filter(|item| text_at(item, field_path) == wanted).collect()
 }
 
 /// Computes a checksum from the count, the first position and the last position of each counted character. CEL has no

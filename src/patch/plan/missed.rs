@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::format::Plan;
 use super::pod::{PLAN_APPLIED, expand_plan_into_pod};
-use crate::kubernetes::{controller, field};
+use crate::kubernetes::{find_controller_owner, string_in_map};
 use crate::patch::ownership::mark::Key;
 use crate::patch::ownership::owned::{directives_with_same_delivery, has_marked_value};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -23,9 +23,9 @@ pub(crate) struct UnappliedPlan {
 /// controller, or got the values.
 pub(crate) fn detect_unapplied_plan(pod: &Value) -> Option<UnappliedPlan> {
     let plan = Plan::read(pod)?;
-    controller(pod)?;
+    find_controller_owner(pod)?;
     let is_unbounded = lacks_planned_maxmemory(pod, &plan);
-    if !is_unbounded && field(pod, "/metadata/annotations", PLAN_APPLIED).is_some() {
+    if !is_unbounded && string_in_map(pod, "/metadata/annotations", PLAN_APPLIED).is_some() {
         return None;
     }
     let fits = expand_plan_into_pod(pod).is_some_and(|applied| !lacks_planned_maxmemory(&applied, &plan));

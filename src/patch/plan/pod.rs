@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::apply::{apply_plan, read_memory_limit};
 use super::convert::{EXPANDED_PLAN_FIELD, without_expanded_plan_flag};
 use super::format::{PLAN, Plan, pod_annotations_pointer};
-use crate::kubernetes::{Pointer, controller, field, text};
+use crate::kubernetes::{Pointer, find_controller_owner, string_in_map, text_at};
 use crate::patch::edit;
 use crate::patch::ownership::mark::{Key, Mark};
 use crate::patch::ownership::still_owned;
@@ -18,7 +18,7 @@ pub(super) const PLAN_APPLIED: &str = "plimsoll.dev/plan-applied";
 /// a controller gets no values, because its manifest could then not be applied again.
 pub(crate) fn expand_plan_into_pod(received_pod: &Value) -> Option<Value> {
     let mut plan = Plan::read(received_pod)?;
-    controller(received_pod)?;
+    find_controller_owner(received_pod)?;
     let mut pod = received_pod.clone();
     let applied = apply_plan(&mut pod, &plan);
     if applied.entries.is_empty() {
@@ -40,10 +40,10 @@ pub(crate) fn expand_plan_into_pod(received_pod: &Value) -> Option<Value> {
 /// Returns a stored Pod with a mark that lists the values from its plan; `None` unless `stored` is a Pod whose plan was
 /// applied.
 pub(crate) fn with_mark_from_applied_plan(stored: &Value) -> Option<Value> {
-    if text(stored, "/kind") != "Pod" {
+    if text_at(stored, "/kind") != "Pod" {
         return None;
     }
-    field(stored, "/metadata/annotations", PLAN_APPLIED)?;
+    string_in_map(stored, "/metadata/annotations", PLAN_APPLIED)?;
     let mut planned = Mark::default();
     for (name, container) in Plan::read(stored)?.containers {
         for (path, entry) in container.values {

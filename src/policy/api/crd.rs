@@ -8,15 +8,15 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
 use super::keywords::UNTYPED;
-use super::schema::{API_VERSION, EXCEPTION, GROUP, NOUN, POLICY, RawException, RawSpec};
+use super::schema::{API_VERSION, EXCEPTION, GROUP, KEY_NOUN_KEYWORD, POLICY, RawException, RawSpec};
 
 /// The schema keyword that keeps the description of each enum value until they are merged into the field's description.
-const WORDS: &str = "x-plimsoll-words";
+const ENUM_DESCRIPTIONS: &str = "x-plimsoll-words";
 
 /// The schema of a policy's `spec`.
-pub(crate) static POLICY_SPEC: LazyLock<Value> = LazyLock::new(of::<RawSpec>);
+pub(crate) static POLICY_SPEC: LazyLock<Value> = LazyLock::new(generate_schema::<RawSpec>);
 /// The schema of an exception's `spec`.
-pub(crate) static EXCEPTION_SPEC: LazyLock<Value> = LazyLock::new(of::<RawException>);
+pub(crate) static EXCEPTION_SPEC: LazyLock<Value> = LazyLock::new(generate_schema::<RawException>);
 
 /// Returns the CRDs of `RedisPolicy` and `RedisPolicyException`, each with the name of its file.
 #[must_use]
@@ -33,12 +33,12 @@ pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
             "description": "The mode that holds: the lower of spec.mode and --mode.",
         }}),
         columns: json!([
-            build_column("Mode", "string", ".status.mode", 0),
-            build_column("Extends", "string", ".spec.extends", 0),
-            build_column("Priority", "integer", ".spec.priority", 0),
-            build_condition_column("Accepted"),
-            build_condition_column("Active"),
-            build_column("Age", "date", ".metadata.creationTimestamp", 0),
+            build_printer_column("Mode", "string", ".status.mode", 0),
+            build_printer_column("Extends", "string", ".spec.extends", 0),
+            build_printer_column("Priority", "integer", ".spec.priority", 0),
+            build_condition_printer_column("Accepted"),
+            build_condition_printer_column("Active"),
+            build_printer_column("Age", "date", ".metadata.creationTimestamp", 0),
         ]),
     };
     let exception = KindDefinition {
@@ -49,15 +49,15 @@ pub fn custom_resource_definitions() -> [(&'static str, Value); 2] {
         spec: &EXCEPTION_SPEC,
         status: json!({}),
         columns: json!([
-            build_column("Namespace-Of", "string", ".spec.workload.namespace", 1),
-            build_column("Workload", "string", ".spec.workload.name", 0),
-            build_column("Rules", "string", ".spec.rules", 0),
-            build_column("Expires", "string", ".spec.expires", 0),
-            build_condition_column("Active"),
-            build_column("Age", "date", ".metadata.creationTimestamp", 0),
+            build_printer_column("Namespace-Of", "string", ".spec.workload.namespace", 1),
+            build_printer_column("Workload", "string", ".spec.workload.name", 0),
+            build_printer_column("Rules", "string", ".spec.rules", 0),
+            build_printer_column("Expires", "string", ".spec.expires", 0),
+            build_condition_printer_column("Active"),
+            build_printer_column("Age", "date", ".metadata.creationTimestamp", 0),
         ]),
     };
-    [("redispolicies.yaml", policy.definition()), ("redispolicyexceptions.yaml", exception.definition())]
+    [("redispolicies.yaml", policy.build_crd()), ("redispolicyexceptions.yaml", exception.build_crd())]
 }
 
 struct KindDefinition<'a> {
@@ -72,7 +72,7 @@ struct KindDefinition<'a> {
 }
 
 impl KindDefinition<'_> {
-    fn definition(&self) -> Value {
+    fn build_crd(&self) -> Value {
         let singular = self.name.to_ascii_lowercase();
         let version = API_VERSION.rsplit('/').next().unwrap_or_default();
         json!({
@@ -99,7 +99,7 @@ impl KindDefinition<'_> {
                     "schema": {"openAPIV3Schema": {
                         "type": "object",
                         "required": ["spec"],
-                        "properties": {"spec": make_structural(self.spec), "status": build_status_schema(&self.status)},
+                        "properties": {"spec": to_structural_schema(self.spec), "status": build_status_schema(&self.status)},
                     }},
                 }],
             },
@@ -107,7 +107,7 @@ impl KindDefinition<'_> {
     }
 }
 
-fn build_column(name: &str, column_type: &str, json_path: &str, priority: u8) -> Value {
+fn build_printer_column(name: &str, column_type: &str, json_path: &str, priority: u8) -> Value {
     let mut column = json!({"name": name, "type": column_type, "jsonPath": json_path});
     // The API server drops a priority of 0, and Argo CD would report that as drift.
     if priority > 0 {
@@ -116,8 +116,13 @@ fn build_column(name: &str, column_type: &str, json_path: &str, priority: u8) ->
     column
 }
 
-fn build_condition_column(condition_type: &str) -> Value {
-    build_column(condition_type, "string", &format!(".status.conditions[?(@.type==\"{condition_type}\")].status"), 0)
+fn build_condition_printer_column(condition_type: &str) -> Value {
+    build_printer_column(
+        condition_type,
+        "string",
+        &format!(".status.conditions[?(@.type==\"{condition_type}\")].status"),
+        0,
+    )
 }
 
 fn build_status_schema(fields: &Value) -> Value {
@@ -154,36 +159,36 @@ fn build_status_schema(fields: &Value) -> Value {
 }
 
 /// Generates the simplified JSON Schema of a type, with all subschemas inlined.
-pub(crate) fn of<T: JsonSchema>() -> Value {
+pub(crate) fn generate_schema<T: JsonSchema>() -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.inline_subschemas = true;
         settings.meta_schema = None;
     });
     let mut schema = SchemaGenerator::new(settings).into_root_schema_for::<T>().to_value();
-    tidy(&mut schema);
+    simplify_schema(&mut schema);
     schema
 }
 
 /// Recursively removes null types, titles and other noise from a schema, and merges each enum into one `enum` list.
-fn tidy(schema: &mut Value) {
+fn simplify_schema(schema: &mut Value) {
     match schema {
-        Value::Array(items) => items.iter_mut().for_each(tidy),
+        Value::Array(items) => items.iter_mut().for_each(simplify_schema),
         Value::Object(fields) => {
             for (key, value) in fields.iter_mut() {
                 match (key.as_str(), value) {
                     // The keys of `properties` are field names and not schema keywords, so only the values are
                     // simplified.
-                    ("properties", Value::Object(properties)) => properties.values_mut().for_each(tidy),
-                    (_, value) => tidy(value),
+                    ("properties", Value::Object(properties)) => properties.values_mut().for_each(simplify_schema),
+                    (_, value) => simplify_schema(value),
                 }
             }
-            tidy_object(fields);
+            simplify_schema_keywords(fields);
         }
         _ => {}
     }
 }
 
-fn tidy_object(fields: &mut Map<String, Value>) {
+fn simplify_schema_keywords(fields: &mut Map<String, Value>) {
     let null = json!("null");
     let maximum = match fields.get("format").and_then(Value::as_str) {
         Some("uint8") => Some(u64::from(u8::MAX)),
@@ -213,10 +218,10 @@ fn tidy_object(fields: &mut Map<String, Value>) {
     for keyword in ["oneOf", "anyOf"] {
         let Some(Value::Array(mut branches)) = fields.shift_remove(keyword) else { continue };
         branches.retain(|branch| branch.get("type") != Some(&null));
-        if let Some(variants) = read_enum_words(&branches) {
+        if let Some(variants) = read_enum_descriptions(&branches) {
             fields.insert("type".to_owned(), json!("string"));
             fields.insert("enum".to_owned(), variants.keys().cloned().map(Value::from).collect());
-            fields.insert(WORDS.to_owned(), Value::Object(variants));
+            fields.insert(ENUM_DESCRIPTIONS.to_owned(), Value::Object(variants));
         } else if let [Value::Object(only)] = branches.as_slice() {
             for (key, value) in only {
                 fields.entry(key.clone()).or_insert_with(|| value.clone());
@@ -228,39 +233,46 @@ fn tidy_object(fields: &mut Map<String, Value>) {
 }
 
 /// Maps each value of a string enum to its description; `None` if the `oneOf` or `anyOf` branches are not such an enum.
-fn read_enum_words(branches: &[Value]) -> Option<Map<String, Value>> {
-    branches.iter().map(read_word).collect::<Option<Map<_, _>>>().filter(|variants| !variants.is_empty())
+fn read_enum_descriptions(branches: &[Value]) -> Option<Map<String, Value>> {
+    branches
+        .iter()
+        .map(read_enum_value_and_description)
+        .collect::<Option<Map<_, _>>>()
+        .filter(|variants| !variants.is_empty())
 }
 
-fn read_word(branch: &Value) -> Option<(String, Value)> {
+fn read_enum_value_and_description(branch: &Value) -> Option<(String, Value)> {
     let variant = branch.get("const")?.as_str()?.to_owned();
     Some((variant, branch.get("description").cloned().unwrap_or_default()))
 }
 
 /// Converts a schema to the structural form that CRDs require. A field that allows several types becomes untyped.
-fn make_structural(schema: &Value) -> Value {
+fn to_structural_schema(schema: &Value) -> Value {
     let Some(fields) = schema.as_object() else { return schema.clone() };
     if ["oneOf", "anyOf", UNTYPED].iter().any(|keyword| fields.contains_key(*keyword)) {
-        return json!({"description": build_description(fields), UNTYPED: true});
+        return json!({"description": build_description_with_enum_values(fields), UNTYPED: true});
     }
     let mut result = Map::new();
-    result.insert("description".to_owned(), build_description(fields).into());
+    result.insert("description".to_owned(), build_description_with_enum_values(fields).into());
     for (key, value) in fields {
         match key.as_str() {
             "properties" => {
                 let properties = value.as_object().into_iter().flatten();
-                let properties = properties.map(|(name, schema)| (name.clone(), make_structural(schema))).collect();
+                let properties =
+                    properties.map(|(name, schema)| (name.clone(), to_structural_schema(schema))).collect();
                 result.insert(key.clone(), Value::Object(properties));
             }
-            "items" => drop(result.insert(key.clone(), make_structural(value))),
-            "additionalProperties" if value.is_object() => drop(result.insert(key.clone(), make_structural(value))),
+            "items" => drop(result.insert(key.clone(), to_structural_schema(value))),
+            "additionalProperties" if value.is_object() => {
+                drop(result.insert(key.clone(), to_structural_schema(value)))
+            }
             // Unknown keys are preserved, so that Plimsoll can report a misspelt name and suggest the nearest match.
-            NOUN => drop(result.insert(UNTYPED.to_owned(), true.into())),
+            KEY_NOUN_KEYWORD => drop(result.insert(UNTYPED.to_owned(), true.into())),
             "exclusiveMinimum" => {
                 result.insert("minimum".to_owned(), value.clone());
                 result.insert(key.clone(), true.into());
             }
-            "additionalProperties" | "description" | WORDS => {}
+            "additionalProperties" | "description" | ENUM_DESCRIPTIONS => {}
             _ => drop(result.insert(key.clone(), value.clone())),
         }
     }
@@ -270,9 +282,9 @@ fn make_structural(schema: &Value) -> Value {
     Value::Object(result)
 }
 
-fn build_description(fields: &Map<String, Value>) -> String {
+fn build_description_with_enum_values(fields: &Map<String, Value>) -> String {
     let mut text = fields.get("description").and_then(Value::as_str).unwrap_or_default().to_owned();
-    for (variant, meaning) in fields.get(WORDS).and_then(Value::as_object).into_iter().flatten() {
+    for (variant, meaning) in fields.get(ENUM_DESCRIPTIONS).and_then(Value::as_object).into_iter().flatten() {
         for part in [" ", variant, ": ", meaning.as_str().unwrap_or_default()] {
             text.push_str(part);
         }
@@ -316,7 +328,7 @@ mod tests {
 
     #[test]
     fn lists_and_describes_enum_values() {
-        let mode = make_structural(&POLICY_SPEC["properties"]["mode"]);
+        let mode = to_structural_schema(&POLICY_SPEC["properties"]["mode"]);
         assert_eq!(mode["enum"], json!(["observe", "warn", "enforce"]));
         assert!(mode["description"].as_str().unwrap().contains("enforce: As written."), "{mode}");
     }

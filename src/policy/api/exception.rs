@@ -4,28 +4,30 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::crd::EXCEPTION_SPEC;
-use super::object::{head, read, text};
+use super::object::{find_string_at, validate_and_parse_spec, validate_kind_and_metadata};
 use super::schema::{EXCEPTION, RawException, RawWorkload};
-use crate::kubernetes::{Kind, ObjectRef, is_custom, is_label, is_rule_name, is_subdomain};
-use crate::policy::exception::{Exception, parse_end};
+use crate::kubernetes::{
+    Kind, ObjectRef, is_custom_resource_version, is_dns_label, is_dns_subdomain, is_valid_custom_rule_name,
+};
+use crate::policy::exception::{Exception, parse_expiry};
 use crate::rules;
 use crate::yaml::{Diagnostic, Path, hint};
 
 /// Parses a `RedisPolicyException` object, or returns all of its errors.
-pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
+pub(crate) fn parse_exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
     let mut errors = Vec::new();
-    head(object, EXCEPTION, &mut errors)?;
-    let raw: Option<RawException> = read(object, &EXCEPTION_SPEC, &mut errors);
+    validate_kind_and_metadata(object, EXCEPTION, &mut errors)?;
+    let raw: Option<RawException> = validate_and_parse_spec(object, &EXCEPTION_SPEC, &mut errors);
     let spec = Path::root("spec");
     let name = ObjectRef::of(object);
     let Some(raw) = raw else { return Err(errors) };
-    check_workload(&raw.workload, &spec.key("workload"), &mut errors);
+    validate_workload_reference(&raw.workload, &spec.key("workload"), &mut errors);
     for (index, id) in raw.rules.iter().enumerate() {
-        if let Some(message) = wrong_rule(id) {
+        if let Some(message) = explain_invalid_rule_id(id) {
             errors.push(Diagnostic::new(spec.key("rules").index(index), message));
         }
     }
-    let expires = parse_end(&raw.expires);
+    let expires = parse_expiry(&raw.expires);
     if expires.is_none() {
         let example = if raw.expires.contains(':') { "2027-03-01T14:00:00Z" } else { "2027-03-01" };
         let message = format!("`{}` is not a date; write it as {example}", raw.expires);
@@ -44,14 +46,18 @@ pub(crate) fn exception(object: &Value) -> Result<Exception, Vec<Diagnostic>> {
             rules: raw.rules.iter().map(|id| rules::resolve_rule_alias(id).to_owned()).collect(),
             reason: raw.reason,
             expires,
-            created: text(object, "/metadata/creationTimestamp").and_then(|text| text.parse::<Timestamp>().ok()),
+            created: find_string_at(object, "/metadata/creationTimestamp")
+                .and_then(|text| text.parse::<Timestamp>().ok()),
         }),
         _ => Err(errors),
     }
 }
 
 /// Returns an error if `exception` has the same namespace and name as one of `others`.
-pub(crate) fn twice<'a>(mut others: impl Iterator<Item = &'a Exception>, exception: &Exception) -> Option<Diagnostic> {
+pub(crate) fn find_duplicate_exception_error<'a>(
+    mut others: impl Iterator<Item = &'a Exception>,
+    exception: &Exception,
+) -> Option<Diagnostic> {
     let is_duplicate = others.any(|other| (&other.namespace, &other.name) == (&exception.namespace, &exception.name));
     let message = format!(
         "there are two exceptions {}/{}; only one of them can be in a cluster",
@@ -61,13 +67,16 @@ pub(crate) fn twice<'a>(mut others: impl Iterator<Item = &'a Exception>, excepti
 }
 
 /// Reports the fields of an exception's `spec.workload` that can't match any workload which Plimsoll checks.
-fn check_workload(workload: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
+fn validate_workload_reference(workload: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic>) {
     let mut refuse = |field: &str, message: String| errors.push(Diagnostic::new(at.key(field), message));
     let kind = &workload.kind;
     // Several projects define a kind `Redis` or `Rollout`, so a custom kind from another API group is not an error.
-    let is_other_project =
-        |known: &Kind| known.is_optional() && !known.is_of(&workload.api_version) && is_custom(&workload.api_version);
-    match Kind::named_in(kind, &workload.api_version).filter(|known| !is_other_project(known)) {
+    let is_other_project = |known: &Kind| {
+        known.is_defined_by_crd()
+            && !known.is_of(&workload.api_version)
+            && is_custom_resource_version(&workload.api_version)
+    };
+    match Kind::find_by_name_preferring_group(kind, &workload.api_version).filter(|known| !is_other_project(known)) {
         Some(known) => {
             if known.name != kind {
                 refuse("kind", format!("`{kind}` is not a kind; write {}", known.name));
@@ -78,33 +87,36 @@ fn check_workload(workload: &RawWorkload, at: &Path, errors: &mut Vec<Diagnostic
             }
         }
         None if matches!(workload.api_version.as_str(), "v1" | "apps/v1") => {
-            let names: Vec<&str> = Kind::workloads().filter(|kind| !kind.is_optional()).map(|kind| kind.name).collect();
+            let names: Vec<&str> =
+                Kind::workloads().filter(|kind| !kind.is_defined_by_crd()).map(|kind| kind.name).collect();
             refuse("kind", format!("`{kind}` is not a kind of workload that Plimsoll checks{}", hint(kind, &names)));
         }
         None => {}
     }
-    if !is_label(&workload.namespace) {
+    if !is_dns_label(&workload.namespace) {
         refuse(
             "namespace",
             format!("`{}` is not a valid name of a namespace; write one whole name", workload.namespace),
         );
     }
-    if !is_subdomain(&workload.name) {
+    if !is_dns_subdomain(&workload.name) {
         let kind = Kind::named(kind).map_or(kind.as_str(), |known| known.name);
         refuse("name", format!("`{}` is not a valid name of a {kind}; write one whole name", workload.name));
     }
 }
 
 /// Returns the reason why an exception can't apply to this rule; `None` if it can.
-fn wrong_rule(rule_id: &str) -> Option<String> {
+fn explain_invalid_rule_id(rule_id: &str) -> Option<String> {
     let Some(custom) = rule_id.strip_prefix("custom/") else {
-        return rules::entry(rule_id).is_none().then(|| no_rule(rule_id));
+        return rules::entry(rule_id).is_none().then(|| format_unknown_rule_error(rule_id));
     };
-    let is_whole = custom.split_once('/').is_some_and(|(policy, name)| is_subdomain(policy) && is_rule_name(name));
+    let is_whole = custom
+        .split_once('/')
+        .is_some_and(|(policy, name)| is_dns_subdomain(policy) && is_valid_custom_rule_name(name));
     (!is_whole).then(|| format!("`{rule_id}` names no custom rule; write custom/POLICY/NAME with both names whole"))
 }
 
-fn no_rule(rule_id: &str) -> String {
+fn format_unknown_rule_error(rule_id: &str) -> String {
     if rules::notice(rule_id).is_some() {
         return format!("`{rule_id}` is reported and never denied, so no exception applies to it");
     }

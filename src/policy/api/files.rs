@@ -2,32 +2,35 @@
 
 use serde_json::Value;
 
-use super::exception::{exception, twice};
-use super::load::{clash, policy};
-use super::object::wrong_kind;
+use super::exception::{find_duplicate_exception_error, parse_exception};
+use super::load::{find_name_or_priority_conflict, parse_policy};
+use super::object::find_wrong_kind_error;
 use super::schema::{EXCEPTION, POLICY};
 use crate::kubernetes::ObjectRef;
-use crate::policy::defaults::Defaults;
+use crate::policy::defaults::InstallationDefaults;
 use crate::policy::exception::Exception;
 use crate::policy::model::Policy;
 use crate::yaml::{Diagnostic, Diagnostics, Document, Path, hint, read_documents};
 
 /// The policies and exceptions that were read from files.
 #[derive(Debug, Default)]
-pub(crate) struct Loaded {
+pub(crate) struct LoadedPolicyFiles {
     pub(crate) policies: Vec<Policy>,
     /// The YAML document of each policy, in the order of `policies`.
-    pub(crate) policy_places: Vec<Document>,
+    pub(crate) policy_documents: Vec<Document>,
     pub(crate) exceptions: Vec<Exception>,
     /// The YAML document of each exception, in the order of `exceptions`.
-    pub(crate) places: Vec<Document>,
+    pub(crate) exception_documents: Vec<Document>,
     /// Notes about values in the files that have no effect.
     pub(crate) notes: Vec<Diagnostic>,
 }
 
 /// Reads all policies and exceptions from `files`, each of which is a file name for messages and the file's text.
-pub(crate) fn read_policies(defaults: &Defaults, files: &[(String, String)]) -> Result<Loaded, Diagnostics> {
-    let (mut loaded, mut errors) = (Loaded::default(), Vec::new());
+pub(crate) fn load_policy_files(
+    defaults: &InstallationDefaults,
+    files: &[(String, String)],
+) -> Result<LoadedPolicyFiles, Diagnostics> {
+    let (mut loaded, mut errors) = (LoadedPolicyFiles::default(), Vec::new());
     for (file, text) in files {
         let documents = read_documents(file, text);
         if documents.objects.is_empty() && documents.errors.is_empty() {
@@ -36,7 +39,7 @@ pub(crate) fn read_policies(defaults: &Defaults, files: &[(String, String)]) -> 
         loaded.notes.extend(documents.notes);
         let mut file_errors = documents.errors;
         for document in documents.objects {
-            file_errors.extend(loaded.add(defaults, document));
+            file_errors.extend(loaded.add_document(defaults, document));
         }
         file_errors.sort_by_key(|error| error.span.map(|span| span.start.line));
         errors.extend(file_errors);
@@ -44,31 +47,31 @@ pub(crate) fn read_policies(defaults: &Defaults, files: &[(String, String)]) -> 
     if errors.is_empty() { Ok(loaded) } else { Err(Diagnostics(errors)) }
 }
 
-impl Loaded {
+impl LoadedPolicyFiles {
     /// Adds the policy or exception in a YAML document, and returns the document's errors.
-    fn add(&mut self, defaults: &Defaults, document: Document) -> Vec<Diagnostic> {
+    fn add_document(&mut self, defaults: &InstallationDefaults, document: Document) -> Vec<Diagnostic> {
         let mut errors = document.misread.clone();
         let misread: Vec<Path> = errors.iter().map(|error| error.path.clone()).collect();
         // Errors that only follow from a value which YAML misread are not reported separately.
-        let object_errors = self.read(defaults, &document.value).into_iter();
+        let object_errors = self.add_policy_or_exception(defaults, &document.value).into_iter();
         errors.extend(object_errors.filter(|error| !misread.contains(&error.path.in_text().0)));
         let errors = document.with_spans(errors);
-        if self.exceptions.len() > self.places.len() {
-            self.places.push(document);
-        } else if self.policies.len() > self.policy_places.len() {
-            self.policy_places.push(document);
+        if self.exceptions.len() > self.exception_documents.len() {
+            self.exception_documents.push(document);
+        } else if self.policies.len() > self.policy_documents.len() {
+            self.policy_documents.push(document);
         }
         errors
     }
 
-    fn read(&mut self, defaults: &Defaults, object: &Value) -> Vec<Diagnostic> {
-        if let Some(error) = wrong_kind(object) {
+    fn add_policy_or_exception(&mut self, defaults: &InstallationDefaults, object: &Value) -> Vec<Diagnostic> {
+        if let Some(error) = find_wrong_kind_error(object) {
             return vec![error];
         }
-        let mut errors = unknown_fields(object);
+        let mut errors = report_unknown_top_level_fields(object);
         if ObjectRef::of(object).kind == EXCEPTION {
-            match exception(object) {
-                Ok(exception) => match twice(self.exceptions.iter(), &exception) {
+            match parse_exception(object) {
+                Ok(exception) => match find_duplicate_exception_error(self.exceptions.iter(), &exception) {
                     Some(error) => errors.push(error),
                     None => self.exceptions.push(exception),
                 },
@@ -76,8 +79,8 @@ impl Loaded {
             }
             return errors;
         }
-        match policy(&defaults.complete(object)) {
-            Ok(policy) => match clash(self.policies.iter(), &policy) {
+        match parse_policy(&defaults.fill_inherited_fields(object)) {
+            Ok(policy) => match find_name_or_priority_conflict(self.policies.iter(), &policy) {
                 Some(error) => errors.push(error),
                 None => self.policies.push(policy),
             },
@@ -87,7 +90,7 @@ impl Loaded {
     }
 }
 
-fn unknown_fields(object: &Value) -> Vec<Diagnostic> {
+fn report_unknown_top_level_fields(object: &Value) -> Vec<Diagnostic> {
     const KNOWN: [&str; 5] = ["apiVersion", "kind", "metadata", "spec", "status"];
     let mut errors = Vec::new();
     for (key, _) in object.as_object().into_iter().flatten() {

@@ -6,8 +6,8 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::kubernetes::shell_word;
-use crate::workload::{is_known_image, split_image};
+use crate::kubernetes::quote_for_shell;
+use crate::workload::{is_known_image, split_repository_and_tag};
 use crate::yaml::{Diagnostic, Path};
 
 /// The maximum number of `spec.images` entries in a policy, because each is tried on every container of a request.
@@ -32,39 +32,39 @@ pub(crate) struct ImageAlias {
 
 impl ImageAlias {
     /// Returns the public image that a private image behaves as; `None` if the pattern does not match.
-    pub(crate) fn resolve(&self, image: &str) -> Option<String> {
+    pub(crate) fn resolve_public_image(&self, image: &str) -> Option<String> {
         if image.len() > MAX_IMAGE_REFERENCE_BYTES {
             return None;
         }
-        let (repository, tag) = split_image(image);
+        let (repository, tag) = split_repository_and_tag(image);
         let tagged = image.split('@').next().unwrap_or(image);
-        if ![repository, tagged, image].iter().any(|text| matches_pattern(&self.pattern, text)) {
+        if ![repository, tagged, image].iter().any(|text| matches_wildcard_pattern(&self.pattern, text)) {
             return None;
         }
-        Some(match (split_image(&self.like), tag) {
+        Some(match (split_repository_and_tag(&self.like), tag) {
             ((like, None), Some(tag)) => format!("{like}:{tag}"),
             _ => self.like.clone(),
         })
     }
 
     /// Returns the alias if it is valid, and otherwise the message of its first error.
-    pub(crate) fn checked(self) -> Result<Self, String> {
+    pub(crate) fn into_validated(self) -> Result<Self, String> {
         let pattern_error =
             self.find_pattern_error().map(|error| format!("`{}`: {error}", self.pattern.escape_debug()));
-        pattern_error.or_else(|| self.find_like_error()).map_or(Ok(self), Err)
+        pattern_error.or_else(|| self.find_public_image_error()).map_or(Ok(self), Err)
     }
 
     /// Formats the alias as an `--image-like` option for a command line.
-    pub(crate) fn to_option(&self) -> String {
-        format!("--image-like {}", shell_word(&self.to_string()))
+    pub(crate) fn format_as_cli_option(&self) -> String {
+        format!("--image-like {}", quote_for_shell(&self.to_string()))
     }
 
     fn find_pattern_error(&self) -> Option<String> {
-        if let Some(letter) = self.pattern.chars().find(|letter| *letter != '*' && !is_in_references(*letter)) {
+        if let Some(letter) = self.pattern.chars().find(|letter| *letter != '*' && !is_image_reference_char(*letter)) {
             let letter = letter.escape_debug();
             return Some(format!("`{letter}` is in no image's name; the only wildcard is `*`"));
         }
-        let (repository, _) = split_image(&self.pattern);
+        let (repository, _) = split_repository_and_tag(&self.pattern);
         let name = repository.rsplit('/').next().unwrap_or(repository);
         if name.chars().all(|letter| letter == '*') {
             let example = "registry.example.com/team/redis*";
@@ -74,10 +74,10 @@ impl ImageAlias {
         is_known.then(|| format!("Plimsoll knows `{}` and always reads it as itself; leave it out", self.pattern))
     }
 
-    fn find_like_error(&self) -> Option<String> {
+    fn find_public_image_error(&self) -> Option<String> {
         const EXAMPLES: &str = "redis, valkey/valkey, bitnami/redis, bitnami/valkey, bitnami/redis-cluster, \
             redis/redis-stack-server, eqalpha/keydb, goharbor/redis-photon or quay.io/sclorg/redis-7-c9s";
-        if self.like.chars().all(is_in_references) && is_known_image(&self.like) {
+        if self.like.chars().all(is_image_reference_char) && is_known_image(&self.like) {
             return None;
         }
         let like = self.like.escape_debug();
@@ -92,7 +92,7 @@ impl FromStr for ImageAlias {
     fn from_str(text: &str) -> Result<Self, String> {
         let (pattern, like) =
             text.split_once('=').ok_or("write IMAGE=PUBLIC, as in registry.example.com/redis=redis")?;
-        Self { pattern: pattern.to_owned(), like: like.to_owned() }.checked()
+        Self { pattern: pattern.to_owned(), like: like.to_owned() }.into_validated()
     }
 }
 
@@ -103,23 +103,24 @@ impl fmt::Display for ImageAlias {
 }
 
 /// Reports the errors in `spec.images` that the schema can't detect: bad or repeated patterns, and unknown images.
-pub(super) fn check_images(images: &[ImageAlias], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn validate_image_aliases(images: &[ImageAlias], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, alias) in images.iter().enumerate() {
         let is_repeated = images.iter().take(index).any(|earlier| earlier.pattern == alias.pattern);
         let repeated = is_repeated.then(|| "is in an earlier entry too, and the first match counts".to_owned());
-        for (field, message) in [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_like_error())]
+        for (field, message) in
+            [("match", alias.find_pattern_error().or(repeated)), ("like", alias.find_public_image_error())]
         {
             diagnostics.extend(message.map(|message| Diagnostic::new(at.index(index).key(field), message)));
         }
     }
 }
 
-fn is_in_references(character: char) -> bool {
+fn is_image_reference_char(character: char) -> bool {
     character.is_ascii_alphanumeric() || "._-/:@".contains(character)
 }
 
 /// Returns true if the whole text matches a pattern in which `*` stands for any text.
-fn matches_pattern(pattern: &str, text: &str) -> bool {
+fn matches_wildcard_pattern(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(mut rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
     let Some(last) = parts.next_back() else { return rest.is_empty() };
@@ -152,7 +153,7 @@ mod tests {
             ("team/redis", "redis", "r.example/team/redis:1", None),
             ("r.example/re*redis", "redis", "r.example/redis", None),
         ] {
-            assert_eq!(alias(pattern, like).resolve(image).as_deref(), expected, "{pattern} {image}");
+            assert_eq!(alias(pattern, like).resolve_public_image(image).as_deref(), expected, "{pattern} {image}");
         }
     }
 
@@ -170,7 +171,7 @@ mod tests {
             ("r.example/cache", "redis:*", "is not a Redis image"),
         ] {
             let mut diagnostics = Vec::new();
-            check_images(&[alias(pattern, like)], &Path::root("images"), &mut diagnostics);
+            validate_image_aliases(&[alias(pattern, like)], &Path::root("images"), &mut diagnostics);
             assert!(
                 matches!(&diagnostics[..], [diagnostic] if diagnostic.message.contains(expected)),
                 "{pattern}: {diagnostics:?}"
@@ -180,10 +181,10 @@ mod tests {
 
     #[test]
     fn every_example_of_the_error_is_accepted() {
-        let error = alias("a", "nginx").find_like_error().unwrap();
+        let error = alias("a", "nginx").find_public_image_error().unwrap();
         let examples = error.split_once("such as ").unwrap().1.replace(" or ", ", ");
         for like in examples.split(", ") {
-            assert_eq!(alias("a", like).find_like_error(), None);
+            assert_eq!(alias("a", like).find_public_image_error(), None);
         }
     }
 }

@@ -7,27 +7,27 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::crd::POLICY_SPEC;
-use super::images::check_images;
-use super::matching::check_namespaces;
-use super::object::{head, read};
-use super::schema::{DeliveryMode, Derive, POLICY, Profile, RawMaxmemory, RawRule, RawSpec, WriteTo};
+use super::images::validate_image_aliases;
+use super::matching::validate_namespace_names;
+use super::object::{validate_and_parse_spec, validate_kind_and_metadata};
+use super::schema::{DeliveryMode, Derive, FixDestination, POLICY, ProfileName, RawMaxmemory, RawRule, RawSpec};
 use crate::kubernetes::ObjectRef;
 use crate::policy::action::Action;
 use crate::policy::custom_rules::{self};
-use crate::policy::model::{Policy, Response, RuleSetting};
+use crate::policy::model::{FindingActions, Policy, RuleSetting};
 use crate::policy::profiles::{ALL_PROFILE_NAMES, PROFILES};
 use crate::rules::{self, Derivation, RuleInfo, Ruleset, Writes};
 use crate::yaml::{self, Diagnostic, Diagnostics, Path, hint};
 
 /// Loads a shipped profile, pinned to a ruleset if one is given.
-pub(crate) fn profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
-    let mut policy = uncapped_profile(name)?;
-    policy.cap_new_rules(ruleset, &[]);
+pub(crate) fn load_profile(name: &str, ruleset: Option<Ruleset>) -> Result<Policy, Diagnostics> {
+    let mut policy = load_profile_without_ruleset_cap(name)?;
+    policy.cap_actions_of_rules_newer_than(ruleset, &[]);
     Ok(policy)
 }
 
 /// Loads a shipped profile without capping the actions of rules that are newer than a ruleset.
-fn uncapped_profile(name: &str) -> Result<Policy, Diagnostics> {
+fn load_profile_without_ruleset_cap(name: &str) -> Result<Policy, Diagnostics> {
     let text = PROFILES.iter().find(|(profile, _)| *profile == name).map(|(_, text)| *text);
     let Some(text) = text else {
         let message = format!("`{name}` does not exist; write one of {}", ALL_PROFILE_NAMES.join(", "));
@@ -39,12 +39,15 @@ fn uncapped_profile(name: &str) -> Result<Policy, Diagnostics> {
         return Err(Diagnostic::of_file(&file, "holds no policy").into());
     };
     let mut diagnostics = Vec::new();
-    let policy = build(&document.value, Some(Policy::empty(name)), &mut diagnostics);
+    let policy = build_policy(&document.value, Some(Policy::new_without_rules(name)), &mut diagnostics);
     policy.ok_or_else(|| Diagnostics(document.with_spans(diagnostics)))
 }
 
 /// Returns an error if `policy` has the same name or priority as one of `others`.
-pub(crate) fn clash<'a>(mut others: impl Iterator<Item = &'a Policy>, policy: &Policy) -> Option<Diagnostic> {
+pub(crate) fn find_name_or_priority_conflict<'a>(
+    mut others: impl Iterator<Item = &'a Policy>,
+    policy: &Policy,
+) -> Option<Diagnostic> {
     others.find_map(|other| {
         let spec = Path::root("spec");
         if other.name == policy.name {
@@ -60,24 +63,24 @@ pub(crate) fn clash<'a>(mut others: impl Iterator<Item = &'a Policy>, policy: &P
 }
 
 /// Parses a `RedisPolicy` object, or returns all of its errors.
-pub(crate) fn policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
+pub(crate) fn parse_policy(object: &Value) -> Result<Policy, Vec<Diagnostic>> {
     let mut diagnostics = Vec::new();
-    head(object, POLICY, &mut diagnostics)?;
-    let policy = build(object, None, &mut diagnostics);
+    validate_kind_and_metadata(object, POLICY, &mut diagnostics)?;
+    let policy = build_policy(object, None, &mut diagnostics);
     if diagnostics.is_empty() { policy.ok_or(diagnostics) } else { Err(diagnostics) }
 }
 
 /// Builds a policy by applying the spec of `object` on top of `base`, or on top of the profile that the spec extends.
-fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
+fn build_policy(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>) -> Option<Policy> {
     let is_profile = base.is_some();
     // Shipped profiles skip validation, because building the schema takes longer than most runs. A test validates them.
     let schema = if is_profile { &Value::Null } else { &*POLICY_SPEC };
-    let spec: RawSpec = read(object, schema, diagnostics)?;
+    let spec: RawSpec = validate_and_parse_spec(object, schema, diagnostics)?;
     let at = Path::root("spec");
     let listed_rule_ids: Vec<String> = spec.rules.keys().cloned().collect();
     let base = match (base, spec.extends) {
         (Some(base), None) => base,
-        (_, extends) => match uncapped_profile(extends.unwrap_or(Profile::Baseline).name()) {
+        (_, extends) => match load_profile_without_ruleset_cap(extends.unwrap_or(ProfileName::Baseline).name()) {
             Ok(profile) => profile,
             Err(error) => {
                 diagnostics.push(Diagnostic::new(at.key("extends"), error.to_string()));
@@ -85,12 +88,12 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
             }
         },
     };
-    check_spec(&spec, &at, diagnostics);
-    let writes = build_writes(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
-    let derivation = build_derivation(&spec.maxmemory, base.derivation, writes);
+    validate_policy_spec(&spec, &at, diagnostics);
+    let writes = merge_write_load_settings(&spec.maxmemory, base.writes.unwrap_or(Writes::ASSUMED));
+    let derivation = merge_maxmemory_derivation(&spec.maxmemory, base.derivation, writes);
     let mut policy = Policy {
         name: ObjectRef::of(object).name,
-        checksum: if is_profile { String::new() } else { digest_spec(object) },
+        checksum: if is_profile { String::new() } else { hash_policy_spec(object) },
         priority: spec.priority,
         matches: spec.matches,
         mode: spec.mode.unwrap_or(base.mode),
@@ -113,65 +116,79 @@ fn build(object: &Value, base: Option<Policy>, diagnostics: &mut Vec<Diagnostic>
         exempt_users: spec.exempt_users,
     };
     if matches!(spec.maxmemory.derive, Some(Derive::Resilient | Derive::Headroom)) {
-        for setting in policy.rules.values_mut().filter(|setting| setting.sizes_buffer()) {
-            setting.response = Response { action: Action::Mutate, otherwise: Action::Warn };
+        for setting in policy.rules.values_mut().filter(|setting| setting.fix_limits_output_buffer()) {
+            setting.response = FindingActions { action: Action::Mutate, otherwise: Action::Warn };
         }
     }
-    set_rules(&mut policy, spec.rules, &at.key("rules"), diagnostics);
-    policy.custom = custom_rules::load(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
+    apply_rule_settings(&mut policy, spec.rules, &at.key("rules"), diagnostics);
+    policy.custom =
+        custom_rules::compile_custom_rules(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     match spec.ruleset.as_deref().map(str::parse).transpose() {
         Ok(_) if is_profile => {}
-        Ok(ruleset) => policy.cap_new_rules(ruleset, &listed_rule_ids),
+        Ok(ruleset) => policy.cap_actions_of_rules_newer_than(ruleset, &listed_rule_ids),
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     Some(policy)
 }
 
-fn set_rules(policy: &mut Policy, raw: BTreeMap<String, RawRule>, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+fn apply_rule_settings(
+    policy: &mut Policy,
+    raw: BTreeMap<String, RawRule>,
+    at: &Path,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     for (id, rule) in raw {
         let at = at.key(&id);
         match rules::entry(&id) {
-            Some(entry) => diagnostics.extend(set_rule(policy, entry, rule, &at)),
-            None => diagnostics.push(Diagnostic::new(at, no_rule(&id))),
+            Some(entry) => diagnostics.extend(apply_rule_setting(policy, entry, rule, &at)),
+            None => diagnostics.push(Diagnostic::new(at, format_unknown_rule_error(&id))),
         }
     }
 }
 
-fn digest_spec(object: &Value) -> String {
+fn hash_policy_spec(object: &Value) -> String {
     let mut spec = object["spec"].clone();
     spec.sort_all_objects();
     format!("{:.16x}", Sha256::digest(spec.to_string()))
 }
 
-fn check_spec(spec: &RawSpec, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
-    spec.matches.check(&at.key("match"), diagnostics);
+fn validate_policy_spec(spec: &RawSpec, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    spec.matches.validate(&at.key("match"), diagnostics);
     let namespaces_path = at.key("exceptions").key("namespaces");
-    check_namespaces(&spec.exceptions.namespaces, "name each: there is no pattern", &namespaces_path, diagnostics);
-    check_images(&spec.images, &at.key("images"), diagnostics);
-    check_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
-    diagnostics.extend(check_write_to(spec.write_to, spec.delivery));
+    validate_namespace_names(
+        &spec.exceptions.namespaces,
+        "name each: there is no pattern",
+        &namespaces_path,
+        diagnostics,
+    );
+    validate_image_aliases(&spec.images, &at.key("images"), diagnostics);
+    validate_exempt_users(&spec.exempt_users, &at.key("exemptUsers"), diagnostics);
+    diagnostics.extend(check_write_to_conflicts_with_delivery(spec.write_to, spec.delivery));
 }
 
-fn check_write_to(write_to: Option<WriteTo>, delivery: Option<DeliveryMode>) -> Option<Diagnostic> {
+fn check_write_to_conflicts_with_delivery(
+    write_to: Option<FixDestination>,
+    delivery: Option<DeliveryMode>,
+) -> Option<Diagnostic> {
     let message =
         "`configmap` changes your ConfigMaps, which is the drift that `writeTo: pods` avoids; remove one of them";
-    let is_drift = write_to == Some(WriteTo::Pods) && delivery == Some(DeliveryMode::ConfigMap);
+    let is_drift = write_to == Some(FixDestination::Pods) && delivery == Some(DeliveryMode::ConfigMap);
     is_drift.then(|| Diagnostic::new(Path::root("spec").key("delivery"), message.to_owned()))
 }
 
-fn no_rule(rule_id: &str) -> String {
+fn format_unknown_rule_error(rule_id: &str) -> String {
     let ids: Vec<&str> = rules::entries().map(|entry| entry.info.id).collect();
     format!("there is no rule `{rule_id}`{} (`plimsoll rules` lists them)", hint(rule_id, &ids))
 }
 
-fn build_writes(raw: &RawMaxmemory, base: Writes) -> Writes {
+fn merge_write_load_settings(raw: &RawMaxmemory, base: Writes) -> Writes {
     Writes {
         per_second: raw.writes_per_second.unwrap_or(base.per_second),
         snapshot_seconds: raw.snapshot_seconds.unwrap_or(base.snapshot_seconds),
     }
 }
 
-fn build_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Derivation {
+fn merge_maxmemory_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Derivation {
     Derivation {
         ratio: raw.ratio.unwrap_or(base.ratio),
         override_: raw.override_.unwrap_or(base.override_),
@@ -186,14 +203,14 @@ fn build_derivation(raw: &RawMaxmemory, base: Derivation, writes: Writes) -> Der
 }
 
 /// The prefix of every service account's user name.
-const SERVICE_ACCOUNTS: &str = "system:serviceaccount:";
+const SERVICE_ACCOUNT_PREFIX: &str = "system:serviceaccount:";
 
-fn check_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+fn validate_exempt_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, user) in users.iter().enumerate() {
         let stem = user.strip_suffix('*').unwrap_or(user);
         let message = if user == "*" {
             "`*` would exempt everybody; use mode: observe for that"
-        } else if stem != user && SERVICE_ACCOUNTS.starts_with(stem) && !stem.is_empty() {
+        } else if stem != user && SERVICE_ACCOUNT_PREFIX.starts_with(stem) && !stem.is_empty() {
             "would exempt all service accounts; name a namespace: system:serviceaccount:backup:*"
         } else if stem.is_empty() {
             "is empty"
@@ -208,24 +225,27 @@ fn check_users(users: &[String], at: &Path, diagnostics: &mut Vec<Diagnostic>) {
 
 /// Applies one entry of `spec.rules` to the policy; unset fields keep the profile's values. An `action` applies to all
 /// severities except those that the entry lists.
-fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path) -> Vec<Diagnostic> {
+fn apply_rule_setting(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     let profile = policy.rules.get(entry.info.id);
     let inherited = profile.map(|setting| setting.response);
-    let inherited = inherited.unwrap_or(Response { action: Action::Audit, otherwise: Action::Audit });
+    let inherited = inherited.unwrap_or(FindingActions { action: Action::Audit, otherwise: Action::Audit });
     let fallback = if inherited.action == Action::Mutate { inherited.otherwise } else { Action::Warn };
-    let response = build_response(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
-    let action_path = if rule.is_short { at.clone() } else { at.key("action") };
-    diagnostics.extend(rule.action.and_then(|written| without_fix(entry.info, written, &action_path)));
-    diagnostics.extend(rule.otherwise.and_then(|_| check_unused_otherwise(response.action, &at.key("otherwise"))));
+    let response = combine_action_and_otherwise(rule.action.unwrap_or(inherited.action), rule.otherwise, fallback);
+    let action_path = if rule.is_bare_action { at.clone() } else { at.key("action") };
+    diagnostics
+        .extend(rule.action.and_then(|written| reject_mutate_without_safe_fix(entry.info, written, &action_path)));
+    diagnostics
+        .extend(rule.otherwise.and_then(|_| reject_otherwise_without_mutate(response.action, &at.key("otherwise"))));
     let kept = profile.filter(|_| rule.action.is_none()).map(|setting| setting.severities.clone());
     let mut severities = kept.unwrap_or_default();
     severities.extend(rule.severities.into_iter().map(|(severity, raw)| {
         let at = at.key("severities").key(severity.name());
-        let action_path = if raw.is_short { at.clone() } else { at.key("action") };
-        diagnostics.extend(without_fix(entry.info, raw.action, &action_path));
-        diagnostics.extend(raw.otherwise.and_then(|_| check_unused_otherwise(raw.action, &at.key("otherwise"))));
-        (severity, build_response(raw.action, raw.otherwise, Action::Warn))
+        let action_path = if raw.is_bare_action { at.clone() } else { at.key("action") };
+        diagnostics.extend(reject_mutate_without_safe_fix(entry.info, raw.action, &action_path));
+        diagnostics
+            .extend(raw.otherwise.and_then(|_| reject_otherwise_without_mutate(raw.action, &at.key("otherwise"))));
+        (severity, combine_action_and_otherwise(raw.action, raw.otherwise, Action::Warn))
     }));
     let check = match (profile, &rule.params) {
         (Some(profile), None) => Ok(Arc::clone(&profile.check)),
@@ -242,19 +262,19 @@ fn set_rule(policy: &mut Policy, entry: &rules::Entry, rule: RawRule, at: &Path)
 }
 
 /// Combines an action with its `otherwise` action, which only `mutate` can have and which defaults to `fallback`.
-fn build_response(action: Action, otherwise: Option<Action>, fallback: Action) -> Response {
+fn combine_action_and_otherwise(action: Action, otherwise: Option<Action>, fallback: Action) -> FindingActions {
     let otherwise = if action == Action::Mutate { otherwise.unwrap_or(fallback) } else { action };
-    Response { action, otherwise }
+    FindingActions { action, otherwise }
 }
 
 /// Returns an error if the action is `mutate` and the rule never has a safe fix.
-fn without_fix(info: &RuleInfo, action: Action, at: &Path) -> Option<Diagnostic> {
+fn reject_mutate_without_safe_fix(info: &RuleInfo, action: Action, at: &Path) -> Option<Diagnostic> {
     let message = format!("{} has no safe fix, so nothing can be mutated; write deny, warn, audit or off", info.id);
     (action == Action::Mutate && !info.fix.is_ever_safe()).then(|| Diagnostic::new(at.clone(), message))
 }
 
 /// Returns an error for an `otherwise` that has no effect, because the written or inherited action is not `mutate`.
-fn check_unused_otherwise(action: Action, at: &Path) -> Option<Diagnostic> {
+fn reject_otherwise_without_mutate(action: Action, at: &Path) -> Option<Diagnostic> {
     let message = format!(
         "is for what `mutate` can't fix, and the action here is {}; leave it out, or write action: mutate",
         action.name()

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error as _};
 use serde_json::{Value, json};
 
-use crate::kubernetes::{Operator, is_label, json};
+use crate::kubernetes::{SelectorOperator, is_dns_label, json};
 use crate::workload::{Flavour, Topology, Workload};
 use crate::yaml::{Diagnostic, Path};
 
@@ -35,7 +35,7 @@ impl Target {
     }
 
     /// Returns true if the labels of the target's namespace are known.
-    pub(crate) fn is_labelled(&self, labels_by_namespace: &BTreeMap<String, Labels>) -> bool {
+    pub(crate) fn has_known_namespace_labels(&self, labels_by_namespace: &BTreeMap<String, Labels>) -> bool {
         labels_by_namespace.contains_key(&self.namespace)
     }
 
@@ -68,9 +68,9 @@ pub(crate) struct RawMatch {
     /// Namespaces by name; empty: all.
     pub(crate) namespaces: Vec<String>,
     /// The labels of the namespace.
-    pub(crate) namespace_selector: Selector,
+    pub(crate) namespace_selector: PolicyLabelSelector,
     /// The labels of the workload object.
-    pub(crate) selector: Selector,
+    pub(crate) selector: PolicyLabelSelector,
     /// Who made the manifest; empty: all.
     pub(crate) flavours: Vec<RawFlavour>,
     /// How the servers belong together; empty: all.
@@ -80,22 +80,22 @@ pub(crate) struct RawMatch {
 /// A condition on labels: all of it has to hold.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
-pub(crate) struct Selector {
+pub(crate) struct PolicyLabelSelector {
     /// Labels with exactly these values.
     match_labels: BTreeMap<String, String>,
     /// Conditions on single labels.
-    match_expressions: Vec<Expression>,
+    match_expressions: Vec<LabelRequirement>,
 }
 
 /// A condition on one label.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(crate) struct Expression {
+pub(crate) struct LabelRequirement {
     /// The key of the label.
     #[schemars(length(min = 1))]
     key: String,
     /// What has to hold of it.
-    operator: Operator,
+    operator: SelectorOperator,
     /// The values for In and NotIn; none for Exists and DoesNotExist.
     #[serde(default)]
     values: Vec<String>,
@@ -154,42 +154,45 @@ impl From<RawTopology> for Topology {
     }
 }
 
-impl Selector {
+impl PolicyLabelSelector {
     fn is_empty(&self) -> bool {
         self.match_labels.is_empty() && self.match_expressions.is_empty()
     }
 
-    fn keys(&self) -> impl Iterator<Item = &str> {
+    fn label_keys(&self) -> impl Iterator<Item = &str> {
         let expressions = self.match_expressions.iter().map(|expression| &expression.key);
         self.match_labels.keys().chain(expressions).map(String::as_str)
     }
 
-    fn matches(&self, labels: &Labels) -> bool {
+    fn matches_labels(&self, labels: &Labels) -> bool {
         self.match_labels.iter().all(|(key, value)| labels.get(key) == Some(value))
             && self.match_expressions.iter().all(|requirement| {
-                requirement.operator.holds(labels.get(&requirement.key).map(String::as_str), &requirement.values)
+                requirement
+                    .operator
+                    .matches_label(labels.get(&requirement.key).map(String::as_str), &requirement.values)
             })
     }
 
     /// Returns true if a label in this selector's `matchLabels` violates `other`, so that no object can match both.
-    fn excludes(&self, other: &Self) -> bool {
+    fn contradicts(&self, other: &Self) -> bool {
         self.match_labels.iter().any(|(key, value)| {
             let mut conditions = other.match_expressions.iter().filter(|requirement| requirement.key == *key);
             other.match_labels.get(key).is_some_and(|wanted| wanted != value)
-                || conditions.any(|requirement| !requirement.operator.holds(Some(value.as_str()), &requirement.values))
+                || conditions
+                    .any(|requirement| !requirement.operator.matches_label(Some(value.as_str()), &requirement.values))
         })
     }
 
-    fn check(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    fn validate(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
         for (key, value) in &self.match_labels {
-            if !is_label_value(value) {
+            if !is_valid_label_value(value) {
                 let message = format!("`{value}` is not a valid label value, so nothing would match");
                 diagnostics.push(Diagnostic::new(at.key("matchLabels").key(key), message));
             }
         }
         for (index, expression) in self.match_expressions.iter().enumerate() {
             let at = at.key("matchExpressions").index(index).key("values");
-            let wants_values = matches!(expression.operator, Operator::In | Operator::NotIn);
+            let wants_values = matches!(expression.operator, SelectorOperator::In | SelectorOperator::NotIn);
             if wants_values && expression.values.is_empty() {
                 diagnostics.push(Diagnostic::new(at, "In and NotIn take at least one value".to_owned()));
             } else if !wants_values && !expression.values.is_empty() {
@@ -201,79 +204,81 @@ impl Selector {
 
 impl RawMatch {
     /// Returns true if `target` meets all conditions of this `spec.match`.
-    pub(crate) fn matches(&self, target: &Target, namespace_labels: &Labels) -> bool {
-        self.names(target) && self.namespace_selector.matches(namespace_labels) && self.matches_workload(target)
+    pub(crate) fn matches_target(&self, target: &Target, namespace_labels: &Labels) -> bool {
+        self.matches_namespace_name(target)
+            && self.namespace_selector.matches_labels(namespace_labels)
+            && self.matches_workload(target)
     }
 
     /// Returns true if `target` meets the conditions on the namespace's name and labels.
     pub(crate) fn matches_namespace(&self, target: &Target, namespace_labels: &Labels) -> bool {
-        self.names(target) && self.namespace_selector.matches(namespace_labels)
+        self.matches_namespace_name(target) && self.namespace_selector.matches_labels(namespace_labels)
     }
 
     /// Returns true if `target` meets all conditions except `namespaceSelector`.
-    pub(crate) fn matches_but_for_labels(&self, target: &Target) -> bool {
-        self.names(target) && self.matches_workload(target)
+    pub(crate) fn matches_ignoring_namespace_selector(&self, target: &Target) -> bool {
+        self.matches_namespace_name(target) && self.matches_workload(target)
     }
 
     /// Returns true if `target` meets the conditions that need no model, which are all but `flavours` and `topologies`.
-    pub(crate) fn matches_before_reading(
+    pub(crate) fn matches_ignoring_flavour_and_topology(
         &self,
         target: &Target,
         namespace_labels: &Labels,
         workload_labels: &Labels,
     ) -> bool {
-        self.names(target)
-            && self.namespace_selector.matches(namespace_labels)
-            && self.selector.matches(workload_labels)
+        self.matches_namespace_name(target)
+            && self.namespace_selector.matches_labels(namespace_labels)
+            && self.selector.matches_labels(workload_labels)
     }
 
     /// Returns the namespaces in which a workload could match both policies (empty means all); `None` if no workload
     /// can.
-    pub(crate) fn find_overlap(&self, other: &Self) -> Option<Vec<String>> {
+    pub(crate) fn find_overlapping_namespaces(&self, other: &Self) -> Option<Vec<String>> {
         for (first, second) in [(self, other), (other, self)] {
-            if first.selector.excludes(&second.selector)
-                || first.namespace_selector.excludes(&second.namespace_selector)
+            if first.selector.contradicts(&second.selector)
+                || first.namespace_selector.contradicts(&second.namespace_selector)
             {
                 return None;
             }
         }
-        intersect(&self.flavours, &other.flavours)?;
-        intersect(&self.topologies, &other.topologies)?;
-        intersect(&self.namespaces, &other.namespaces)
+        intersect_with_empty_as_all(&self.flavours, &other.flavours)?;
+        intersect_with_empty_as_all(&self.topologies, &other.topologies)?;
+        intersect_with_empty_as_all(&self.namespaces, &other.namespaces)
     }
 
     /// Returns true if there is a condition on the flavour or topology, which needs the workload's model.
-    pub(crate) fn needs_model(&self) -> bool {
+    pub(crate) fn depends_on_workload_model(&self) -> bool {
         !self.flavours.is_empty() || !self.topologies.is_empty()
     }
 
-    fn names(&self, target: &Target) -> bool {
+    fn matches_namespace_name(&self, target: &Target) -> bool {
         self.namespaces.is_empty() || self.namespaces.contains(&target.namespace)
     }
 
     /// Returns true if `namespaceSelector` needs the labels of a namespace, and not only its name.
-    pub(crate) fn needs_namespaces(&self) -> bool {
-        self.namespace_selector.keys().any(|key| key != NAMESPACE_NAME)
+    pub(crate) fn depends_on_namespace_labels(&self) -> bool {
+        self.namespace_selector.label_keys().any(|key| key != NAMESPACE_NAME)
     }
 
     fn matches_workload(&self, target: &Target) -> bool {
         let is_unconditional = self.selector.is_empty() && self.flavours.is_empty() && self.topologies.is_empty();
         let Some((labels, flavour, topology)) = &target.workload else { return is_unconditional };
-        self.selector.matches(labels)
+        self.selector.matches_labels(labels)
             && (self.flavours.is_empty() || self.flavours.iter().any(|listed| listed.0 == *flavour))
             && (self.topologies.is_empty() || self.topologies.iter().any(|listed| Topology::from(*listed) == *topology))
     }
 
-    pub(crate) fn check(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+    pub(crate) fn validate(&self, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
         const INSTEAD: &str = "for a pattern, use labels and namespaceSelector";
-        check_namespaces(&self.namespaces, INSTEAD, &at.key("namespaces"), diagnostics);
-        self.namespace_selector.check(&at.key("namespaceSelector"), diagnostics);
-        self.selector.check(&at.key("selector"), diagnostics);
+        validate_namespace_names(&self.namespaces, INSTEAD, &at.key("namespaces"), diagnostics);
+        self.namespace_selector.validate(&at.key("namespaceSelector"), diagnostics);
+        self.selector.validate(&at.key("selector"), diagnostics);
     }
 }
 
 /// Intersects two lists, in which an empty list stands for everything; `None` if they have no item in common.
-fn intersect<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Option<Vec<T>> {
+fn intersect_with_empty_as_all<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Option<Vec<T>> {
     if first.is_empty() || second.is_empty() {
         return Some([first, second].concat());
     }
@@ -282,16 +287,16 @@ fn intersect<T: Clone + PartialEq>(first: &[T], second: &[T]) -> Option<Vec<T>> 
 }
 
 /// Reports invalid namespace names, which would silently match nothing. `advice` is appended to each message.
-pub(crate) fn check_namespaces(names: &[String], advice: &str, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn validate_namespace_names(names: &[String], advice: &str, at: &Path, diagnostics: &mut Vec<Diagnostic>) {
     for (index, name) in names.iter().enumerate() {
-        if !is_label(name) {
+        if !is_dns_label(name) {
             let message = format!("`{name}` is not a valid name of a namespace; {advice}");
             diagnostics.push(Diagnostic::new(at.index(index), message));
         }
     }
 }
 
-pub(crate) fn is_label_value(value: &str) -> bool {
+pub(crate) fn is_valid_label_value(value: &str) -> bool {
     value.len() <= 63 && value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
 }
 
@@ -313,7 +318,7 @@ mod tests {
         let written = written.into();
         let raw: RawMatch = serde_json::from_value(written.clone()).unwrap();
         let namespaces = BTreeMap::from([("shop".to_owned(), labels(&[("team", "payments"), ("env", "prod")]))]);
-        assert_eq!(raw.matches(&target(), &target().namespace_labels(&namespaces)), expected, "{written}");
+        assert_eq!(raw.matches_target(&target(), &target().namespace_labels(&namespaces)), expected, "{written}");
     }
 
     #[test]
@@ -357,10 +362,10 @@ mod tests {
     fn matches_an_unknown_namespace_only_by_its_name_label() {
         let raw: RawMatch =
             serde_json::from_value(json!({"namespaceSelector": {"matchLabels": {NAMESPACE_NAME: "shop"}}})).unwrap();
-        assert!(raw.matches(&target(), &target().namespace_labels(&BTreeMap::new())));
+        assert!(raw.matches_target(&target(), &target().namespace_labels(&BTreeMap::new())));
         let raw: RawMatch =
             serde_json::from_value(json!({"namespaceSelector": {"matchLabels": {"team": "x"}}})).unwrap();
-        assert!(!raw.matches(&target(), &target().namespace_labels(&BTreeMap::new())));
+        assert!(!raw.matches_target(&target(), &target().namespace_labels(&BTreeMap::new())));
     }
 
     #[test]
@@ -370,7 +375,7 @@ mod tests {
             [(json!({}), true), (json!({"namespaces": ["shop"]}), true), (json!({"flavours": ["plain"]}), false)]
         {
             let raw: RawMatch = serde_json::from_value(written).unwrap();
-            assert_eq!(raw.matches(&unknown, &unknown.namespace_labels(&BTreeMap::new())), expected);
+            assert_eq!(raw.matches_target(&unknown, &unknown.namespace_labels(&BTreeMap::new())), expected);
         }
     }
 

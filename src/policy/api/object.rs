@@ -5,34 +5,38 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::schema::{API_VERSION, EXCEPTION, POLICY};
-use super::validate::{check, described, without};
-use crate::kubernetes::{is_subdomain, json};
+use super::validate::{describe_value_for_error, remove_invalid_fields, validate_against_schema};
+use crate::kubernetes::{is_dns_subdomain, json};
 use crate::yaml::{Diagnostic, Path, hint};
 
-pub(crate) fn text<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
+pub(crate) fn find_string_at<'a>(object: &'a Value, pointer: &str) -> Option<&'a str> {
     json::at(object, pointer).and_then(Value::as_str)
 }
 
 /// Checks an object's `apiVersion`, `kind` and `metadata`, and that it has a `spec`. A wrong kind or version is
 /// returned as `Err` and ends the validation; other errors are added to `errors`.
-pub(crate) fn head(object: &Value, kind: &str, errors: &mut Vec<Diagnostic>) -> Result<(), Vec<Diagnostic>> {
-    if let Some(error) = wrong_kind(object) {
+pub(crate) fn validate_kind_and_metadata(
+    object: &Value,
+    kind: &str,
+    errors: &mut Vec<Diagnostic>,
+) -> Result<(), Vec<Diagnostic>> {
+    if let Some(error) = find_wrong_kind_error(object) {
         return Err(vec![error]);
     }
     let metadata = Path::root("metadata");
     let mut refuse = |at: &Path, message: &str| errors.push(Diagnostic::new(at.clone(), message.to_owned()));
-    match text(object, "/metadata/name").filter(|name| !name.is_empty()) {
-        Some(name) if !is_subdomain(name) => {
+    match find_string_at(object, "/metadata/name").filter(|name| !name.is_empty()) {
+        Some(name) if !is_dns_subdomain(name) => {
             let message = format!(
                 "`{name}` is not a valid name of an object: use lower-case letters, digits, hyphens and dots, 253 at \
                  most, and start and end with a letter or digit"
             );
             refuse(&metadata.key("name"), &message);
         }
-        None if text(object, "/metadata/generateName").is_none() => refuse(&metadata, "`name` is required"),
+        None if find_string_at(object, "/metadata/generateName").is_none() => refuse(&metadata, "`name` is required"),
         _ => {}
     }
-    let has_namespace = text(object, "/metadata/namespace").is_some_and(|namespace| !namespace.is_empty());
+    let has_namespace = find_string_at(object, "/metadata/namespace").is_some_and(|namespace| !namespace.is_empty());
     if kind == EXCEPTION && !has_namespace {
         refuse(&metadata, "`namespace` is required: an exception counts only in the namespaces that a policy names");
     }
@@ -49,12 +53,12 @@ pub(crate) fn head(object: &Value, kind: &str, errors: &mut Vec<Diagnostic>) -> 
 }
 
 /// Returns an error unless the object's `apiVersion` and `kind` are those of a policy or an exception.
-pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
+pub(crate) fn find_wrong_kind_error(object: &Value) -> Option<Diagnostic> {
     const POLICY_KINDS: [&str; 2] = [POLICY, EXCEPTION];
     let root = Path::default();
     let expected = format!("a {POLICY} or a {EXCEPTION} of {API_VERSION}");
     let Some(fields) = object.as_object() else {
-        return Some(Diagnostic::new(root, format!("expected {expected}, found {}", described(object))));
+        return Some(Diagnostic::new(root, format!("expected {expected}, found {}", describe_value_for_error(object))));
     };
     let non_empty = |key: &str| fields.get(key).and_then(Value::as_str).filter(|text| !text.is_empty());
     let (at, message) = match (non_empty("apiVersion"), non_empty("kind")) {
@@ -79,25 +83,29 @@ pub(crate) fn wrong_kind(object: &Value) -> Option<Diagnostic> {
 }
 
 /// Validates an object's `spec` against `schema`, adds the errors to `errors`, and deserializes the valid fields.
-pub(crate) fn read<T: DeserializeOwned>(object: &Value, schema: &Value, errors: &mut Vec<Diagnostic>) -> Option<T> {
+pub(crate) fn validate_and_parse_spec<T: DeserializeOwned>(
+    object: &Value,
+    schema: &Value,
+    errors: &mut Vec<Diagnostic>,
+) -> Option<T> {
     let mut spec = object.get("spec").cloned().filter(|spec| !spec.is_null())?;
-    drop_nulls(&mut spec);
-    spell_off(&mut spec);
-    typed(&spec, schema, &Path::root("spec"), errors)
+    remove_null_fields(&mut spec);
+    replace_false_actions_with_off(&mut spec);
+    validate_and_deserialize(&spec, schema, &Path::root("spec"), errors)
 }
 
 /// Validates a value against `schema`, adds the errors to `errors`, and deserializes the valid fields.
-pub(crate) fn typed<T: DeserializeOwned>(
+pub(crate) fn validate_and_deserialize<T: DeserializeOwned>(
     value: &Value,
     schema: &Value,
     at: &Path,
     errors: &mut Vec<Diagnostic>,
 ) -> Option<T> {
     let mut new_errors = Vec::new();
-    check(schema, value, at, &mut new_errors);
+    validate_against_schema(schema, value, at, &mut new_errors);
     let root = Path::root("value");
     let places = new_errors.iter().map(|error| error.path.from(at).under(&root));
-    let valid_part = without(json!({"value": value}), places)["value"].take();
+    let valid_part = remove_invalid_fields(json!({"value": value}), places)["value"].take();
     let result = T::deserialize(valid_part);
     if let (Err(error), true) = (&result, new_errors.is_empty()) {
         new_errors.push(Diagnostic::new(at.clone(), error.to_string()));
@@ -107,19 +115,19 @@ pub(crate) fn typed<T: DeserializeOwned>(
 }
 
 /// Recursively removes the fields whose value is null, so that they count as unset.
-pub(crate) fn drop_nulls(value: &mut Value) {
+pub(crate) fn remove_null_fields(value: &mut Value) {
     match value {
         Value::Object(fields) => {
             fields.retain(|_, value| !value.is_null());
-            fields.values_mut().for_each(drop_nulls);
+            fields.values_mut().for_each(remove_null_fields);
         }
-        Value::Array(items) => items.iter_mut().for_each(drop_nulls),
+        Value::Array(items) => items.iter_mut().for_each(remove_null_fields),
         _ => {}
     }
 }
 
 /// Turns an action `false` back into `off`, because YAML 1.1 parsers such as kubectl's read a bare `off` as `false`.
-fn spell_off(spec: &mut Value) {
+fn replace_false_actions_with_off(spec: &mut Value) {
     fn restore_off_action(action: &mut Value) {
         if *action == Value::Bool(false) {
             *action = "off".into();

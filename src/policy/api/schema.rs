@@ -38,7 +38,7 @@ pub const MAX_EXCEPTION_DAYS: u16 = 3650;
 pub(crate) struct RawSpec {
     /// The shipped profile that this policy starts from. What is written here goes over it, rule by rule. Unset: the
     /// installation's if that names ruleset 0.4 or later and is not cache, and otherwise baseline.
-    pub(crate) extends: Option<Profile>,
+    pub(crate) extends: Option<ProfileName>,
     /// Of all policies that match a workload the one with the highest priority holds, alone. No two policies may have the
     /// same.
     pub(crate) priority: i32,
@@ -64,7 +64,7 @@ pub(crate) struct RawSpec {
     pub(crate) delivery: Option<DeliveryMode>,
     /// Where the fixes of a workload are written: into the `workload`, or into its `pods`, which Argo CD does not take for
     /// drift. Unset: the installation's if that names ruleset 0.4 or later, and otherwise `workload`.
-    pub(crate) write_to: Option<WriteTo>,
+    pub(crate) write_to: Option<FixDestination>,
     /// What happens where a Safe fix would replace a value that the user wrote.
     pub(crate) replaces: Option<Replaces>,
     /// What happens to a request when its review fails by an internal error of Plimsoll.
@@ -94,7 +94,7 @@ pub(crate) struct RawSpec {
 /// The shipped profiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Profile {
+pub(crate) enum ProfileName {
     /// For everybody: it kills nothing that works.
     Baseline,
     /// For data sets that must survive.
@@ -107,7 +107,7 @@ pub(crate) enum Profile {
     Bounded,
 }
 
-impl Profile {
+impl ProfileName {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Baseline => "baseline",
@@ -168,7 +168,7 @@ pub enum DeliveryMode {
 /// Where the fixes of a workload are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum WriteTo {
+pub(crate) enum FixDestination {
     /// Into its Pod template.
     Workload,
     /// Into an annotation of its Pod template, and from there into each Pod that is created.
@@ -270,7 +270,7 @@ pub(crate) struct RawWorkload {
 }
 
 /// The schema keyword that gives the noun for a mapping's keys in error messages, as in "there is no rule `x`".
-pub(crate) const NOUN: &str = "x-plimsoll-noun";
+pub(crate) const KEY_NOUN_KEYWORD: &str = "x-plimsoll-noun";
 
 /// Builds the schema of `spec.rules`, with one property for each rule. A rule's value may be a bare action, or `off`,
 /// which YAML 1.1 reads as `false`. So the value is untyped for the API server, and Plimsoll validates it.
@@ -278,17 +278,18 @@ fn rules_schema(generator: &mut SchemaGenerator) -> Schema {
     let mut properties = Map::new();
     for entry in rules::entries() {
         let params = entry.schema(generator);
-        properties.insert(entry.info.id.to_owned(), rule_schema(entry.info.summary.trim(), &params));
+        properties.insert(entry.info.id.to_owned(), build_rule_entry_schema(entry.info.summary.trim(), &params));
     }
     for entry in rules::entries() {
         let Some(alias) = entry.traits.alias else { continue };
         let params = entry.schema(generator);
-        properties.insert(alias.to_owned(), rule_schema(&format!("Another name for {}", entry.info.id), &params));
+        properties
+            .insert(alias.to_owned(), build_rule_entry_schema(&format!("Another name for {}", entry.info.id), &params));
     }
-    json_schema!({"type": "object", "properties": properties, "additionalProperties": false, NOUN: "rule"})
+    json_schema!({"type": "object", "properties": properties, "additionalProperties": false, KEY_NOUN_KEYWORD: "rule"})
 }
 
-fn rule_schema(summary: &str, params: &Schema) -> Value {
+fn build_rule_entry_schema(summary: &str, params: &Schema) -> Value {
     let actions = json!({"type": "string", "enum": ["mutate", "deny", "warn", "audit", "off"]});
     let otherwise = json!({"type": "string", "enum": ["deny", "warn", "audit", "off"]});
     let response = json!({"oneOf": [actions, {
@@ -297,8 +298,7 @@ fn rule_schema(summary: &str, params: &Schema) -> Value {
     }]});
     let severities: Map<String, Value> =
         Severity::ALL.iter().map(|severity| (severity.name().to_owned(), response.clone())).collect();
-    let severities =
-        json!({"type": "object", "properties": severities, "additionalProperties": false, NOUN: "severity"});
+    let severities = json!({"type": "object", "properties": severities, "additionalProperties": false, KEY_NOUN_KEYWORD: "severity"});
     json!({"description": summary, "oneOf": [actions, {
         "type": "object", "additionalProperties": false,
         "properties": {"action": actions, "otherwise": otherwise, "severities": severities, "params": params},
@@ -309,7 +309,7 @@ fn rule_schema(summary: &str, params: &Schema) -> Value {
 #[derive(Debug, Clone)]
 pub(crate) struct RawRule {
     /// True if the rule's entry is written as a bare action, and not as a mapping.
-    pub(crate) is_short: bool,
+    pub(crate) is_bare_action: bool,
     pub(crate) action: Option<Action>,
     pub(crate) otherwise: Option<Action>,
     pub(crate) severities: BTreeMap<Severity, RawResponse>,
@@ -329,13 +329,13 @@ struct RawFullRule {
 
 impl<'de> Deserialize<'de> for RawRule {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ShortOrFull(PhantomData::<RawFullRule>)).map(|rule| match rule {
-            Either::Short(action) => {
+        deserializer.deserialize_any(ActionOrMappingVisitor(PhantomData::<RawFullRule>)).map(|rule| match rule {
+            ActionOrMapping::Short(action) => {
                 let severities = BTreeMap::new();
-                Self { is_short: true, action: Some(action), otherwise: None, severities, params: None }
+                Self { is_bare_action: true, action: Some(action), otherwise: None, severities, params: None }
             }
-            Either::Full(full) => Self {
-                is_short: false,
+            ActionOrMapping::Full(full) => Self {
+                is_bare_action: false,
                 action: full.action,
                 otherwise: full.otherwise,
                 severities: full.severities,
@@ -349,7 +349,7 @@ impl<'de> Deserialize<'de> for RawRule {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RawResponse {
     /// True if the severity's entry is written as a bare action, and not as a mapping.
-    pub(crate) is_short: bool,
+    pub(crate) is_bare_action: bool,
     pub(crate) action: Action,
     pub(crate) otherwise: Option<Action>,
 }
@@ -363,34 +363,38 @@ struct RawFullResponse {
 
 impl<'de> Deserialize<'de> for RawResponse {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ShortOrFull(PhantomData::<RawFullResponse>)).map(|response| match response {
-            Either::Short(action) => Self { is_short: true, action, otherwise: None },
-            Either::Full(full) => Self { is_short: false, action: full.action, otherwise: full.otherwise },
+        deserializer.deserialize_any(ActionOrMappingVisitor(PhantomData::<RawFullResponse>)).map(|response| {
+            match response {
+                ActionOrMapping::Short(action) => Self { is_bare_action: true, action, otherwise: None },
+                ActionOrMapping::Full(full) => {
+                    Self { is_bare_action: false, action: full.action, otherwise: full.otherwise }
+                }
+            }
         })
     }
 }
 
-enum Either<T> {
+enum ActionOrMapping<T> {
     Short(Action),
     Full(T),
 }
 
 /// A visitor for a bare action or a mapping. Unlike `#[serde(untagged)]`, it reports the actual error and not "no
 /// variant matched".
-struct ShortOrFull<T>(PhantomData<T>);
+struct ActionOrMappingVisitor<T>(PhantomData<T>);
 
-impl<'de, T: Deserialize<'de>> Visitor<'de> for ShortOrFull<T> {
-    type Value = Either<T>;
+impl<'de, T: Deserialize<'de>> Visitor<'de> for ActionOrMappingVisitor<T> {
+    type Value = ActionOrMapping<T>;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("mutate, deny, warn, audit, off or a mapping with an `action`")
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Self::Value, E> {
-        Action::deserialize(de::value::StrDeserializer::new(text)).map(Either::Short)
+        Action::deserialize(de::value::StrDeserializer::new(text)).map(ActionOrMapping::Short)
     }
 
     fn visit_map<A: de::MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
-        T::deserialize(de::value::MapAccessDeserializer::new(map)).map(Either::Full)
+        T::deserialize(de::value::MapAccessDeserializer::new(map)).map(ActionOrMapping::Full)
     }
 }

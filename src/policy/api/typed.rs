@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 
 use super::crd;
-use super::object::{drop_nulls, typed};
+use super::object::{remove_null_fields, validate_and_deserialize};
 use crate::yaml::{Diagnostic, Diagnostics, Document, Path, read_documents};
 
 /// A value read from a YAML file, with the parsed document that gives diagnostics their lines and columns.
@@ -34,9 +34,9 @@ impl<T: DeserializeOwned + JsonSchema> Typed<T> {
             }
         };
         let mut value = document.value.clone();
-        drop_nulls(&mut value);
+        remove_null_fields(&mut value);
         let mut errors = document.misread.clone();
-        match typed(&value, &crd::of::<T>(), &Path::default(), &mut errors) {
+        match validate_and_deserialize(&value, &crd::generate_schema::<T>(), &Path::default(), &mut errors) {
             Some(value) if errors.is_empty() => Ok(Self { value, document }),
             _ => Err(Diagnostics(document.with_spans(errors))),
         }

@@ -4,42 +4,42 @@
 
 use serde_json::{Map, Value};
 
-use super::schema::NOUN;
+use super::schema::KEY_NOUN_KEYWORD;
 use crate::yaml::{Diagnostic, Path, Segment, find_near, hint};
 
 /// Appends to `errors` every violation of `schema` in `value`. `path` is the position of `value` in its document.
-pub(crate) fn check(schema: &Value, value: &Value, path: &Path, errors: &mut Vec<Diagnostic>) {
+pub(crate) fn validate_against_schema(schema: &Value, value: &Value, path: &Path, errors: &mut Vec<Diagnostic>) {
     let mut report = |message: String| errors.push(Diagnostic::new(path.clone(), message));
-    if let Some(message) = wrong_choice(schema, value) {
+    if let Some(message) = find_enum_error(schema, value) {
         return report(message);
     }
-    if let Some(branch) = find_branch(schema, value) {
-        return check(branch, value, path, errors);
+    if let Some(branch) = find_branch_for_value_type(schema, value) {
+        return validate_against_schema(branch, value, path, errors);
     }
     if let Some(expected) = schema.get("type").and_then(Value::as_str).filter(|expected| !is_of_type(value, expected)) {
         return report(format!(
             "must be {}, found {}{}",
-            describe_type(expected),
-            described(value),
-            suggest_value(expected, value)
+            describe_schema_type(expected),
+            describe_value_for_error(value),
+            format_type_mismatch_hint(expected, value)
         ));
     }
-    if let Some(message) = out_of_range(schema, value) {
+    if let Some(message) = find_range_error(schema, value) {
         return report(message);
     }
     match value {
-        Value::Object(fields) => check_object(schema, fields, path, errors),
+        Value::Object(fields) => validate_object_fields(schema, fields, path, errors),
         Value::Array(items) => {
             let Some(schema) = schema.get("items") else { return };
             for (index, item) in items.iter().enumerate() {
-                check(schema, item, &path.index(index), errors);
+                validate_against_schema(schema, item, &path.index(index), errors);
             }
         }
         _ => {}
     }
 }
 
-fn check_object(schema: &Value, fields: &Map<String, Value>, path: &Path, errors: &mut Vec<Diagnostic>) {
+fn validate_object_fields(schema: &Value, fields: &Map<String, Value>, path: &Path, errors: &mut Vec<Diagnostic>) {
     let properties = schema.get("properties").and_then(Value::as_object);
     let additional_properties = schema.get("additionalProperties");
     for (key, value) in fields {
@@ -47,22 +47,22 @@ fn check_object(schema: &Value, fields: &Map<String, Value>, path: &Path, errors
         match properties.and_then(|properties| properties.get(key)).or(additional_properties) {
             Some(Value::Bool(false)) => {
                 let names: Vec<&str> = properties.into_iter().flatten().map(|(name, _)| name.as_str()).collect();
-                let noun = schema.get(NOUN).and_then(Value::as_str).unwrap_or("field");
+                let noun = schema.get(KEY_NOUN_KEYWORD).and_then(Value::as_str).unwrap_or("field");
                 errors.push(Diagnostic::new(
                     path,
-                    format!("there is no {noun} `{key}`{}", suggest_name(key, &names, noun)),
+                    format!("there is no {noun} `{key}`{}", format_unknown_name_hint(key, &names, noun)),
                 ));
             }
-            Some(schema) => check(schema, value, &path, errors),
+            Some(schema) => validate_against_schema(schema, value, &path, errors),
             None => {}
         }
     }
-    for required in read_strings(schema, "required").filter(|name| !fields.contains_key(*name)) {
+    for required in read_string_array(schema, "required").filter(|name| !fields.contains_key(*name)) {
         errors.push(Diagnostic::new(path.clone(), format!("`{required}` is required")));
     }
 }
 
-fn suggest_name(unknown_name: &str, valid_names: &[&str], noun: &str) -> String {
+fn format_unknown_name_hint(unknown_name: &str, valid_names: &[&str], noun: &str) -> String {
     let listing_hint = if noun == "rule" { " (`plimsoll rules` lists them)" } else { "" };
     match (valid_names, hint(unknown_name, valid_names)) {
         ([], _) => format!("; it takes no {noun}s"),
@@ -71,24 +71,24 @@ fn suggest_name(unknown_name: &str, valid_names: &[&str], noun: &str) -> String 
 }
 
 /// Returns an error message if `schema` is an enum and `value` is none of its values.
-fn wrong_choice(schema: &Value, value: &Value) -> Option<String> {
-    let allowed: Vec<&str> = match list_alternatives(schema) {
-        None => read_strings(schema, "enum").collect(),
+fn find_enum_error(schema: &Value, value: &Value) -> Option<String> {
+    let allowed: Vec<&str> = match list_schema_branches(schema) {
+        None => read_string_array(schema, "enum").collect(),
         Some(branches) => {
-            let allowed: Vec<&str> = branches.iter().flat_map(list_words).collect();
-            return wrong_word(&allowed, has_mapping(branches), value);
+            let allowed: Vec<&str> = branches.iter().flat_map(list_enum_values).collect();
+            return check_value_is_allowed(&allowed, has_object_branch(branches), value);
         }
     };
-    wrong_word(&allowed, false, value)
+    check_value_is_allowed(&allowed, false, value)
 }
 
 /// Lists the `const` and `enum` strings that a branch of a `oneOf` or `anyOf` allows.
-fn list_words(branch: &Value) -> impl Iterator<Item = &str> {
+fn list_enum_values(branch: &Value) -> impl Iterator<Item = &str> {
     let constant = branch.get("const").and_then(Value::as_str);
-    constant.into_iter().chain(read_strings(branch, "enum"))
+    constant.into_iter().chain(read_string_array(branch, "enum"))
 }
 
-fn wrong_word(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
+fn check_value_is_allowed(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<String> {
     let or_mapping = if allows_mapping { " or a mapping" } else { "" };
     match value {
         _ if allowed.is_empty() => None,
@@ -109,31 +109,35 @@ fn wrong_word(allowed: &[&str], allows_mapping: bool, value: &Value) -> Option<S
             } else {
                 ""
             };
-            Some(format!("must be one of {}{or_mapping}, found {}{quoting_hint}", allowed.join(", "), described(value)))
+            Some(format!(
+                "must be one of {}{or_mapping}, found {}{quoting_hint}",
+                allowed.join(", "),
+                describe_value_for_error(value)
+            ))
         }
     }
 }
 
-fn has_mapping(branches: &[Value]) -> bool {
+fn has_object_branch(branches: &[Value]) -> bool {
     branches.iter().any(|branch| branch.get("type").and_then(Value::as_str) == Some("object"))
 }
 
 /// Returns the first `oneOf` or `anyOf` branch that accepts the JSON type of `value`; `None` for a string.
-fn find_branch<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
-    let branches = list_alternatives(schema)?;
-    branches.iter().find(|branch| !value.is_string() && has_type(branch, value))
+fn find_branch_for_value_type<'a>(schema: &'a Value, value: &Value) -> Option<&'a Value> {
+    let branches = list_schema_branches(schema)?;
+    branches.iter().find(|branch| !value.is_string() && branch_accepts_value_type(branch, value))
 }
 
-fn has_type(branch: &Value, value: &Value) -> bool {
+fn branch_accepts_value_type(branch: &Value, value: &Value) -> bool {
     branch.get("type").and_then(Value::as_str).is_none_or(|expected| is_of_type(value, expected))
 }
 
-fn list_alternatives(schema: &Value) -> Option<&Vec<Value>> {
+fn list_schema_branches(schema: &Value) -> Option<&Vec<Value>> {
     schema.get("oneOf").or_else(|| schema.get("anyOf")).and_then(Value::as_array)
 }
 
 /// Returns a hint to append to a type error, such as to add quotes; empty if there is no likely correction.
-fn suggest_value(expected_type: &str, value: &Value) -> String {
+fn format_type_mismatch_hint(expected_type: &str, value: &Value) -> String {
     match (expected_type, value) {
         ("string", Value::Bool(_) | Value::Number(_)) => format!("; put it in quotes: \"{value}\""),
         ("boolean", Value::String(text)) if matches!(text.as_str(), "true" | "false") => {
@@ -151,26 +155,26 @@ fn suggest_value(expected_type: &str, value: &Value) -> String {
     }
 }
 
-fn out_of_range(schema: &Value, value: &Value) -> Option<String> {
+fn find_range_error(schema: &Value, value: &Value) -> Option<String> {
     match value {
         Value::Number(number) => {
             let actual = number.as_f64()?;
-            let above = read_limit(schema, "maximum").filter(|maximum| actual > *maximum);
-            let below = read_limit(schema, "minimum").filter(|minimum| actual < *minimum);
-            let not_above = read_limit(schema, "exclusiveMinimum").filter(|minimum| actual <= *minimum);
+            let above = read_numeric_bound(schema, "maximum").filter(|maximum| actual > *maximum);
+            let below = read_numeric_bound(schema, "minimum").filter(|minimum| actual < *minimum);
+            let not_above = read_numeric_bound(schema, "exclusiveMinimum").filter(|minimum| actual <= *minimum);
             above
                 .map(|maximum| format!("must be at most {maximum}, found {number}"))
                 .or_else(|| below.map(|minimum| format!("must be at least {minimum}, found {number}")))
                 .or_else(|| not_above.map(|minimum| format!("must be above {minimum}, found {number}")))
         }
-        Value::String(text) if is_shorter(schema, "minLength", text.len()) => Some("is empty".to_owned()),
-        Value::Array(items) if is_shorter(schema, "minItems", items.len()) => Some("is empty".to_owned()),
+        Value::String(text) if is_below_minimum_length(schema, "minLength", text.len()) => Some("is empty".to_owned()),
+        Value::Array(items) if is_below_minimum_length(schema, "minItems", items.len()) => Some("is empty".to_owned()),
         _ => None,
     }
 }
 
 /// Returns a numeric bound of a schema, such as `maximum`. If the keyword is absent, the `int32` format implies one.
-fn read_limit(schema: &Value, keyword: &str) -> Option<f64> {
+fn read_numeric_bound(schema: &Value, keyword: &str) -> Option<f64> {
     let is_int32 = schema.get("format").and_then(Value::as_str) == Some("int32");
     let implied_by_format = match keyword {
         "minimum" if is_int32 => Some(f64::from(i32::MIN)),
@@ -180,7 +184,7 @@ fn read_limit(schema: &Value, keyword: &str) -> Option<f64> {
     schema.get(keyword).and_then(Value::as_f64).or(implied_by_format)
 }
 
-fn is_shorter(schema: &Value, keyword: &str, length: usize) -> bool {
+fn is_below_minimum_length(schema: &Value, keyword: &str, length: usize) -> bool {
     schema.get(keyword).and_then(Value::as_u64).is_some_and(|minimum| (length as u64) < minimum)
 }
 
@@ -197,7 +201,7 @@ fn is_of_type(value: &Value, type_name: &str) -> bool {
     }
 }
 
-fn describe_type(type_name: &str) -> &'static str {
+fn describe_schema_type(type_name: &str) -> &'static str {
     match type_name {
         "object" => "a mapping",
         "array" => "a list",
@@ -209,7 +213,7 @@ fn describe_type(type_name: &str) -> &'static str {
 }
 
 /// Describes a JSON value for an error message, such as "a list".
-pub(crate) fn described(value: &Value) -> String {
+pub(crate) fn describe_value_for_error(value: &Value) -> String {
     match value {
         Value::Object(_) => "a mapping".to_owned(),
         Value::Array(_) => "a list".to_owned(),
@@ -219,12 +223,12 @@ pub(crate) fn described(value: &Value) -> String {
     }
 }
 
-fn read_strings<'a>(schema: &'a Value, keyword: &str) -> impl Iterator<Item = &'a str> {
+fn read_string_array<'a>(schema: &'a Value, keyword: &str) -> impl Iterator<Item = &'a str> {
     schema.get(keyword).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
 }
 
 /// Removes the fields at `invalid_paths`, so that the rest of `value` can still be deserialized.
-pub(crate) fn without(mut value: Value, invalid_paths: impl Iterator<Item = Path>) -> Value {
+pub(crate) fn remove_invalid_fields(mut value: Value, invalid_paths: impl Iterator<Item = Path>) -> Value {
     for path in invalid_paths {
         // An invalid list item removes its whole list, because removing only the item would shift the others' indices.
         let last_key_index = path.segments().iter().rposition(|segment| matches!(segment, Segment::Key(_)));

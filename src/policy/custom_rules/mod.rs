@@ -17,12 +17,12 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde_json::Value;
 
-pub(crate) use self::workload::can_read;
-use self::workload::{LANGUAGE, SERVERS};
+pub(crate) use self::workload::can_rules_read_related_kind;
+use self::workload::{LANGUAGE, SERVERS_FIELD};
 use super::action::Action;
 use super::api::keywords::UNTYPED;
 use crate::cel::{self, EvalError, Expression};
-use crate::kubernetes::{LABEL, Pointer, is_rule_name};
+use crate::kubernetes::{MAX_LABEL_BYTES, Pointer, is_valid_custom_rule_name};
 use crate::purpose::KnownPurpose;
 use crate::rules::{Finding, Identity, RuleId, Scene, Severity, UNKNOWN_FACT};
 use crate::workload::{Config, Fact, Needs, Workload};
@@ -75,7 +75,7 @@ pub(crate) struct CustomRule {
 
 /// Compiles the custom rules of a policy, and appends their errors to `diagnostics`. A rule whose expressions don't
 /// compile is skipped. `path` is the position of the list in the policy.
-pub(crate) fn load(
+pub(crate) fn compile_custom_rules(
     policy_name: &str,
     raw_rules: &[RawCustomRule],
     path: &Path,
@@ -93,14 +93,21 @@ pub(crate) fn load(
             let message = format!("there are two custom rules `{}`", raw.name);
             diagnostics.push(Diagnostic::new(path.key("name"), message));
         }
-        diagnostics
-            .extend(check_shape(raw).into_iter().map(|(field, message)| Diagnostic::new(path.key(field), message)));
-        let expression =
-            compile_field(&path.key("expression"), Expression::condition(&LANGUAGE, &raw.expression), diagnostics);
+        diagnostics.extend(
+            list_non_expression_errors(raw)
+                .into_iter()
+                .map(|(field, message)| Diagnostic::new(path.key(field), message)),
+        );
+        let expression = take_expression_or_report_error(
+            &path.key("expression"),
+            Expression::condition(&LANGUAGE, &raw.expression),
+            diagnostics,
+        );
         // The message expression is type-checked against the condition, so an invalid condition leaves it unchecked.
         let Some(expression) = expression else { continue };
         let message = raw.message_expression.as_ref().map(|text| Expression::message(&LANGUAGE, text, &expression));
-        let message = message.map(|message| compile_field(&path.key("messageExpression"), message, diagnostics));
+        let message = message
+            .map(|message| take_expression_or_report_error(&path.key("messageExpression"), message, diagnostics));
         if message.as_ref().is_some_and(Option::is_none) {
             continue;
         }
@@ -114,7 +121,7 @@ pub(crate) fn load(
             message_expression: message.flatten().map(Arc::new),
         });
     }
-    let cost: u64 = rules.iter().map(CustomRule::cost).sum();
+    let cost: u64 = rules.iter().map(CustomRule::max_evaluation_steps).sum();
     if cost > MAX_COST {
         let message = format!(
             "custom rules could take {cost} steps together; at most {MAX_COST} are allowed: \
@@ -126,7 +133,7 @@ pub(crate) fn load(
 }
 
 /// Returns the compiled expression; on an error, appends a diagnostic at the faulty character and returns `None`.
-fn compile_field(
+fn take_expression_or_report_error(
     field_path: &Path,
     expression: Result<Expression, cel::CompileError>,
     diagnostics: &mut Vec<Diagnostic>,
@@ -142,12 +149,12 @@ fn compile_field(
 }
 
 /// Validates a custom rule's `name`, `message` and `action`. Returns each error as a field name and a message.
-fn check_shape(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
+fn list_non_expression_errors(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
     let mut diagnostics = Vec::new();
-    if !is_rule_name(&raw_rule.name) {
+    if !is_valid_custom_rule_name(&raw_rule.name) {
         let name = raw_rule.name.escape_debug();
         let message = format!(
-            "`{name}` is not a valid name of a rule: use lower-case letters, digits and hyphens, {LABEL} at most"
+            "`{name}` is not a valid name of a rule: use lower-case letters, digits and hyphens, {MAX_LABEL_BYTES} at most"
         );
         diagnostics.push(("name", message));
     }
@@ -156,7 +163,7 @@ fn check_shape(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
         diagnostics.push(("message", "is empty; say what is wrong".to_owned()));
     } else if length > MAX_MESSAGE_LENGTH {
         diagnostics.push(("message", format!("has {length} characters; at most {MAX_MESSAGE_LENGTH} are allowed")));
-    } else if !is_message(raw_rule.message.trim()) {
+    } else if !is_valid_message(raw_rule.message.trim()) {
         diagnostics.push(("message", "takes one line without control characters".to_owned()));
     }
     if raw_rule.action == Some(Action::Mutate) {
@@ -165,7 +172,7 @@ fn check_shape(raw_rule: &RawCustomRule) -> Vec<(&'static str, String)> {
     diagnostics
 }
 
-fn is_message(text: &str) -> bool {
+fn is_valid_message(text: &str) -> bool {
     !text.trim().is_empty() && text.chars().count() <= MAX_MESSAGE_LENGTH && !text.chars().any(char::is_control)
 }
 
@@ -178,17 +185,18 @@ impl CustomRule {
         self.action
     }
 
-    fn counts_servers(&self) -> bool {
-        self.expression.reads(SERVERS) || self.message_expression.as_ref().is_some_and(|message| message.reads(SERVERS))
+    fn reads_server_count(&self) -> bool {
+        self.expression.reads(SERVERS_FIELD)
+            || self.message_expression.as_ref().is_some_and(|message| message.reads(SERVERS_FIELD))
     }
 
-    fn cost(&self) -> u64 {
+    fn max_evaluation_steps(&self) -> u64 {
         let message = self.message_expression.as_ref().map_or(0, |expression| expression.cost);
         self.expression.cost.saturating_add(message)
     }
 
     /// Evaluates the rule. Adds a finding if the expression is false, or an `unknown-fact` finding if evaluation fails.
-    pub(crate) fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
+    pub(crate) fn evaluate_and_add_finding(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         if workload.is_dragonfly() {
             return; // Custom rules are written for Redis' model.
         }
@@ -196,15 +204,15 @@ impl CustomRule {
             Ok(true) => {}
             Ok(false) => {
                 let computed = self.message_expression.as_ref().and_then(|computed| computed.text(context).ok());
-                let message = computed.map(|text| text.trim().to_owned()).filter(|text| is_message(text));
+                let message = computed.map(|text| text.trim().to_owned()).filter(|text| is_valid_message(text));
                 let message = message.unwrap_or_else(|| self.message.clone());
-                findings.push(self.finding(workload, message));
+                findings.push(self.build_finding(workload, message));
             }
-            Err(error) => findings.push(self.unknown(workload, &error)),
+            Err(error) => findings.push(self.build_unknown_fact_finding(workload, &error)),
         }
     }
 
-    fn finding(&self, workload: &Workload, message: String) -> Finding {
+    fn build_finding(&self, workload: &Workload, message: String) -> Finding {
         let identity =
             Identity { rule: self.id.clone(), workload: workload.object.clone(), subject: self.name.clone() };
         Finding::new(identity, self.severity, workload.place(Pointer::root()), message)
@@ -212,11 +220,11 @@ impl CustomRule {
 
     /// Builds the `unknown-fact` finding for a failed evaluation. Its `needs` are those of the unknown facts that the
     /// expression reads, or else describe the error.
-    fn unknown(&self, workload: &Workload, error: &EvalError) -> Finding {
+    fn build_unknown_fact_finding(&self, workload: &Workload, error: &EvalError) -> Finding {
         let unknown_facts = workload.unknown.iter().filter(|unknown| self.expression.reads(unknown.fact.field()));
         let mut needs: Vec<Needs> = unknown_facts.map(|unknown| unknown.needs.clone()).collect();
         needs.dedup();
-        let needs = if needs.is_empty() && self.expression.reads(SERVERS) {
+        let needs = if needs.is_empty() && self.expression.reads(SERVERS_FIELD) {
             Needs::thing("the other workloads of this Redis, which only `check` and `audit` read")
         } else if needs.is_empty() {
             Needs::thing("an expression that can be answered: {}")
@@ -233,13 +241,13 @@ impl CustomRule {
 }
 
 /// The input of all custom rules for one workload: the model as JSON, and the names of its unknown facts.
-pub(crate) struct Facts {
+pub(crate) struct CustomRuleInput {
     model: Value,
     unseen: Vec<&'static str>,
 }
 
-impl Facts {
-    pub(crate) fn of(workload: &Workload) -> Self {
+impl CustomRuleInput {
+    pub(crate) fn from_workload(workload: &Workload) -> Self {
         Self {
             model: workload.to_json(),
             unseen: workload.unknown.iter().map(|unknown| unknown.fact.field()).collect(),
@@ -248,30 +256,35 @@ impl Facts {
 
     /// Adds the fields that `inspect` does not print. Annotations and directives are added only for the keys that
     /// `rules` read.
-    pub(crate) fn with_maps(mut self, workload: &Workload, object: &Value, rules: &[CustomRule]) -> Self {
+    pub(crate) fn with_fields_from_raw_object(
+        mut self,
+        workload: &Workload,
+        object: &Value,
+        rules: &[CustomRule],
+    ) -> Self {
         let Some(model) = self.model.as_object_mut() else { return self };
         on_demand::add_pod_fields(model, workload, object);
         let expressions = rules.iter().flat_map(|rule| rule.message_expression.iter().chain([&rule.expression]));
         let keys: Vec<&String> = expressions.flat_map(|expression| &expression.keys).collect();
         if !keys.is_empty() {
-            on_demand::add_metadata(model, workload, object, &keys);
-            let directives = keys.iter().map(|key| ((*key).clone(), read_directive(workload, key)));
+            on_demand::add_labels_and_annotations(model, workload, object, &keys);
+            let directives = keys.iter().map(|key| ((*key).clone(), read_directive_as_json(workload, key)));
             model.insert("directives".to_owned(), directives.collect());
         }
         self
     }
 
     /// Adds the `servers` count, but only if a rule reads it, because counting has to read other workloads.
-    pub(crate) fn with_servers(mut self, scene: &Scene, rules: &[CustomRule]) -> Self {
-        if !rules.iter().any(CustomRule::counts_servers) {
+    pub(crate) fn with_server_count_if_read(mut self, scene: &Scene, rules: &[CustomRule]) -> Self {
+        if !rules.iter().any(CustomRule::reads_server_count) {
             return self;
         }
         match (scene.count_all_servers(), self.model.as_object_mut()) {
             (Some(0), _) => {}
             (Some(count), Some(model)) => {
-                model.insert(SERVERS.to_owned(), count.into());
+                model.insert(SERVERS_FIELD.to_owned(), count.into());
             }
-            _ => self.unseen.push(SERVERS),
+            _ => self.unseen.push(SERVERS_FIELD),
         }
         self
     }
@@ -284,20 +297,20 @@ impl Facts {
     }
 
     /// Returns the CEL evaluation context, which all custom rules of a policy can share.
-    pub(crate) fn context(&self) -> Context<'_, '_> {
+    pub(crate) fn to_cel_context(&self) -> Context<'_, '_> {
         LANGUAGE.context(&self.model, &self.unseen)
     }
 }
 
 /// Returns the value of a Redis directive for CEL: a string, null if unset, or `false` if unknown. The value comes from
 /// the server, or from the Sentinel if the workload has no server.
-fn read_directive(workload: &Workload, directive_name: &str) -> Value {
+fn read_directive_as_json(workload: &Workload, directive_name: &str) -> Value {
     let container =
         workload.servers().chain(workload.redis_containers()).find_map(|container| container.config.as_ref());
     match container.map(|config| config.directive(directive_name)) {
         Some(Fact::Set(setting)) => setting.value.into(),
         // A misspelt name must not pass as unset.
-        Some(Fact::Unset) if Config::is_directive(directive_name) => Value::Null,
+        Some(Fact::Unset) if Config::is_known_directive_name(directive_name) => Value::Null,
         Some(Fact::Unset | Fact::Unknown(_)) | None => false.into(),
     }
 }
@@ -320,8 +333,8 @@ impl Condition {
     /// # Errors
     /// Fails if the expression reads an unknown fact, or can't be evaluated.
     pub fn holds(&self, workload: &Workload) -> Result<bool, EvalError> {
-        let facts = Facts::of(workload);
-        self.0.holds(&facts.context())
+        let facts = CustomRuleInput::from_workload(workload);
+        self.0.holds(&facts.to_cel_context())
     }
 }
 

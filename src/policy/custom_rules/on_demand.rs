@@ -4,11 +4,11 @@
 use serde_json::{Map, Value, json};
 
 use crate::cel::{Field, FieldType, NAME, field, nullable};
-use crate::kubernetes::{Pointer, list, text};
-use crate::workload::{Container, Workload, split_image};
+use crate::kubernetes::{Pointer, array_at, text_at};
+use crate::workload::{Container, Workload, split_repository_and_tag};
 
 /// The maximum length of a list of Linux capabilities. Linux has 41.
-const CAPABILITIES: u64 = 64;
+const MAX_CAPABILITIES: u64 = 64;
 
 pub(super) const SECURITY_CONTEXT: &[Field] = &[
     nullable("runAsNonRoot", FieldType::Bool, "workload.security_context.runAsNonRoot == true"),
@@ -25,7 +25,7 @@ pub(super) const SECURITY_CONTEXT: &[Field] = &[
     nullable("seccomp_profile", FieldType::Text(NAME), "workload.security_context.seccomp_profile == 'RuntimeDefault'"),
     field(
         "dropped_capabilities",
-        FieldType::List(&FieldType::Text(NAME), CAPABILITIES),
+        FieldType::List(&FieldType::Text(NAME), MAX_CAPABILITIES),
         "'ALL' in workload.security_context.dropped_capabilities",
     ),
 ];
@@ -48,7 +48,7 @@ pub(super) const VERSION: &[Field] = &[
 ];
 
 /// Adds to `model` the labels of the object and of its Pod template, and their annotations with `annotation_keys`.
-pub(super) fn add_metadata(
+pub(super) fn add_labels_and_annotations(
     model: &mut Map<String, Value>,
     workload: &Workload,
     object: &Value,
@@ -70,17 +70,17 @@ pub(super) fn add_pod_fields(model: &mut Map<String, Value>, workload: &Workload
     let main_container = workload.servers().chain(workload.redis_containers()).next();
     let container = main_container.and_then(|main_container| main_container.at.find(object)).unwrap_or(&Value::Null);
     model.insert("priority_class".to_owned(), pod["priorityClassName"].as_str().filter(|name| !name.is_empty()).into());
-    model.insert("security_context".to_owned(), read_security_context(pod, container));
-    model.insert("version".to_owned(), read_version(main_container));
+    model.insert("security_context".to_owned(), merge_security_contexts(pod, container));
+    model.insert("version".to_owned(), read_version_from_image_tag(main_container));
     let mut init_containers = Vec::new();
-    for init in list(pod, "/initContainers") {
-        init_containers.push(json!({"name": text(init, "/name"), "image": text(init, "/image")}));
+    for init in array_at(pod, "/initContainers") {
+        init_containers.push(json!({"name": text_at(init, "/name"), "image": text_at(init, "/image")}));
     }
     model.insert("init_containers".to_owned(), init_containers.into());
 }
 
 /// Merges the `securityContext` of a Pod and of a container. The container's settings take precedence.
-fn read_security_context(pod: &Value, container: &Value) -> Value {
+fn merge_security_contexts(pod: &Value, container: &Value) -> Value {
     let mut context = Map::new();
     for spec in [pod, container] {
         let declared = &spec["securityContext"];
@@ -100,8 +100,8 @@ fn read_security_context(pod: &Value, container: &Value) -> Value {
 }
 
 /// Reads the major, minor and patch version from the start of the image tag, such as `7.4.2-alpine` or `v7.0.15`.
-fn read_version(container: Option<&Container>) -> Value {
-    let tag = container.and_then(|container| split_image(&container.image).1).unwrap_or_default();
+fn read_version_from_image_tag(container: Option<&Container>) -> Value {
+    let tag = container.and_then(|container| split_repository_and_tag(&container.image).1).unwrap_or_default();
     let numbers = tag.trim_start_matches('v').split(['-', '_', '+']).next().unwrap_or_default();
     let mut numbers = numbers.split('.').map_while(|number| number.parse::<u16>().ok()).fuse();
     json!({"major": numbers.next(), "minor": numbers.next(), "patch": numbers.next()})

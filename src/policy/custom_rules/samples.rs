@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::cel::Sample;
 
 /// Lists the sample models on which every CEL expression is tried.
-pub(crate) fn all() -> Vec<Sample> {
+pub(crate) fn list_sample_models() -> Vec<Sample> {
     let facts = [
         "maxmemory_bytes",
         "maxmemory_policy",
@@ -18,15 +18,15 @@ pub(crate) fn all() -> Vec<Sample> {
     ];
     let sample = |name, model, unseen: &[&'static str]| Sample { name, model, unseen: unseen.to_vec() };
     vec![
-        sample("in which everything is set", full(), &[]),
-        sample("in which nothing is set", empty(), &[]),
-        sample("in which every fact is unknown", empty(), &facts),
-        sample("with odd values", build_odd_sample(), &[]),
+        sample("in which everything is set", build_full_model(), &[]),
+        sample("in which nothing is set", build_empty_model(), &[]),
+        sample("in which every fact is unknown", build_empty_model(), &facts),
+        sample("with odd values", build_model_with_unusual_values(), &[]),
     ]
 }
 
 /// Builds a sample model in which every field is set.
-pub(crate) fn full() -> Value {
+pub(crate) fn build_full_model() -> Value {
     let probe = json!({
         "initialDelaySeconds": 10, "timeoutSeconds": 5, "periodSeconds": 10, "successThreshold": 1,
         "failureThreshold": 5, "terminationGracePeriodSeconds": 30,
@@ -69,7 +69,7 @@ pub(crate) fn full() -> Value {
 }
 
 /// Builds a sample model in which every nullable field is null.
-pub(crate) fn empty() -> Value {
+pub(crate) fn build_empty_model() -> Value {
     json!({
         "apiVersion": "apps/v1", "kind": "DaemonSet", "namespace": "", "name": "cache",
         "flavour": "plain", "topology": "unknown", "containers": [], "persistence": "unknown", "unknown": [],
@@ -78,8 +78,8 @@ pub(crate) fn empty() -> Value {
 }
 
 /// Builds a sample model with unusual values, such as empty containers and invalid probes.
-fn build_odd_sample() -> Value {
-    let mut odd = empty();
+fn build_model_with_unusual_values() -> Value {
+    let mut odd = build_empty_model();
     odd["containers"] =
         json!([{"name": "", "role": "other"}, {"name": "x", "role": "unknown", "probes": {"liveness": 3}}]);
     odd["maxmemory_bytes"] = json!(u64::MAX);

@@ -17,26 +17,26 @@ pub(crate) static LANGUAGE: LazyLock<Language> = LazyLock::new(|| {
         variable: "workload",
         fields: WORKLOAD,
         example: "workload.quorum",
-        hint: |name, names| hint_within(MAX_NAMES, name, names),
-        samples: samples::all,
+        hint: |name, names| hint_within(MAX_NAMES_IN_HINT, name, names),
+        samples: samples::list_sample_models,
     })
 });
 
 /// Returns true if a field of the CEL variable `workload` comes from a related object of this kind. Admission looks up
 /// these kinds for any policy with a custom rule.
-pub(crate) fn can_read(kind: &kubernetes::Kind) -> bool {
+pub(crate) fn can_rules_read_related_kind(kind: &kubernetes::Kind) -> bool {
     matches!(kind.name, "Service" | "PersistentVolumeClaim")
 }
 
 /// The maximum number of field names listed in the error for an unknown field; enough for all fields of `workload`.
-const MAX_NAMES: usize = 36;
-const LONG: u64 = 1024;
-const COMMAND_WORD: u64 = 4096;
-const COMMAND_WORDS: u64 = 64;
+const MAX_NAMES_IN_HINT: usize = 36;
+const LONG_TEXT_BYTES: u64 = 1024;
+const MAX_ARGUMENT_BYTES: u64 = 4096;
+const MAX_ARGUMENTS: u64 = 64;
 /// The maximum length of a list of containers; more than any real Pod has.
-const CONTAINERS: u64 = 64;
+const MAX_CONTAINERS: u64 = 64;
 /// The maximum length of a list of access modes. Kubernetes has four.
-const MODES: u64 = 8;
+const MAX_ACCESS_MODES: u64 = 8;
 
 /// Parses and formats Kubernetes quantities, such as `512Mi`, for the CEL functions `quantity` and `formatQuantity`.
 struct Quantities;
@@ -62,7 +62,7 @@ pub(crate) const WORKLOAD: &[Field] = &[
     nullable("replicas", FieldType::Int, "has(workload.replicas) && workload.replicas >= 3"),
     field(
         "containers",
-        FieldType::List(&FieldType::Object(CONTAINER), CONTAINERS),
+        FieldType::List(&FieldType::Object(CONTAINER), MAX_CONTAINERS),
         "workload.containers.exists(c, c.role == 'exporter')",
     ),
     field("memory", FieldType::Object(MEMORY), "has(workload.memory.limit_bytes)"),
@@ -93,42 +93,51 @@ pub(crate) const WORKLOAD: &[Field] = &[
     field("probes", FieldType::Object(PROBES), "has(workload.probes.readiness.periodSeconds)"),
     field(
         "unknown",
-        FieldType::List(&FieldType::Object(UNKNOWN), CONTAINERS),
+        FieldType::List(&FieldType::Object(UNKNOWN), MAX_CONTAINERS),
         "!workload.unknown.exists(u, u.fact == 'persistence')",
     ),
     field(
         "assumed",
-        FieldType::List(&FieldType::Object(ASSUMED), CONTAINERS),
+        FieldType::List(&FieldType::Object(ASSUMED), MAX_CONTAINERS),
         "!workload.assumed.exists(a, a.fact == 'maxmemory_bytes')",
     ),
     field("labels", FieldType::Map(NAME), "workload.labels['team'] != null"),
     field("pod_labels", FieldType::Map(NAME), "'app.kubernetes.io/name' in workload.pod_labels"),
-    Field { secret: true, ..field("directives", FieldType::Map(LONG), "workload.directives['appendfsync'] != 'no'") },
-    Field { secret: true, ..field("annotations", FieldType::Map(LONG), "'example.com/owner' in workload.annotations") },
-    Field { secret: true, ..field("pod_annotations", FieldType::Map(LONG), "workload.pod_annotations['a'] != 'b'") },
+    Field {
+        secret: true,
+        ..field("directives", FieldType::Map(LONG_TEXT_BYTES), "workload.directives['appendfsync'] != 'no'")
+    },
+    Field {
+        secret: true,
+        ..field("annotations", FieldType::Map(LONG_TEXT_BYTES), "'example.com/owner' in workload.annotations")
+    },
+    Field {
+        secret: true,
+        ..field("pod_annotations", FieldType::Map(LONG_TEXT_BYTES), "workload.pod_annotations['a'] != 'b'")
+    },
     nullable("priority_class", FieldType::Text(NAME), "workload.priority_class == 'critical'"),
     field("security_context", FieldType::Object(SECURITY_CONTEXT), "workload.security_context.runAsNonRoot == true"),
     field("version", FieldType::Object(VERSION), "has(workload.version.major) && workload.version.major >= 7"),
     field("purpose", FieldType::Object(PURPOSE), "has(workload.purpose.value)"),
     field(
         "init_containers",
-        FieldType::List(&FieldType::Object(INIT_CONTAINER), CONTAINERS),
+        FieldType::List(&FieldType::Object(INIT_CONTAINER), MAX_CONTAINERS),
         "size(workload.init_containers) <= 2",
     ),
-    nullable(SERVERS, FieldType::Int, "!has(workload.servers) || workload.servers >= 3"),
+    nullable(SERVERS_FIELD, FieldType::Int, "!has(workload.servers) || workload.servers >= 3"),
 ];
 
 /// The name of the server count, the only CEL field that is read from other workloads.
-pub(super) const SERVERS: &str = "servers";
+pub(super) const SERVERS_FIELD: &str = "servers";
 
 const INIT_CONTAINER: &[Field] = &[
     field("name", FieldType::Text(NAME), "workload.init_containers.all(c, c.name != 'debug')"),
-    field("image", FieldType::Text(LONG), "workload.init_containers.all(c, !c.image.endsWith(':latest'))"),
+    field("image", FieldType::Text(LONG_TEXT_BYTES), "workload.init_containers.all(c, !c.image.endsWith(':latest'))"),
 ];
 
 const CONTAINER: &[Field] = &[
     field("name", FieldType::Text(NAME), "workload.containers.all(c, c.name != 'debug')"),
-    field("image", FieldType::Text(LONG), "workload.containers.all(c, !c.image.endsWith(':latest'))"),
+    field("image", FieldType::Text(LONG_TEXT_BYTES), "workload.containers.all(c, !c.image.endsWith(':latest'))"),
     unseen_as(
         "unknown",
         one_of(words::ROLES, field("role", FieldType::Text(NAME), "workload.containers.exists(c, c.role == 'server')")),
@@ -162,7 +171,7 @@ const ORIGIN: &[Field] = &[
     ),
     field(
         "at",
-        FieldType::Text(LONG),
+        FieldType::Text(LONG_TEXT_BYTES),
         "has(workload.maxmemory_origin) && workload.maxmemory_origin.at.startsWith('/data/')",
     ),
     nullable("line", FieldType::Int, "has(workload.maxmemory_origin.line) && workload.maxmemory_origin.line > 1"),
@@ -194,7 +203,7 @@ const OBJECT: &[Field] = &[
 const STORAGE: &[Field] = &[
     nullable(
         "directory",
-        FieldType::Text(LONG),
+        FieldType::Text(LONG_TEXT_BYTES),
         "has(workload.storage.directory) && workload.storage.directory == '/data'",
     ),
     nullable("volume", FieldType::Text(NAME), "has(workload.storage.volume)"),
@@ -211,7 +220,7 @@ const STORAGE: &[Field] = &[
     ),
     field(
         "access_modes",
-        FieldType::List(&FieldType::Text(NAME), MODES),
+        FieldType::List(&FieldType::Text(NAME), MAX_ACCESS_MODES),
         "!has(workload.storage) || workload.storage.access_modes.all(m, m != 'ReadWriteMany')",
     ),
     nullable(
@@ -268,7 +277,7 @@ const EXEC: &[Field] = &[Field {
     secret: true,
     ..nullable(
         "command",
-        FieldType::List(&FieldType::Text(COMMAND_WORD), COMMAND_WORDS),
+        FieldType::List(&FieldType::Text(MAX_ARGUMENT_BYTES), MAX_ARGUMENTS),
         "!has(workload.probes.liveness.exec.command) || workload.probes.liveness.exec.command.exists(w, w.contains('ping'))",
     )
 }];
@@ -276,7 +285,7 @@ const EXEC: &[Field] = &[Field {
 const HTTP_GET: &[Field] = &[
     nullable(
         "path",
-        FieldType::Text(LONG),
+        FieldType::Text(LONG_TEXT_BYTES),
         "!has(workload.probes.liveness.httpGet.path) || workload.probes.liveness.httpGet.path != '/metrics'",
     ),
     nullable(
@@ -289,7 +298,7 @@ const HTTP_GET: &[Field] = &[
         FieldType::Text(NAME),
         "!has(workload.probes.liveness.httpGet) || workload.probes.liveness.httpGet.scheme == 'HTTPS'",
     ),
-    nullable("host", FieldType::Text(LONG), "!has(workload.probes.liveness.httpGet.host)"),
+    nullable("host", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.httpGet.host)"),
 ];
 
 const TCP_SOCKET: &[Field] = &[
@@ -298,17 +307,17 @@ const TCP_SOCKET: &[Field] = &[
         FieldType::Either,
         "!has(workload.probes.liveness.tcpSocket.port) || workload.probes.liveness.tcpSocket.port in [6379, 'redis']",
     ),
-    nullable("host", FieldType::Text(LONG), "!has(workload.probes.liveness.tcpSocket.host)"),
+    nullable("host", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.tcpSocket.host)"),
 ];
 
 const GRPC: &[Field] = &[
     nullable("port", FieldType::Int, "!has(workload.probes.liveness.grpc.port)"),
-    nullable("service", FieldType::Text(LONG), "!has(workload.probes.liveness.grpc.service)"),
+    nullable("service", FieldType::Text(LONG_TEXT_BYTES), "!has(workload.probes.liveness.grpc.service)"),
 ];
 
 const UNKNOWN: &[Field] = &[
     field("fact", FieldType::Text(NAME), "workload.unknown.all(u, u.fact != 'quorum')"),
-    field("needs", FieldType::Text(LONG), "!workload.unknown.exists(u, u.needs.startsWith('ConfigMap '))"),
+    field("needs", FieldType::Text(LONG_TEXT_BYTES), "!workload.unknown.exists(u, u.needs.startsWith('ConfigMap '))"),
 ];
 
 const ASSUMED: &[Field] = &[

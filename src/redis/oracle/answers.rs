@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::redis::Server;
 use crate::redis::kind::ValueKind;
-use crate::redis::line::Quotes;
-use crate::redis::versions::{Directive, Releases, directives, releases};
+use crate::redis::line::QuoteSyntax;
+use crate::redis::versions::{DirectiveSpec, ReleaseSet, all_known_releases, find_directive_specs};
 
 /// The recorded answers of real servers, by product and version.
 const ANSWERS: [(&str, &str); 17] = [
@@ -31,11 +31,11 @@ const ANSWERS: [(&str, &str); 17] = [
 ];
 
 /// The directives whose recorded default depends on the machine, the build or the recording, and not on the version.
-const OF_THE_MACHINE: [&str; 9] =
+const MACHINE_DEPENDENT_DEFAULTS: [&str; 9] =
     ["maxclients", "dir", "unixsocket", "port", "save", "pidfile", "jemalloc-bg-thread", "syslog-ident", "databases"];
 
 /// The directives that a recorded server knows, although `versions.txt` does not list them for its version.
-const BESIDE: [(&str, &str); 5] = [
+const UNLISTED_DIRECTIVES: [(&str, &str); 5] = [
     // Only `CONFIG GET` and `CONFIG SET` know this directive, and redis.conf does not.
     ("redis-6.2", "watchdog-period"),
     // Debian backported these directives to older versions.
@@ -47,7 +47,7 @@ const BESIDE: [(&str, &str); 5] = [
 ];
 
 /// Returns the `Server` for the official image of a recorded server, whose `name` is like `redis-8.2.3`.
-pub(super) fn server(name: &str) -> Server {
+pub(super) fn server_for_recording(name: &str) -> Server {
     let (product, version) = name.split_once('-').unwrap();
     Server::of_image(&official_image(product, version)).without_entrypoint()
 }
@@ -60,7 +60,7 @@ fn official_image(product: &str, version: &str) -> String {
 }
 
 /// Returns a `Server` for each image and tag under which the recorded server `name` may run.
-pub(super) fn names_of(name: &str) -> Vec<Server> {
+pub(super) fn list_servers_for_matching_images(name: &str) -> Vec<Server> {
     let (product, version) = name.split_once('-').unwrap();
     let numbers: Vec<&str> = version.split('.').collect();
     let mut tags: Vec<String> = (1..=3).map(|count| numbers[..count].join(".")).collect();
@@ -72,7 +72,7 @@ pub(super) fn names_of(name: &str) -> Vec<Server> {
 }
 
 /// Compares a row of `versions.txt` with the recorded answer of a real server. The error describes the difference.
-fn compare_row_with_recording(directive: &Directive, recorded: &Value) -> Result<(), String> {
+fn compare_row_with_recording(directive: &DirectiveSpec, recorded: &Value) -> Result<(), String> {
     let mut words: Vec<&str> =
         recorded["words"].as_array().into_iter().flatten().map(|word| word.as_str().unwrap()).collect();
     words.sort_unstable();
@@ -97,7 +97,8 @@ fn compare_row_with_recording(directive: &Directive, recorded: &Value) -> Result
         return Err(format!("{:?}, it said {recorded}", directive.kind));
     }
     let default = directive.default.as_deref();
-    let is_compared = !OF_THE_MACHINE.contains(&directive.spelling) && !directive.spelling.ends_with("cpulist");
+    let is_compared =
+        !MACHINE_DEPENDENT_DEFAULTS.contains(&directive.spelling) && !directive.spelling.ends_with("cpulist");
     if is_compared && default.is_some_and(|default| recorded["default"] != default) {
         return Err(format!("default {default:?}, it said {recorded}"));
     }
@@ -109,35 +110,36 @@ fn the_version_table_matches_the_recorded_answers() {
     let mut mismatches = Vec::new();
     for (name, text) in ANSWERS {
         let answers: Value = serde_json::from_str(text).unwrap();
-        let server_releases = server(name).releases;
+        let server_releases = server_for_recording(name).releases;
         let recorded = answers["directives"].as_object().unwrap();
         let mut known = BTreeSet::new();
         for (directive_name, recorded) in recorded {
             known.insert(directive_name.as_str());
-            let mut lines =
-                directives(directive_name).iter().filter(|line| !line.releases.and(server_releases).is_empty());
+            let mut lines = find_directive_specs(directive_name)
+                .iter()
+                .filter(|line| !line.releases.intersection(server_releases).is_empty());
             match lines.next().map(|line| compare_row_with_recording(line, recorded)) {
                 Some(Ok(())) => {}
                 Some(Err(difference)) => mismatches.push(format!("{name} {directive_name}: {difference}")),
-                None if BESIDE
+                None if UNLISTED_DIRECTIVES
                     .iter()
                     .any(|(server, unlisted)| name.starts_with(server) && directive_name == unlisted) => {}
                 None => mismatches.push(format!("{name} {directive_name}: not in the table, it said {recorded}")),
             }
         }
-        for line in crate::redis::versions::all_directives() {
+        for line in crate::redis::versions::all_directive_specs() {
             let is_gettable = !matches!(line.kind, ValueKind::Ignored | ValueKind::Unsure) && line.default.is_some();
             // Some of these servers were built without TLS.
             let is_built = !line.spelling.starts_with("tls-");
             if is_gettable
                 && is_built
-                && !line.releases.and(server_releases).is_empty()
+                && !line.releases.intersection(server_releases).is_empty()
                 && !known.contains(line.spelling)
             {
                 mismatches.push(format!("{name} {}: in the table, it knows none", line.spelling));
             }
         }
-        let quotes = if answers["quotes"] == "open" { Quotes::Open } else { Quotes::Closed };
+        let quotes = if answers["quotes"] == "open" { QuoteSyntax::Open } else { QuoteSyntax::Closed };
         if server_releases.any(|release| release.quotes != quotes) {
             mismatches.push(format!("{name}: quotes {quotes:?}"));
         }
@@ -147,11 +149,13 @@ fn the_version_table_matches_the_recorded_answers() {
 
 #[test]
 fn each_recorded_server_maps_to_one_release() {
-    let all = 0..releases().len();
+    let all = 0..all_known_releases().len();
     for (name, _) in ANSWERS {
-        let server_releases = server(name).releases;
+        let server_releases = server_for_recording(name).releases;
         assert_eq!(
-            all.clone().filter(|index| !Releases::only(*index).and(server_releases).is_empty()).count(),
+            all.clone()
+                .filter(|index| !ReleaseSet::from_table_index(*index).intersection(server_releases).is_empty())
+                .count(),
             1,
             "{name}"
         );

@@ -15,7 +15,7 @@ const DIR: &str = "/oracle";
 const COMPARED: [&str; 4] = ["maxmemory", "maxmemory-policy", "appendonly", "save"];
 
 /// The skipped cases, with reasons. A parser can't decide them, because they need a real directory, module or startup.
-const LEFT_OUT: &[(&str, &str)] = &[
+const SKIPPED_CASES: &[(&str, &str)] = &[
     ("modules/two-missing", "needs a module: a name without folder is looked for in the system's library folders"),
     ("modules/not-a-module", "needs a module: the file is there and is none"),
     ("files/logfile-bad", "needs a live directory: where the log would be written"),
@@ -26,7 +26,7 @@ const LEFT_OUT: &[(&str, &str)] = &[
 ];
 
 /// The prefixes of the cases that are skipped for servers other than Redis 7.0.15, with reasons.
-const LEFT_OUT_ELSEWHERE: &[(&str, &str)] = &[
+const SKIPPED_FOR_OTHER_VERSIONS: &[(&str, &str)] = &[
     ("memory/1", "no maxmemory is beyond 2^63: servers stop, wrap or refuse there"),
     ("memory/8589934592gb", "the same"),
     ("args/bind-", "needs a network: what it can listen on"),
@@ -161,7 +161,7 @@ fn matches_redis_7_0_15_in_every_recorded_case() {
     let cases = data["cases"].as_array().unwrap();
     for case in cases {
         let name = case["name"].as_str().unwrap();
-        let skipped = LEFT_OUT.iter().any(|(case, _)| *case == name);
+        let skipped = SKIPPED_CASES.iter().any(|(case, _)| *case == name);
         let loaded = load_case(case, &Server::of_image("redis:7.0.15"));
         let expect = &case["expect"];
         match compare_startup_outcome(&loaded, expect).and_then(|()| compare_settings(&loaded, expect, defaults, None))
@@ -171,7 +171,7 @@ fn matches_redis_7_0_15_in_every_recorded_case() {
             _ => {}
         }
     }
-    println!("{} cases, {} left out", cases.len(), LEFT_OUT.len());
+    println!("{} cases, {} left out", cases.len(), SKIPPED_CASES.len());
     assert!(mismatches.is_empty(), "{} wrong:\n{}", mismatches.len(), mismatches.join("\n"));
 }
 
@@ -181,12 +181,12 @@ fn matches_each_other_server_in_every_recorded_case() {
     let others: Value = serde_json::from_str(include_str!("../../../tests/data/redis-conf/versions.json")).unwrap();
     let defaults = data["defaults"].as_object().unwrap();
     let is_skipped = |name: &str| {
-        LEFT_OUT.iter().any(|(case, _)| *case == name)
-            || LEFT_OUT_ELSEWHERE.iter().any(|(start, _)| name.starts_with(start))
+        SKIPPED_CASES.iter().any(|(case, _)| *case == name)
+            || SKIPPED_FOR_OTHER_VERSIONS.iter().any(|(start, _)| name.starts_with(start))
     };
     let mut mismatches = Vec::new();
     for (name, differing) in others["servers"].as_object().unwrap() {
-        let server = super::answers::server(name);
+        let server = super::answers::server_for_recording(name);
         for case in data["cases"].as_array().unwrap() {
             let case_name = case["name"].as_str().unwrap();
             if is_skipped(case_name) || case.get("argv0").is_some() {
@@ -220,11 +220,11 @@ fn an_accepted_configuration_never_has_a_certain_problem() {
         for case in data["cases"].as_array().unwrap() {
             let case_name = case["name"].as_str().unwrap();
             let expect = differing.get(case_name).unwrap_or(&case["expect"]);
-            let is_skipped = LEFT_OUT.iter().any(|(skipped, _)| *skipped == case_name);
+            let is_skipped = SKIPPED_CASES.iter().any(|(skipped, _)| *skipped == case_name);
             if is_skipped || expect["outcome"] == "fatal" || (case.get("argv0").is_some() && name != "redis-7.0.15") {
                 continue;
             }
-            for server in super::answers::names_of(name) {
+            for server in super::answers::list_servers_for_matching_images(name) {
                 if let Some(problem) = load_case(case, &server).problems.iter().find(|problem| problem.certain) {
                     mismatches.push(format!("{name} {case_name} as {server:?}: {problem:?}"));
                 }

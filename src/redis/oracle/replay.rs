@@ -1,10 +1,12 @@
 //! Tests that the valid lines of each release would not have been refused with certainty on the day it came out, when
 //! `versions.txt` lacked that release and all later releases.
 
-use super::tags::start;
+use super::tags::load_args_and_config;
 use crate::redis::Server;
 use crate::redis::kind::ValueKind;
-use crate::redis::versions::{Directive, Product, Release, Releases, all_directives, releases};
+use crate::redis::versions::{
+    DirectiveSpec, KnownRelease, Product, ReleaseSet, all_directive_specs, all_known_releases,
+};
 
 /// Sample values for the types that list no choices. A sample is used only if the release under test accepts it.
 const SAMPLES: [&str; 16] = [
@@ -26,7 +28,7 @@ const SAMPLES: [&str; 16] = [
     "normal 0 0 0 replica 256mb 64mb 60",
 ];
 
-fn list_sample_values(directive: &Directive) -> Vec<String> {
+fn list_sample_values(directive: &DirectiveSpec) -> Vec<String> {
     let mut values: Vec<String> = match &directive.kind {
         ValueKind::OneOf(names) => names.iter().map(ToString::to_string).collect(),
         ValueKind::SomeOf(names) => names.iter().map(ToString::to_string).chain([names.join(" ")]).collect(),
@@ -44,7 +46,7 @@ fn list_sample_values(directive: &Directive) -> Vec<String> {
 }
 
 /// Lists the images that can contain `release`, starting with its exact tag.
-fn list_images_for_release(release: &Release) -> Vec<String> {
+fn list_images_for_release(release: &KnownRelease) -> Vec<String> {
     let [major, minor, patch] = release.first;
     let (official, name) = match release.product {
         Product::Redis => ("redis", "redis"),
@@ -64,26 +66,34 @@ fn list_images_for_release(release: &Release) -> Vec<String> {
 #[test]
 fn valid_lines_of_a_release_are_not_refused_while_it_is_unlisted() {
     let mut denied = Vec::new();
-    for (index, release) in releases().iter().enumerate() {
-        let hidden = Releases::which(|other| other.product == release.product && other.first >= release.first);
-        let known = Releases::all().without(hidden);
+    for (index, release) in all_known_releases().iter().enumerate() {
+        let hidden = ReleaseSet::matching(|other| other.product == release.product && other.first >= release.first);
+        let known = ReleaseSet::all().difference(hidden);
         if !known.any(|other| other.product == release.product) {
             continue;
         }
         let images = list_images_for_release(release);
         let current = Server::of_image(&images[0]);
-        let earlier: Vec<Server> = images.iter().map(|image| Server::of_image_among(image, known)).collect();
-        assert!(earlier.iter().all(|server| server.releases.and(hidden).is_empty()), "{}", images[0]);
+        let earlier: Vec<Server> =
+            images.iter().map(|image| Server::from_image_with_known_releases(image, known)).collect();
+        assert!(earlier.iter().all(|server| server.releases.intersection(hidden).is_empty()), "{}", images[0]);
         let mut replayed = 0;
-        for directive in all_directives().iter().filter(|row| !row.releases.and(Releases::only(index)).is_empty()) {
+        for directive in all_directive_specs()
+            .iter()
+            .filter(|row| !row.releases.intersection(ReleaseSet::from_table_index(index)).is_empty())
+        {
             for value in list_sample_values(directive) {
                 let line = format!("{} {value}", directive.spelling);
-                if !start(&current, &["/redis.conf"], Some(&line)).problems.is_empty() {
+                if !load_args_and_config(&current, &["/redis.conf"], Some(&line)).problems.is_empty() {
                     continue;
                 }
                 replayed += 1;
                 for (server, image) in earlier.iter().zip(&images) {
-                    if start(server, &["/redis.conf"], Some(&line)).problems.iter().any(|problem| problem.certain) {
+                    if load_args_and_config(server, &["/redis.conf"], Some(&line))
+                        .problems
+                        .iter()
+                        .any(|problem| problem.certain)
+                    {
                         denied.push(format!("{line}, of {}, on {image}", images[0]));
                     }
                 }

@@ -31,13 +31,13 @@ impl Files for File<'_> {
     }
 }
 
-pub(super) fn start(server: &Server, args: &[&str], text: Option<&str>) -> Loaded {
+pub(super) fn load_args_and_config(server: &Server, args: &[&str], text: Option<&str>) -> Loaded {
     let args: Vec<Vec<u8>> = args.iter().map(|word| word.as_bytes().to_vec()).collect();
     load(&Start { server, argv0: "redis-server", args: &args, working_dir: "/", stdin: None, files: &File(text) })
 }
 
 fn load_config_for_image(image: &str, text: &'static str) -> Loaded {
-    start(&Server::of_image(image), &["/redis.conf"], Some(text))
+    load_args_and_config(&Server::of_image(image), &["/redis.conf"], Some(text))
 }
 
 #[track_caller]
@@ -225,15 +225,16 @@ fn accepts_the_directives_of_loaded_modules() {
     assert_uncertain("redis:8.2.3", "foo-bar 1\nloadmodule /modules/foo.so");
     assert_refused("redis:7.4.1", "foo-bar 1\nloadmodule /modules/foo.so");
     let bypassed = Server::of_image("redis:8.2.1").without_entrypoint();
-    let problems = start(&bypassed, &["/redis.conf"], Some("search-threads 4")).problems;
+    let problems = load_args_and_config(&bypassed, &["/redis.conf"], Some("search-threads 4")).problems;
     assert!(problems.iter().all(|problem| !problem.certain) && !problems.is_empty());
 }
 
 #[test]
 fn options_of_one_word_are_refused_by_the_versions_that_do_not_split_them() {
     let words = ["--maxmemory 256mb", "--maxmemory-policy volatile-lru", "--save", ""];
-    let is_refused =
-        |image: &str| start(&Server::of_image(image), &words, None).problems.iter().any(|problem| problem.certain);
+    let is_refused = |image: &str| {
+        load_args_and_config(&Server::of_image(image), &words, None).problems.iter().any(|problem| problem.certain)
+    };
     for image in ["redis:7.0.1", "redis:7.0.2", "redis:7.0.2-alpine3.16"] {
         assert!(is_refused(image), "{image}");
     }
@@ -247,10 +248,10 @@ fn options_of_one_word_are_refused_by_the_versions_that_do_not_split_them() {
         "redis",
         "x/redis",
     ] {
-        let loaded = start(&Server::of_image(image), &words, None);
+        let loaded = load_args_and_config(&Server::of_image(image), &words, None);
         assert!(!loaded.problems.iter().any(|problem| problem.certain), "{image}: {:?}", loaded.problems);
         assert_eq!(loaded.setting("maxmemory").unwrap().0, "256mb", "{image}");
     }
-    let last = start(&Server::of_image("redis:7.0.2"), &["--maxmemory 256mb"], None);
+    let last = load_args_and_config(&Server::of_image("redis:7.0.2"), &["--maxmemory 256mb"], None);
     assert!(last.problems.is_empty());
 }

@@ -3,16 +3,16 @@
 use serde_json::Value;
 
 use super::object::redact_value;
-use super::words::names_secret;
+use super::words::name_suggests_secret;
 
 /// Returns true if a list of arguments, directives or variables contains no password. It may refer to a variable or
 /// file that has a password.
-pub(crate) fn holds_no_secret(list: &Value) -> bool {
+pub(crate) fn contains_no_password(list: &Value) -> bool {
     let Some(list) = list.as_array() else { return redact_value(list) == *list };
     let mut doubtful = Vec::new();
     for option in list.chunk_by(|_, next| next.as_str().is_some_and(|word| !word.starts_with("--"))) {
-        if !is_harmless_option(option) {
-            doubtful.extend(option.iter().map(with_plain_variables));
+        if !is_option_without_literal_password(option) {
+            doubtful.extend(option.iter().map(normalize_variable_references));
         }
     }
     let doubtful = Value::Array(doubtful);
@@ -21,22 +21,22 @@ pub(crate) fn holds_no_secret(list: &Value) -> bool {
 
 /// Returns true if the values of a command-line option are only variables, a user name or a path, even if the option's
 /// name suggests a password.
-fn is_harmless_option(option: &[Value]) -> bool {
+fn is_option_without_literal_password(option: &[Value]) -> bool {
     let words: Vec<&str> = option.iter().filter_map(Value::as_str).flat_map(str::split_whitespace).collect();
     match words.as_slice() {
         ["--masteruser" | "--primaryuser", _] => true,
         ["--user", rules @ ..] => rules.iter().all(|rule| {
             let password = rule.trim_start_matches(['"', '\'']).strip_prefix(['>', '<', '#', '!']);
-            !rule.starts_with("--") && password.is_none_or(is_variable)
+            !rule.starts_with("--") && password.is_none_or(is_variable_reference)
         }),
-        [name, value] if name.starts_with("--") && is_variable(value) => !name.contains('='),
+        [name, value] if name.starts_with("--") && is_variable_reference(value) => !name.contains('='),
         [name, path] if path.starts_with('/') => name.ends_with("file") || matches!(*name, "--include" | "--dir"),
         _ => false,
     }
 }
 
 /// Returns true for `$(NAME)` and `${NAME}`, with or without quotes.
-pub(super) fn is_variable(word: &str) -> bool {
+pub(super) fn is_variable_reference(word: &str) -> bool {
     let word = word.trim_matches(['"', '\'']);
     let name = word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')'));
     let name = name.or_else(|| word.strip_prefix("${")?.strip_suffix('}')).unwrap_or_default();
@@ -44,19 +44,23 @@ pub(super) fn is_variable(word: &str) -> bool {
 }
 
 /// Replaces each variable reference with `$(PASSWORD)` or `$(X)`, which the redaction of lines recognises as variables.
-fn with_plain_variables(value: &Value) -> Value {
+fn normalize_variable_references(value: &Value) -> Value {
     match value {
         Value::String(text) => {
             let mut plain = String::new();
             for piece in text.split_inclusive(char::is_whitespace) {
                 let word = piece.trim_end();
-                let name = if names_secret(word) { "$(PASSWORD)" } else { "$(X)" };
-                plain.push_str(&if is_variable(word) { piece.replacen(word, name, 1) } else { piece.to_owned() });
+                let name = if name_suggests_secret(word) { "$(PASSWORD)" } else { "$(X)" };
+                plain.push_str(&if is_variable_reference(word) {
+                    piece.replacen(word, name, 1)
+                } else {
+                    piece.to_owned()
+                });
             }
             plain.into()
         }
         Value::Object(members) => {
-            members.iter().map(|(key, member)| (key.clone(), with_plain_variables(member))).collect()
+            members.iter().map(|(key, member)| (key.clone(), normalize_variable_references(member))).collect()
         }
         other => other.clone(),
     }
@@ -78,7 +82,7 @@ mod tests {
             json!(["sh", "-c", "exec redis-server --requirepass '$(PW1)' --maxmemory 768mb"]),
             json!([{"name": "REDIS_PASSWORD"}, {"name": "REDIS_ARGS", "value": "--requirepass $(pw) --maxmemory 1gb"}]),
         ] {
-            assert!(holds_no_secret(&list), "{list}");
+            assert!(contains_no_password(&list), "{list}");
         }
         for list in [
             json!(["--requirepass", "hunter2"]),
@@ -94,7 +98,7 @@ mod tests {
             json!(["maxmemory 1gb", "masterauth hunter2"]),
             json!([{"name": "REDIS_ARGS", "value": "--requirepass hunter2"}]),
         ] {
-            assert!(!holds_no_secret(&list), "{list}");
+            assert!(!contains_no_password(&list), "{list}");
         }
     }
 }

@@ -13,9 +13,9 @@ mod words;
 use serde::Serialize;
 use serde_json::Value;
 
-pub(crate) use self::lists::holds_no_secret;
-pub(crate) use self::secret_names::{is_secret_name_line, show_secret_names};
-pub(crate) use self::source_line::{ELLIPSIS, find_harmless, find_last_key};
+pub(crate) use self::lists::contains_no_password;
+pub(crate) use self::secret_names::{line_only_refers_to_secret, restore_secret_references};
+pub(crate) use self::source_line::{ELLIPSIS, find_showable_prefix, find_trailing_key_offset};
 pub use self::words::may_hold_secret;
 pub(crate) use self::words::{HIDDEN, is_secret_directive};
 

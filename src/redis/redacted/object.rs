@@ -3,9 +3,9 @@
 use serde_json::{Map, Value};
 
 use super::probe::redact_probe;
-use super::references::refers_to_secrets_only;
-use super::renames::{RENAME, Renames};
-use super::words::{HIDDEN, NAME_PARTS, OPTIONS_IN_LINE, names_secret, takes_secret};
+use super::references::takes_all_passwords_from_variables_or_files;
+use super::renames::{RENAME, RenameCommandScanner};
+use super::words::{HIDDEN, PASSWORD_OPTIONS_IN_SCRIPT, SECRET_NAME_PARTS, name_suggests_secret, option_takes_secret};
 
 /// The annotation that contains the whole manifest on one line, including its passwords.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -13,24 +13,24 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// Returns a copy of `value` with the same structure, in which the secrets are replaced.
 pub(super) fn redact_value(value: &Value) -> Value {
     match value {
-        Value::Object(map) => Value::Object(redact_members(map)),
-        Value::Array(list) => redact_words(list),
+        Value::Object(map) => Value::Object(redact_object_fields(map)),
+        Value::Array(list) => redact_argument_list(list),
         Value::String(text) if text.contains("PRIVATE KEY") => HIDDEN.into(),
         Value::String(text) => Value::String(text.split('\n').map(redact_line).collect::<Vec<_>>().join("\n")),
         other => other.clone(),
     }
 }
 
-fn redact_members(map: &Map<String, Value>) -> Map<String, Value> {
-    let has_secret_name = map.get("name").and_then(Value::as_str).is_some_and(names_secret);
+fn redact_object_fields(map: &Map<String, Value>) -> Map<String, Value> {
+    let has_secret_name = map.get("name").and_then(Value::as_str).is_some_and(name_suggests_secret);
     let mut shown = Map::new();
     for (key, value) in map {
-        let is_secret = names_secret(key) || key == LAST_APPLIED || (has_secret_name && key == "value");
+        let is_secret = name_suggests_secret(key) || key == LAST_APPLIED || (has_secret_name && key == "value");
         let value = match value {
-            value if is_secret && !holds_more(value) => HIDDEN.into(),
+            value if is_secret && !is_collection_bool_or_null(value) => HIDDEN.into(),
             // In a RedisFailover's `customCommandRenames`, `to` is the new name of a command, which acts as a password.
             Value::String(name) if key == "to" && map.contains_key("from") && !name.is_empty() => HIDDEN.into(),
-            value if key == RENAME => redact_renames(value),
+            value if key == RENAME => redact_rename_command_value(value),
             Value::Object(_) if key.ends_with("Probe") => redact_probe(value),
             value => redact_value(value),
         };
@@ -40,9 +40,9 @@ fn redact_members(map: &Map<String, Value>) -> Map<String, Value> {
 }
 
 /// Redacts the new command names in the value of a JSON key `rename-command`.
-fn redact_renames(value: &Value) -> Value {
+fn redact_rename_command_value(value: &Value) -> Value {
     match value {
-        Value::Array(items) => items.iter().map(redact_renames).collect(),
+        Value::Array(items) => items.iter().map(redact_rename_command_value).collect(),
         Value::String(words) => {
             redact_line(&format!("{RENAME} {words}")).strip_prefix(RENAME).unwrap_or(HIDDEN).trim_start().into()
         }
@@ -50,15 +50,15 @@ fn redact_renames(value: &Value) -> Value {
     }
 }
 
-fn holds_more(value: &Value) -> bool {
+fn is_collection_bool_or_null(value: &Value) -> bool {
     matches!(value, Value::Object(_) | Value::Array(_) | Value::Bool(_) | Value::Null)
 }
 
 /// Redacts a list of arguments. After an option that takes a password, the next argument is hidden even if it looks
 /// like an option, and so are all arguments up to the next option.
-fn redact_words(list: &[Value]) -> Value {
+fn redact_argument_list(list: &[Value]) -> Value {
     let (mut hides_next, mut hides_rest) = (false, false);
-    let (mut shown, mut renames) = (Vec::new(), Renames::default());
+    let (mut shown, mut renames) = (Vec::new(), RenameCommandScanner::default());
     for value in list {
         let Value::String(text) = value else {
             shown.push(redact_value(value));
@@ -66,13 +66,14 @@ fn redact_words(list: &[Value]) -> Value {
         };
         let is_option = text.starts_with('-');
         // If `rename-command` and the new name are in the same argument, `redact_line` hides only the name.
-        let has_new_name =
-            renames.find_new_name(text).is_some_and(|start| Renames::default().find_new_name(text) != Some(start));
+        let has_new_name = renames
+            .find_new_name_offset(text)
+            .is_some_and(|start| RenameCommandScanner::default().find_new_name_offset(text) != Some(start));
         if std::mem::take(&mut hides_next) || has_new_name || (hides_rest && !is_option) {
             shown.push(HIDDEN.into());
             continue;
         }
-        hides_rest = is_option && takes_secret(text);
+        hides_rest = is_option && option_takes_secret(text);
         hides_next = hides_rest && !text.contains([' ', '=']);
         shown.push(redact_value(value));
     }
@@ -83,24 +84,28 @@ fn redact_words(list: &[Value]) -> Value {
 /// with such a word is hidden completely, because the password may precede the word.
 fn redact_line(text: &str) -> String {
     let lower = text.to_ascii_lowercase(); // ASCII lowercasing keeps all byte offsets.
-    if lower.trim_start().starts_with(['{', '[']) && names_secret(text) {
+    if lower.trim_start().starts_with(['{', '[']) && name_suggests_secret(text) {
         return HIDDEN.to_owned();
     }
-    let password = if refers_to_secrets_only(text) { None } else { start_of_secret(&lower) };
-    let start = password.into_iter().chain(Renames::default().find_new_name(text)).min();
+    let password = if takes_all_passwords_from_variables_or_files(text) { None } else { find_password_offset(&lower) };
+    let start = password.into_iter().chain(RenameCommandScanner::default().find_new_name_offset(text)).min();
     match start.and_then(|start| text.split_at_checked(start)) {
-        Some((shown, rest)) if !rest.trim().is_empty() => format!("{} {HIDDEN}", redact_url(shown.trim_end())),
-        _ => redact_url(text),
+        Some((shown, rest)) if !rest.trim().is_empty() => {
+            format!("{} {HIDDEN}", redact_url_credentials(shown.trim_end()))
+        }
+        _ => redact_url_credentials(text),
     }
 }
 
 /// Returns the byte offset at which the first password in `lowercase_line` may begin.
-fn start_of_secret(lowercase_line: &str) -> Option<usize> {
+fn find_password_offset(lowercase_line: &str) -> Option<usize> {
     let mut starts = Vec::new();
-    for part in NAME_PARTS {
-        starts.extend(lowercase_line.find(part).map(|offset| end_of_name(lowercase_line, offset + part.len())));
+    for part in SECRET_NAME_PARTS {
+        starts.extend(
+            lowercase_line.find(part).map(|offset| find_end_of_identifier(lowercase_line, offset + part.len())),
+        );
     }
-    for option in OPTIONS_IN_LINE {
+    for option in PASSWORD_OPTIONS_IN_SCRIPT {
         starts.extend(lowercase_line.find(option).map(|offset| offset + option.len()));
     }
     let directive = lowercase_line.trim_start();
@@ -112,12 +117,12 @@ fn start_of_secret(lowercase_line: &str) -> Option<usize> {
 
 /// Returns the byte offset at which the identifier at `offset` ends. A name such as `REDIS_PASSWORD_FILE` continues
 /// after the part that indicates a password.
-fn end_of_name(line: &str, offset: usize) -> usize {
+fn find_end_of_identifier(line: &str, offset: usize) -> usize {
     let rest = line.get(offset..).unwrap_or_default();
     offset + rest.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(rest.len())
 }
 
-fn redact_url(text: &str) -> String {
+fn redact_url_credentials(text: &str) -> String {
     let (mut redacted, mut remaining) = (String::new(), text);
     while let Some((before, rest)) = remaining.split_once("://") {
         let host = rest.find(['/', ' ', '\'', '"']).unwrap_or(rest.len());
@@ -177,6 +182,6 @@ mod tests {
 
     #[test]
     fn any_number_of_urls_fits_the_stack() {
-        assert!(!redact_url(&"redis://:pw@a/".repeat(100_000)).contains("pw"));
+        assert!(!redact_url_credentials(&"redis://:pw@a/".repeat(100_000)).contains("pw"));
     }
 }

@@ -5,20 +5,20 @@
 
 use serde_json::Value;
 
-use super::words::{HIDDEN, PROBE_OPTIONS, PROBE_WORDS};
+use super::words::{HIDDEN, PROBE_PASSWORD_OPTIONS, SAFE_PROBE_WORDS};
 
 /// The characters that end a word in a shell command.
 const SEPARATORS: &str = " \t\n\"'`;|&()<>=![]{},";
 /// The shell keywords after which a new command begins.
-const OPENERS: [&str; 7] = ["if", "then", "else", "do", "while", "until", "elif"];
+const COMMAND_KEYWORDS: [&str; 7] = ["if", "then", "else", "do", "while", "until", "elif"];
 /// The words after which a number is not a password. A number is also safe after an option, a script or another number.
-const COUNTED: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
+const WORDS_BEFORE_NUMBER: [&str; 4] = ["timeout", "sleep", "exit", "eq"];
 
 /// Returns a copy of the probe `declared` without passwords.
 pub(super) fn redact_probe(declared: &Value) -> Value {
     let mut shown = declared.clone();
     if let Some(command) = shown.pointer_mut("/exec/command").and_then(Value::as_array_mut) {
-        redact_words(command);
+        redact_command_arguments(command);
     }
     for header in shown.pointer_mut("/httpGet/httpHeaders").and_then(Value::as_array_mut).into_iter().flatten() {
         if let Some(value) = header.get_mut("value") {
@@ -28,14 +28,18 @@ pub(super) fn redact_probe(declared: &Value) -> Value {
     shown
 }
 
-fn redact_words(command: &mut [Value]) {
+fn redact_command_arguments(command: &mut [Value]) {
     let mut previous_word = String::new();
     for word in command {
         let Some(text) = word.as_str().map(str::to_owned) else { continue };
         // Without a shell only `$(NAME)` is a variable.
         let reference = text.strip_prefix("$(").and_then(|text| text.strip_suffix(')'));
-        if !reference.is_some_and(is_name) {
-            *word = if text.starts_with('$') { HIDDEN.into() } else { redact_line(&text, &previous_word).into() };
+        if !reference.is_some_and(is_variable_name) {
+            *word = if text.starts_with('$') {
+                HIDDEN.into()
+            } else {
+                redact_from_first_unknown_word(&text, &previous_word).into()
+            };
         }
         previous_word = text;
     }
@@ -43,7 +47,7 @@ fn redact_words(command: &mut [Value]) {
 
 /// Returns `text`, an argument or a shell script, up to the first word that may be a password. `previous_word` is the
 /// argument before `text`.
-fn redact_line(text: &str, previous_word: &str) -> String {
+fn redact_from_first_unknown_word(text: &str, previous_word: &str) -> String {
     // `NAME=` is an assignment only in a script after `-c`. Elsewhere it may be part of a password.
     let mut begins_command = previous_word.starts_with('-') && previous_word.ends_with('c');
     let mut previous_word = previous_word;
@@ -52,13 +56,13 @@ fn redact_line(text: &str, previous_word: &str) -> String {
         let word = piece.trim_end_matches(|letter: char| SEPARATORS.contains(letter));
         let end = piece.get(word.len()..).unwrap_or_default();
         if !word.is_empty() {
-            let is_assigned = begins_command && end == "=" && is_name(word);
-            if !is_assigned && !is_harmless(word, previous_word) {
+            let is_assigned = begins_command && end == "=" && is_variable_name(word);
+            if !is_assigned && !is_certainly_not_password(word, previous_word) {
                 let kept = text.get(..offset).unwrap_or_default().trim_end_matches(['"', '\'']);
                 return format!("{kept}{HIDDEN}");
             }
             previous_word = word;
-            begins_command = OPENERS.contains(&word);
+            begins_command = COMMAND_KEYWORDS.contains(&word);
         }
         begins_command |= end.starts_with([';', '|', '&', '(', '\n']);
         offset += piece.len();
@@ -67,27 +71,30 @@ fn redact_line(text: &str, previous_word: &str) -> String {
 }
 
 /// Returns true if `word` is certainly not a password when it follows `previous_word`.
-fn is_harmless(word: &str, previous_word: &str) -> bool {
+fn is_certainly_not_password(word: &str, previous_word: &str) -> bool {
     if word.starts_with('$') {
         return word.chars().skip(1).all(|letter| letter.is_ascii_alphanumeric() || "_?#@*".contains(letter));
     }
-    if PROBE_OPTIONS.contains(&previous_word) {
+    if PROBE_PASSWORD_OPTIONS.contains(&previous_word) {
         return false;
     }
     let expects_number = previous_word.starts_with('-')
         || previous_word.ends_with(".sh")
-        || COUNTED.contains(&previous_word)
-        || is_number(previous_word);
+        || WORDS_BEFORE_NUMBER.contains(&previous_word)
+        || is_short_number(previous_word);
     let name = word.rsplit('/').next().unwrap_or_default();
-    let is_path = word.starts_with('/') && (name.ends_with(".sh") || PROBE_WORDS.contains(&name));
-    (is_number(word) && expects_number) || is_path || PROBE_WORDS.contains(&word) || PROBE_OPTIONS.contains(&word)
+    let is_path = word.starts_with('/') && (name.ends_with(".sh") || SAFE_PROBE_WORDS.contains(&name));
+    (is_short_number(word) && expects_number)
+        || is_path
+        || SAFE_PROBE_WORDS.contains(&word)
+        || PROBE_PASSWORD_OPTIONS.contains(&word)
 }
 
-fn is_number(word: &str) -> bool {
+fn is_short_number(word: &str) -> bool {
     (1..=5).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-fn is_name(word: &str) -> bool {
+fn is_variable_name(word: &str) -> bool {
     word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }
 

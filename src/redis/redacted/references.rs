@@ -1,24 +1,24 @@
 //! Recognises script lines that take their passwords from variables or files, and so can be shown unredacted.
 
-use super::words::{OPTIONS_IN_LINE, names_secret};
+use super::words::{PASSWORD_OPTIONS_IN_SCRIPT, name_suggests_secret};
 
 /// Returns true if `line` has a word that indicates a password, and a variable or a file follows each such word.
-pub(super) fn refers_to_secrets_only(line: &str) -> bool {
+pub(super) fn takes_all_passwords_from_variables_or_files(line: &str) -> bool {
     let mut words = line.split_whitespace().peekable();
     let mut has_reference = false;
     if words.peek().is_some_and(|first| first.eq_ignore_ascii_case("user")) {
         return false; // Any word of an ACL may be a password.
     }
     while let Some(word) = words.next() {
-        if !names_secret(word) && !OPTIONS_IN_LINE.iter().any(|option| option.trim() == word) {
+        if !name_suggests_secret(word) && !PASSWORD_OPTIONS_IN_SCRIPT.iter().any(|option| option.trim() == word) {
             continue;
         }
         let next = words.peek().copied().unwrap_or_default();
         let is_safe = match word.split_once('=') {
-            Some((_, value)) => is_reference(value),
-            None if is_reference(word) => !next.ends_with('='), // In a test such as `[ $PW = x ]`, the password follows.
+            Some((_, value)) => is_variable_or_file_substitution(value),
+            None if is_variable_or_file_substitution(word) => !next.ends_with('='), // In a test such as `[ $PW = x ]`, the password follows.
             None if word.trim_start_matches('"').starts_with('/') => word.trim_end_matches(['"', ';']).ends_with(')'),
-            None => is_reference(next) && !word.contains(['$', ':']),
+            None => is_variable_or_file_substitution(next) && !word.contains(['$', ':']),
         };
         if !is_safe {
             return false;
@@ -29,14 +29,14 @@ pub(super) fn refers_to_secrets_only(line: &str) -> bool {
 }
 
 /// Returns true for `${NAME}`, `$(NAME)`, a `$NAME` whose name indicates a password, and the start of `$(cat FILE)`.
-fn is_reference(word: &str) -> bool {
+fn is_variable_or_file_substitution(word: &str) -> bool {
     let Some(rest) = word.trim_matches(['"', ';']).strip_prefix('$') else { return false };
     if matches!(rest, "(cat" | "(<") {
         return true;
     }
     let name = rest.trim_start_matches(['{', '(']).trim_end_matches(['}', ')', '"']);
     let is_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
-    is_name && (rest.starts_with(['{', '(']) || names_secret(name) || name.ends_with("PW"))
+    is_name && (rest.starts_with(['{', '(']) || name_suggests_secret(name) || name.ends_with("PW"))
 }
 
 #[cfg(test)]
@@ -51,7 +51,7 @@ mod tests {
             "[[ -f $REDIS_PASSWORD_FILE ]] && export REDIS_PASSWORD=\"$(< \"${REDIS_PASSWORD_FILE}\")\"",
             "redis-server --requirepass \"$(cat /secret/password)\"",
         ] {
-            assert!(refers_to_secrets_only(line), "{line}");
+            assert!(takes_all_passwords_from_variables_or_files(line), "{line}");
         }
         for line in [
             "redis-server --requirepass $REDIS_PASSWORD --masterauth hunter2",
@@ -63,7 +63,7 @@ mod tests {
             "user default on >hunter2 $REDIS_PASSWORD",
             "PASSWORD=hunter2 $REDIS_PASSWORD",
         ] {
-            assert!(!refers_to_secrets_only(line), "{line}");
+            assert!(!takes_all_passwords_from_variables_or_files(line), "{line}");
         }
     }
 }

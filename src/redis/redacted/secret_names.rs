@@ -3,49 +3,51 @@
 
 use serde_json::Value;
 
-use super::lists::is_variable;
+use super::lists::is_variable_reference;
 use super::probe::redact_probe;
 
 /// Copies variable references and the names of Secrets and files from `original` back into its `redacted` form.
-pub(crate) fn show_secret_names(original: &Value, redacted: &mut Value) {
+pub(crate) fn restore_secret_references(original: &Value, redacted: &mut Value) {
     match (original, redacted) {
         (Value::Object(members), Value::Object(redacted)) => {
             for (key, member) in members {
                 let name = members.get("name").and_then(Value::as_str).filter(|_| key == "value").unwrap_or(key);
                 match redacted.get_mut(key) {
-                    Some(redacted) if names_place(name, member) => redacted.clone_from(member),
-                    Some(redacted) => show_secret_names(member, redacted),
+                    Some(redacted) if only_names_secret_or_password_file(name, member) => redacted.clone_from(member),
+                    Some(redacted) => restore_secret_references(member, redacted),
                     None => {}
                 }
             }
         }
         (Value::Array(items), Value::Array(redacted)) => {
-            items.iter().zip(redacted).for_each(|(item, redacted)| show_secret_names(item, redacted));
+            items.iter().zip(redacted).for_each(|(item, redacted)| restore_secret_references(item, redacted));
         }
-        (Value::String(text), redacted) if text.is_empty() || is_variable(text) => redacted.clone_from(original),
+        (Value::String(text), redacted) if text.is_empty() || is_variable_reference(text) => {
+            redacted.clone_from(original)
+        }
         _ => {}
     }
 }
 
 /// Returns true if the `value` of the key or variable `name` only gives the location of a password, or states that
 /// there is no password.
-fn names_place(name: &str, value: &Value) -> bool {
+fn only_names_secret_or_password_file(name: &str, value: &Value) -> bool {
     let name = name.to_ascii_lowercase();
-    let Some(text) = value.as_str() else { return name.ends_with("probe") && has_only_variables(value) };
+    let Some(text) = value.as_str() else { return name.ends_with("probe") && probe_has_no_literal_password(value) };
     let is_file = name.ends_with("file") && text.starts_with('/');
     is_file || ["existingsecret", "secretname", "allow_empty"].iter().any(|part| name.contains(part))
 }
 
 /// Returns true if redaction would not change the exec probe. `${NAME}` is rewritten first, because `redact_probe`
 /// recognises only `$NAME`.
-fn has_only_variables(probe: &Value) -> bool {
+fn probe_has_no_literal_password(probe: &Value) -> bool {
     let plain = serde_json::from_str::<Value>(&probe.to_string().replace("${", "$"));
     plain.is_ok_and(|plain| plain.get("exec").is_some() && redact_probe(&plain) == plain)
 }
 
 /// Returns true if a line of a Helm template names a Secret, or if its value is a variable or a `{{ }}` action without
 /// a literal.
-pub(crate) fn is_secret_name_line(line: &str) -> bool {
+pub(crate) fn line_only_refers_to_secret(line: &str) -> bool {
     let entry = line.trim().trim_start_matches("- ");
     let is_key = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphabetic());
     let (key, value) = entry.split_once(':').filter(|(key, _)| is_key(key)).unwrap_or(("", entry));
@@ -53,19 +55,19 @@ pub(crate) fn is_secret_name_line(line: &str) -> bool {
     let action = value.strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
     let is_lookup = action.is_some_and(|action| !action.contains(['"', '`', '{']) && !action.contains("/*"));
     let names_object = matches!(key, "name" | "key" | "secretName" | "optional") && !value.contains(": ");
-    names_object || is_lookup || is_variable(value) || (value.is_empty() && !key.is_empty())
+    names_object || is_lookup || is_variable_reference(value) || (value.is_empty() && !key.is_empty())
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{is_secret_name_line, show_secret_names};
+    use super::{line_only_refers_to_secret, restore_secret_references};
     use crate::redis::Redacted;
 
     fn redact_and_restore(written: &Value) -> Value {
         let mut shown = Redacted::object(written).into_value();
-        show_secret_names(written, &mut shown);
+        restore_secret_references(written, &mut shown);
         shown
     }
 
@@ -86,7 +88,7 @@ mod tests {
         }
         for line in ["  valueFrom:", "- name: REDIS_PASSWORD", "key: password", "value: {{ .Values.password | quote }}"]
         {
-            assert!(is_secret_name_line(line), "{line}");
+            assert!(line_only_refers_to_secret(line), "{line}");
         }
     }
 
@@ -104,7 +106,7 @@ mod tests {
         for line in
             ["value: hunter2", "- hunter2", "value: {{ .Values.a | default \"hunter2\" }}", "name: a, value: hunter2"]
         {
-            assert!(!is_secret_name_line(line), "{line}");
+            assert!(!line_only_refers_to_secret(line), "{line}");
         }
     }
 }

@@ -7,42 +7,42 @@
 use std::ops::Range;
 
 use super::renames::RENAME;
-use super::words::{HIDDEN, is_secret_directive, names_secret};
+use super::words::{HIDDEN, is_secret_directive, name_suggests_secret};
 use crate::redis::versions::is_directive;
 
 /// The marker that replaces the rest of a line if that rest is not known to be free of passwords.
 pub(crate) const ELLIPSIS: &str = "…";
 
 /// Fields whose values are never passwords.
-const FIELDS: &str = "accessModes apiVersion app architecture claimName clusterIP clusterSize component containerPort controlledResources \
+const SAFE_FIELDS: &str = "accessModes apiVersion app architecture claimName clusterIP clusterSize component containerPort controlledResources \
     cpu enabled expires failureThreshold fsGroup host hostNetwork hostPort image imagePullPolicy kind maxReplicas maxSurge \
     maxUnavailable medium memory minAvailable minReplicas mountPath name namespace nodePort path persistenceEnabled \
     podManagementPolicy port protocol publishNotReadyAddresses quorum readOnly readOnlyRootFilesystem registry replicaCount \
     replicas repository resourcesPreset role runAsUser serviceName shards size sizeLimit storage storageClass storageClassName \
     subPath tag targetPort topologyKey type updateMode";
 /// The suffixes of further field names whose values are never passwords.
-const FIELD_ENDS: &str =
+const SAFE_FIELD_SUFFIXES: &str =
     "Class Count Limit Mode Name Path Percent Policy Port Preset Seconds Size Strategy Type Version";
 /// The names of programs, and their common arguments, that are safe to show.
 const PROGRAMS: &str = "redis-server redis-sentinel redis-cli valkey-server valkey-sentinel valkey-cli keydb-server exec sh \
     bash -c -ec echo ping";
 /// The punctuation of YAML and the shell, which contains no data.
-const SIGNS: &str = ": - --- | |- |+ > >- >> && ; \\";
+const PUNCTUATION: &str = ": - --- | |- |+ > >- >> && ; \\";
 /// The keywords of redis.conf that `versions.txt` does not list.
 const STATEMENTS: &str = "include loadmodule rename-command sentinel user";
 
 /// The start of a line that contains no password and so may be shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Harmless {
+pub(crate) struct ShowablePrefix {
     /// The length of the prefix in bytes.
     pub(crate) length: usize,
     /// The marker that replaces the rest of the line; `None` if the whole line is shown.
-    pub(crate) rest: Option<&'static str>,
+    pub(crate) rest_marker: Option<&'static str>,
 }
 
 /// The kind of word that the scanner expects next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Next {
+enum ExpectedWord {
     Anything,
     /// The `value` of an environment variable, whose `name` may come later.
     Variable,
@@ -60,154 +60,177 @@ enum Next {
 
 /// Returns the prefix of `text`, a part of one line, that is safe to show. `preceding_text` is the text before it in
 /// the file, and `word_in_message` is a word that the finding's message shows anyway.
-pub(crate) fn find_harmless(preceding_text: &str, text: &str, word_in_message: Option<&str>) -> Harmless {
-    let mut expected = after_last_word(preceding_text);
+pub(crate) fn find_showable_prefix(preceding_text: &str, text: &str, word_in_message: Option<&str>) -> ShowablePrefix {
+    let mut expected = expected_word_after_text(preceding_text);
     let mut length = text.len() - text.trim_start_matches([' ', '\t']).len();
-    for range in split_words(text) {
+    for range in split_into_word_ranges(text) {
         let word = &text[range.clone()];
-        let key = read_key(text, &range);
-        if expected == Next::Rename(0) && has_empty_word(text.get(length..range.start).unwrap_or_default()) {
-            expected = Next::Anything;
+        let key = parse_mapping_key(text, &range);
+        if expected == ExpectedWord::Rename(0)
+            && contains_empty_quotes(text.get(length..range.start).unwrap_or_default())
+        {
+            expected = ExpectedWord::Anything;
         }
         let after = match (&key, expected) {
-            (None, Next::Password | Next::MaybePassword) if is_pod_variable(word) => Some(Next::Anything),
-            (_, Next::Password | Next::Comment | Next::Rename(0)) => None,
-            (Some((key, _)), _) => Some(after_key(key, expected)),
-            (None, _) if word_in_message.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => Some(Next::Comment),
-            (None, _) => after_word(word, expected),
+            (None, ExpectedWord::Password | ExpectedWord::MaybePassword) if is_kubelet_variable_reference(word) => {
+                Some(ExpectedWord::Anything)
+            }
+            (_, ExpectedWord::Password | ExpectedWord::Comment | ExpectedWord::Rename(0)) => None,
+            (Some((key, _)), _) => Some(expected_word_after_key(key, expected)),
+            (None, _) if word_in_message.is_some_and(|shown| shown.eq_ignore_ascii_case(word)) => {
+                Some(ExpectedWord::Comment)
+            }
+            (None, _) => expected_word_after_safe_word(word, expected),
         };
         let Some(after) = after else {
-            let is_password = matches!(expected, Next::Password | Next::MaybePassword | Next::Rename(0));
-            return Harmless { length, rest: Some(if is_password { HIDDEN } else { ELLIPSIS }) };
+            let is_password =
+                matches!(expected, ExpectedWord::Password | ExpectedWord::MaybePassword | ExpectedWord::Rename(0));
+            return ShowablePrefix { length, rest_marker: Some(if is_password { HIDDEN } else { ELLIPSIS }) };
         };
         expected = after;
         length = key.map_or(range.end, |(_, end)| end);
     }
     // A password may consist only of separator characters, which `split_into_word_ranges` skips.
-    let has_rest = expected == Next::Password && !text[length..].trim().is_empty();
-    if has_rest { Harmless { length, rest: Some(HIDDEN) } } else { Harmless { length: text.len(), rest: None } }
+    let has_rest = expected == ExpectedWord::Password && !text[length..].trim().is_empty();
+    if has_rest {
+        ShowablePrefix { length, rest_marker: Some(HIDDEN) }
+    } else {
+        ShowablePrefix { length: text.len(), rest_marker: None }
+    }
 }
 
 /// Returns true if `gap`, the text between two words, contains `""` or `''`.
-fn has_empty_word(gap: &str) -> bool {
+fn contains_empty_quotes(gap: &str) -> bool {
     ["\"\"", "''", "\\\"\\\""].iter().any(|empty| gap.contains(empty))
 }
 
 /// Returns the byte offset of the mapping key at the end of `text`; `None` if `text` does not end in a key.
-pub(crate) fn find_last_key(text: &str) -> Option<usize> {
-    let range = split_words(text).pop()?;
-    read_key(text, &range)?;
+pub(crate) fn find_trailing_key_offset(text: &str) -> Option<usize> {
+    let range = split_into_word_ranges(text).pop()?;
+    parse_mapping_key(text, &range)?;
     Some(range.start - usize::from(text[..range.start].ends_with(['"', '\''])))
 }
 
 /// Returns the kind of word that follows `text`, from its last word other than punctuation. For example, a password
 /// follows `- --requirepass`.
-fn after_last_word(text: &str) -> Next {
-    let words = split_words(text);
-    let Some(range) = words.iter().rfind(|range| !is_listed(SIGNS, &text[(*range).clone()])) else {
-        return Next::Anything;
+fn expected_word_after_text(text: &str) -> ExpectedWord {
+    let words = split_into_word_ranges(text);
+    let Some(range) = words.iter().rfind(|range| !is_in_space_separated_list(PUNCTUATION, &text[(*range).clone()]))
+    else {
+        return ExpectedWord::Anything;
     };
     let word = &text[range.clone()];
-    if tells_of_password(word) {
-        return Next::MaybePassword;
+    if indicates_password(word) {
+        return ExpectedWord::MaybePassword;
     }
-    match word.strip_prefix("--").and_then(after_directive) {
-        Some(Next::Arguments(_)) => Next::Arguments(1),
-        Some(expected @ Next::Rename(_)) => expected,
-        _ => Next::Anything,
+    match word.strip_prefix("--").and_then(expected_word_after_directive) {
+        Some(ExpectedWord::Arguments(_)) => ExpectedWord::Arguments(1),
+        Some(expected @ ExpectedWord::Rename(_)) => expected,
+        _ => ExpectedWord::Anything,
     }
 }
 
-fn after_key(key: &str, expected: Next) -> Next {
-    if tells_of_password(key) && key != "a" {
-        Next::Password
-    } else if is_listed(FIELDS, key)
-        || FIELD_ENDS.split(' ').any(|end| key.ends_with(end))
+fn expected_word_after_key(key: &str, expected: ExpectedWord) -> ExpectedWord {
+    if indicates_password(key) && key != "a" {
+        ExpectedWord::Password
+    } else if is_in_space_separated_list(SAFE_FIELDS, key)
+        || SAFE_FIELD_SUFFIXES.split(' ').any(|end| key.ends_with(end))
         || key.starts_with("app.kubernetes.io/")
     {
-        Next::Field
+        ExpectedWord::Field
     } else if key == "value" {
-        if expected == Next::MaybePassword { Next::Password } else { Next::Variable }
+        if expected == ExpectedWord::MaybePassword { ExpectedWord::Password } else { ExpectedWord::Variable }
     } else {
-        after_directive(key).unwrap_or(Next::Anything)
+        expected_word_after_directive(key).unwrap_or(ExpectedWord::Anything)
     }
 }
 
 /// Returns the kind of word that follows `word`; `None` if `word` itself is not safe to show.
-fn after_word(word: &str, expected: Next) -> Option<Next> {
-    if is_listed(SIGNS, word) {
+fn expected_word_after_safe_word(word: &str, expected: ExpectedWord) -> Option<ExpectedWord> {
+    if is_in_space_separated_list(PUNCTUATION, word) {
         return Some(expected);
     }
     if word == "#" {
-        return Some(Next::Comment);
+        return Some(ExpectedWord::Comment);
     }
     match expected {
         _ if word.contains("://") => None,
-        Next::Field if tells_of_password(word) => Some(Next::MaybePassword),
-        Next::Field => Some(Next::Anything),
-        Next::Arguments(3) if word.eq_ignore_ascii_case(RENAME) => Some(Next::Rename(2)),
-        Next::Rename(remaining) => remaining.checked_sub(1).map(Next::Rename),
-        Next::Arguments(remaining @ 1..) if !word.starts_with("--") && !word.contains('=') => {
-            Some(if tells_of_password(word) { Next::Password } else { Next::Arguments(remaining - 1) })
+        ExpectedWord::Field if indicates_password(word) => Some(ExpectedWord::MaybePassword),
+        ExpectedWord::Field => Some(ExpectedWord::Anything),
+        ExpectedWord::Arguments(3) if word.eq_ignore_ascii_case(RENAME) => Some(ExpectedWord::Rename(2)),
+        ExpectedWord::Rename(remaining) => remaining.checked_sub(1).map(ExpectedWord::Rename),
+        ExpectedWord::Arguments(remaining @ 1..) if !word.starts_with("--") && !word.contains('=') => {
+            Some(if indicates_password(word) { ExpectedWord::Password } else { ExpectedWord::Arguments(remaining - 1) })
         }
-        Next::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => Some(expected),
-        Next::Arguments(0) if is_address(word) => Some(expected),
-        Next::MaybePassword if !word.starts_with("--") => None,
-        Next::Variable if !word.starts_with("--") && !is_size(word) => None,
-        _ if is_size(word) || is_program(word) || is_plain_value(word) || is_reference(word) => Some(Next::Anything),
-        _ if word.split_once('=').is_some_and(|(option, value)| is_harmless_option(option, value)) => {
-            Some(Next::Anything)
+        ExpectedWord::Arguments(0) if word.bytes().all(|byte| byte.is_ascii_digit()) && word.len() <= 5 => {
+            Some(expected)
         }
-        _ => after_directive(word.strip_prefix("--").unwrap_or(word)),
+        ExpectedWord::Arguments(0) if looks_like_ip_address(word) => Some(expected),
+        ExpectedWord::MaybePassword if !word.starts_with("--") => None,
+        ExpectedWord::Variable if !word.starts_with("--") && !is_size_with_unit(word) => None,
+        _ if is_size_with_unit(word)
+            || is_known_program_or_script_path(word)
+            || is_boolean_or_short_number(word)
+            || is_variable_reference(word) =>
+        {
+            Some(ExpectedWord::Anything)
+        }
+        _ if word.split_once('=').is_some_and(|(option, value)| is_option_with_safe_value(option, value)) => {
+            Some(ExpectedWord::Anything)
+        }
+        _ => expected_word_after_directive(word.strip_prefix("--").unwrap_or(word)),
     }
 }
 
 /// Returns the kind of word that follows the directive name `word`; `None` if `word` is not a directive.
-fn after_directive(word: &str) -> Option<Next> {
+fn expected_word_after_directive(word: &str) -> Option<ExpectedWord> {
     let name = word.to_ascii_lowercase();
-    if !is_directive(&name) && !is_listed(STATEMENTS, &name) {
+    if !is_directive(&name) && !is_in_space_separated_list(STATEMENTS, &name) {
         return None;
     }
     Some(match name.as_str() {
-        _ if tells_of_password(&name) => Next::Password,
-        "sentinel" => Next::Arguments(3),
-        RENAME => Next::Rename(1),
-        _ => Next::Arguments(1),
+        _ if indicates_password(&name) => ExpectedWord::Password,
+        "sentinel" => ExpectedWord::Arguments(3),
+        RENAME => ExpectedWord::Rename(1),
+        _ => ExpectedWord::Arguments(1),
     })
 }
 
-fn tells_of_password(word: &str) -> bool {
+fn indicates_password(word: &str) -> bool {
     let name = word.trim_start_matches('-').to_ascii_lowercase();
-    names_secret(word) || is_secret_directive(&name) || name.contains("pass") || matches!(name.as_str(), "a" | "auth")
+    name_suggests_secret(word)
+        || is_secret_directive(&name)
+        || name.contains("pass")
+        || matches!(name.as_str(), "a" | "auth")
 }
 
 /// Returns true for `768mb` or `1Gi`. A bare number may be a password.
-fn is_size(word: &str) -> bool {
+fn is_size_with_unit(word: &str) -> bool {
     let unit = word.trim_start_matches(|letter: char| letter.is_ascii_digit());
     unit.len() < word.len() && ["kb", "mb", "gb", "Ki", "Mi", "Gi"].iter().any(|known| known.eq_ignore_ascii_case(unit))
 }
 
 /// Returns true for a boolean, `null`, or a number that is too short for a password: `50`, `250m`, `30s`, `75%`.
-fn is_plain_value(word: &str) -> bool {
+fn is_boolean_or_short_number(word: &str) -> bool {
     let number = word.strip_suffix(['m', 's', '%']).unwrap_or(word);
     matches!(word, "yes" | "no" | "true" | "false" | "null")
         || ((1..=3).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 /// Returns true for `10.0.0.7` or `-::1`.
-fn is_address(word: &str) -> bool {
+fn looks_like_ip_address(word: &str) -> bool {
     word.contains(['.', ':']) && word.bytes().all(|byte| byte.is_ascii_digit() || b".:-*".contains(&byte))
 }
 
 /// Returns true for `$(NAME)`, which the kubelet replaces.
-fn is_pod_variable(word: &str) -> bool {
+fn is_kubelet_variable_reference(word: &str) -> bool {
     word.strip_prefix("$(").and_then(|rest| rest.strip_suffix(')')).is_some_and(is_variable_name)
 }
 
 /// Returns true for a reference to a variable: Kubernetes' `$(NAME)`, or the shell's `$NAME`, `$@` or `$1`.
-fn is_reference(word: &str) -> bool {
+fn is_variable_reference(word: &str) -> bool {
     let name = word.strip_prefix('$').unwrap_or_default();
-    is_pod_variable(word) || is_variable_name(name) || matches!(name.as_bytes(), [b'@' | b'0'..=b'9'])
+    is_kubelet_variable_reference(word) || is_variable_name(name) || matches!(name.as_bytes(), [b'@' | b'0'..=b'9'])
 }
 
 fn is_variable_name(name: &str) -> bool {
@@ -215,28 +238,28 @@ fn is_variable_name(name: &str) -> bool {
 }
 
 /// Returns true if `option=value` sets a directive to a size, a boolean or a short number, as `--maxmemory=1gb` does.
-fn is_harmless_option(option: &str, value: &str) -> bool {
-    option.strip_prefix("--").and_then(after_directive) == Some(Next::Arguments(1))
-        && (is_size(value) || is_plain_value(value))
+fn is_option_with_safe_value(option: &str, value: &str) -> bool {
+    option.strip_prefix("--").and_then(expected_word_after_directive) == Some(ExpectedWord::Arguments(1))
+        && (is_size_with_unit(value) || is_boolean_or_short_number(value))
 }
 
 /// Returns true for a known program, or for the path of a `.sh` or `.conf` file.
-fn is_program(word: &str) -> bool {
+fn is_known_program_or_script_path(word: &str) -> bool {
     let name = word.rsplit('/').next().unwrap_or(word);
     let is_file = matches!(name.rsplit_once('.'), Some((_, "conf" | "sh")));
-    word.bytes().all(is_of_name) && (is_file || is_listed(PROGRAMS, name))
+    word.bytes().all(is_key_or_path_byte) && (is_file || is_in_space_separated_list(PROGRAMS, name))
 }
 
-fn is_listed(list: &str, word: &str) -> bool {
+fn is_in_space_separated_list(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
-fn is_of_name(byte: u8) -> bool {
+fn is_key_or_path_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"._/-".contains(&byte)
 }
 
 /// Parses the range `word` of `text` as `key:` or `"key":`. Returns the key and the byte offset after its colon.
-fn read_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> {
+fn parse_mapping_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> {
     let written = &text[word.clone()];
     let (key, end) = if text[..word.start].ends_with(['"', '\'']) {
         let rest = text[word.end..].strip_prefix(['"', '\''])?.trim_start_matches(' ').strip_prefix(':')?;
@@ -246,12 +269,12 @@ fn read_key<'a>(text: &'a str, word: &Range<usize>) -> Option<(&'a str, usize)> 
     } else {
         (written.strip_suffix(':')?, word.end)
     };
-    (!key.is_empty() && key.bytes().all(is_of_name)).then_some((key, end))
+    (!key.is_empty() && key.bytes().all(is_key_or_path_byte)).then_some((key, end))
 }
 
 /// Returns the byte ranges of the words in `text`. Words are separated by whitespace, the punctuation of YAML's flow
 /// style, the colon after a quoted key, and escapes such as `\n`.
-fn split_words(text: &str) -> Vec<Range<usize>> {
+fn split_into_word_ranges(text: &str) -> Vec<Range<usize>> {
     let bytes = text.as_bytes();
     let (mut words, mut start, mut offset) = (Vec::new(), 0, 0);
     while offset < bytes.len() {
@@ -281,7 +304,7 @@ mod tests {
     use super::*;
 
     fn redact_excerpt(before: &str, text: &str) -> String {
-        let Harmless { length, rest_marker: rest } = find_harmless(before, text, None);
+        let ShowablePrefix { length, rest_marker: rest } = find_showable_prefix(before, text, None);
         format!("{}{}", &text[..length], rest.map_or(String::new(), |rest| format!(" {rest}")))
     }
 

@@ -4,7 +4,7 @@
 pub(crate) const HIDDEN: &str = "(redacted)";
 
 /// The lower-case substrings that indicate a password in a name or a line.
-pub(super) const NAME_PARTS: [&str; 14] = [
+pub(super) const SECRET_NAME_PARTS: [&str; 14] = [
     "requirepass",
     "masterauth",
     "masteruser",
@@ -22,14 +22,14 @@ pub(super) const NAME_PARTS: [&str; 14] = [
 ];
 
 /// The options in a list of arguments whose value may be a password, regardless of their names.
-const OPTIONS: [&str; 6] = ["-a", "-u", "--pass", "--user", "--sentinel", "--tls-key-file-pass"];
+const PASSWORD_OPTIONS: [&str; 6] = ["-a", "-u", "--pass", "--user", "--sentinel", "--tls-key-file-pass"];
 /// The options in a shell script whose value may be a password, with their surrounding spaces.
-pub(super) const OPTIONS_IN_LINE: [&str; 3] = [" -a ", " -u ", "--user "];
+pub(super) const PASSWORD_OPTIONS_IN_SCRIPT: [&str; 3] = [" -a ", " -u ", "--user "];
 
 /// The words that precede a password in a probe's command, as separate arguments or within a shell script.
-pub(super) const PROBE_OPTIONS: [&str; 7] = ["-a", "--pass", "--user", "-u", "AUTH", "auth", "--password"];
+pub(super) const PROBE_PASSWORD_OPTIONS: [&str; 7] = ["-a", "--pass", "--user", "-u", "AUTH", "auth", "--password"];
 /// The words in probes that are never passwords: programs, options, Redis commands and their replies.
-pub(super) const PROBE_WORDS: [&str; 77] = [
+pub(super) const SAFE_PROBE_WORDS: [&str; 77] = [
     "sh",
     "bash",
     "ash",
@@ -113,14 +113,14 @@ pub(super) const PROBE_WORDS: [&str; 77] = [
 const FIELDS: [&str; 3] = ["command", "args", "env"];
 
 /// Returns true if `name` contains a word that indicates a secret, such as `password` or `token`.
-pub(super) fn names_secret(name: &str) -> bool {
+pub(super) fn name_suggests_secret(name: &str) -> bool {
     let name = name.to_lowercase();
-    NAME_PARTS.iter().any(|part| name.contains(part))
+    SECRET_NAME_PARTS.iter().any(|part| name.contains(part))
 }
 
 /// Returns true if the value of the command-line option may be a password.
-pub(super) fn takes_secret(option: &str) -> bool {
-    OPTIONS.contains(&option) || names_secret(option)
+pub(super) fn option_takes_secret(option: &str) -> bool {
+    PASSWORD_OPTIONS.contains(&option) || name_suggests_secret(option)
 }
 
 /// Returns true if the value at `path` in a container, such as `args.0`, may be a password.

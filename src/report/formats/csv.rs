@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::forecast::Forecast;
 use crate::report::saved::{SavedFinding, SavedReport, SavedUnread, UNREAD_REDIS};
 
@@ -93,7 +93,7 @@ fn build_row(finding: &SavedFinding, forecast: &Forecast, incident_description: 
 /// many locales `;` starts a new cell.
 fn escape_formula(cell: &str) -> String {
     let mut escaped = String::with_capacity(cell.len());
-    for part in printable(cell).split_inclusive(';') {
+    for part in to_printable_line(cell).split_inclusive(';') {
         // Some spreadsheets ignore leading blanks and quotes, and also start a formula at a full-width `＝`, `＋`, `－` or
         // `＠`.
         let start = part.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '"');

@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 
 use super::checkout::Checkout;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::forecast::Forecast;
 use crate::report::numbered::{Numbered, number};
 use crate::report::repeats::Repeats;
@@ -92,7 +92,7 @@ fn format_message(finding: &Numbered<SavedFinding>, forecast: &Forecast, repeats
 
 /// Escapes the message of a workflow command, in which a line break would start another command.
 fn escape_data(text: &str) -> String {
-    printable(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
+    to_printable_line(&text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A"))
 }
 
 /// Escapes the value of a workflow command's property, in which a comma would end the value and `::` all properties.

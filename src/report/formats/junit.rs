@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
-use crate::kubernetes::printable_lines;
+use crate::kubernetes::to_printable_lines;
 use crate::report::forecast::Forecast;
 use crate::report::gate::Gate;
 use crate::report::numbered::{Numbered, number};
@@ -213,5 +213,5 @@ fn write_case(
 
 /// Replaces the characters that XML 1.0 does not allow, even in escaped form.
 fn sanitize_text(text: &str) -> String {
-    printable_lines(text).replace(['\u{fffe}', '\u{ffff}'], " ")
+    to_printable_lines(text).replace(['\u{fffe}', '\u{ffff}'], " ")
 }

@@ -29,24 +29,24 @@ const CHANGE_COLUMNS: &str = "| Severity | Rule | Workload | What is wrong |\n|-
 
 /// The remaining byte budget for output lines, and the number of lines that did not fit.
 struct Room {
-    bytes: usize,
+    remaining_bytes: usize,
     left_out: usize,
 }
 
 impl Room {
     fn new(bytes: usize) -> Self {
-        Self { bytes, left_out: 0 }
+        Self { remaining_bytes: bytes, left_out: 0 }
     }
 
     /// Writes the lines that fit into the budget. `heading` is written before the first of them.
     fn write(&mut self, out: &mut dyn Write, mut heading: &str, lines: impl Iterator<Item = String>) -> io::Result<()> {
         for line in lines {
-            let Some(remaining) = self.bytes.checked_sub(heading.len() + line.len() + 1) else {
+            let Some(remaining) = self.remaining_bytes.checked_sub(heading.len() + line.len() + 1) else {
                 self.left_out += 1;
                 continue;
             };
             writeln!(out, "{heading}{line}")?;
-            (self.bytes, heading) = (remaining, "");
+            (self.remaining_bytes, heading) = (remaining, "");
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ type Key = (String, String, String, String);
 
 impl ObjectReport {
     /// Parses the JSON of a report object, whatever tool wrote it; `None` if the JSON is not a report.
-    pub(crate) fn read(json_text: &str) -> Option<Self> {
+    pub(crate) fn parse_json(json_text: &str) -> Option<Self> {
         let object = parse_object(json_text).ok()?;
         let namespace = object.pointer("/metadata/namespace").and_then(Value::as_str).unwrap_or_default().to_owned();
         let mut report: Self = serde_json::from_value(object).ok()?;
@@ -42,7 +42,7 @@ impl SavedReport {
     pub(crate) fn of_objects(reports: &[ObjectReport], time: Timestamp) -> Self {
         let mut workloads: BTreeMap<Key, (ObjectRef, Vec<SavedFinding>)> = BTreeMap::new();
         for workload in reports.iter().filter(|report| report.is_own()).filter_map(|report| report.scope.as_ref()) {
-            workloads.entry(workload.key()).or_insert_with(|| (workload.object(), Vec::new()));
+            workloads.entry(workload.key()).or_insert_with(|| (workload.to_object_ref(), Vec::new()));
         }
         for report in reports {
             for result in report.results.iter().filter(|result| !matches!(&*result.result, "pass" | "skip")) {
@@ -77,7 +77,7 @@ impl Reference {
         (self.namespace.clone(), self.name.clone(), group.to_owned(), self.kind.clone())
     }
 
-    fn object(&self) -> ObjectRef {
+    fn to_object_ref(&self) -> ObjectRef {
         ObjectRef::new(&self.api_version, &self.kind, &self.namespace, &self.name)
     }
 }
@@ -196,7 +196,8 @@ mod tests {
                 {"source": "kyverno", "policy": "limits", "rule": "ram", "result": "pass"}]})
         };
         let objects = [foreign_report("cart"), own_report, foreign_report("web")];
-        let reports: Vec<_> = objects.iter().filter_map(|object| ObjectReport::read(&object.to_string())).collect();
+        let reports: Vec<_> =
+            objects.iter().filter_map(|object| ObjectReport::parse_json(&object.to_string())).collect();
         let report = SavedReport::of_objects(&reports, Timestamp::UNIX_EPOCH);
         let severities: Vec<_> = report.findings.iter().map(|finding| (&*finding.rule, finding.severity)).collect();
         assert_eq!(severities, [("maxmemory-missing", Severity::High), ("kyverno/limits/cpu", Severity::Info)]);

@@ -22,17 +22,17 @@ struct WorkloadKey {
 
 impl Purposes {
     pub(super) fn add(&mut self, workload: &SavedWorkload, purpose: Option<KnownPurpose>) {
-        self.0.entry(WorkloadKey::of(workload)).or_default().push_back(purpose);
+        self.0.entry(WorkloadKey::from_workload(workload)).or_default().push_back(purpose);
     }
 
     /// Removes and returns the purpose of a workload.
     pub(in crate::report) fn take(&mut self, workload: &SavedWorkload) -> Option<KnownPurpose> {
-        self.0.get_mut(&WorkloadKey::of(workload))?.pop_front()?
+        self.0.get_mut(&WorkloadKey::from_workload(workload))?.pop_front()?
     }
 }
 
 impl WorkloadKey {
-    fn of(workload: &SavedWorkload) -> Self {
+    fn from_workload(workload: &SavedWorkload) -> Self {
         Self {
             object: workload.object.clone(),
             component: workload.component().map(str::to_owned),

@@ -103,7 +103,7 @@ impl SavedNamespace {
 
 impl SavedQuota {
     fn new(quota: &Quota) -> Self {
-        let remaining = quota.left.as_ref().ok();
+        let remaining = quota.remaining.as_ref().ok();
         let assumes = remaining
             .filter(|remaining| remaining.assumes_no_default_class)
             .map(|_| format!("Pods that name no PriorityClass have none: {}", Remaining::ASSUMPTION));
@@ -114,7 +114,7 @@ impl SavedQuota {
             for_each_node_bytes: remaining.map(|remaining| remaining.each_node),
             scopes: remaining.map(|remaining| remaining.scopes.clone()),
             assumes,
-            undecided: quota.left.as_ref().err().map(ToString::to_string),
+            undecided: quota.remaining.as_ref().err().map(ToString::to_string),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::checked::format_title;
 use crate::rules::Writes;
-use crate::workload::LONE_SERVER;
+use crate::workload::ADDRESS_ONLY_KIND;
 
 /// The label that names the component which an operator creates. Only reports have this label; no object does.
 const COMPONENT: &str = "plimsoll.dev/component";
@@ -70,7 +70,7 @@ impl SavedWorkload {
 
     /// Returns the worst memory headroom among the workload's servers; `None` if no server runs.
     pub(in crate::report) fn headroom(&self) -> Option<Headroom> {
-        if self.object.kind == LONE_SERVER {
+        if self.object.kind == ADDRESS_ONLY_KIND {
             return Some(Headroom::Unknown); // A server without a workload has no manifest, so its limit is unknown.
         }
         if self.replicas == Some(0) {

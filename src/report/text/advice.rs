@@ -5,7 +5,7 @@ use std::io;
 
 use anstyle::AnsiColor;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::run::Rehearsal;
 use crate::report::{RunReport, Strictness};
@@ -43,7 +43,7 @@ impl Page<'_> {
 
     /// Writes the `plimsoll fix` command to run, with the number of findings that it repairs if that is known.
     pub(super) fn fixable(&mut self, report: &RunReport) -> io::Result<()> {
-        let command = format!("plimsoll fix{}", printable(&report.fix_arguments));
+        let command = format!("plimsoll fix{}", to_printable_line(&report.fix_arguments));
         let findings = report.workloads.iter().flat_map(|checked| &checked.findings).filter(|finding| finding.counts());
         let tried: Vec<Applicability> = findings.filter_map(|finding| finding.tried_fix).collect();
         match report.rehearsal {

@@ -5,7 +5,7 @@ use std::io;
 use anstyle::{AnsiColor, Style};
 
 use crate::diagnosis::{ServingState, Verdict};
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::policy::Action;
 use crate::report::page::{BOLD, DIM, Page, counted, fill};
 use crate::report::summary::{Concern, list_concerns};
@@ -107,7 +107,7 @@ impl Page<'_> {
         writeln!(self.out, "{BOLD}What has happened{BOLD:#}")?;
         for (checked, assessment) in affected.by_ref().take(if is_collapsed { MAX_IN_FULL } else { usize::MAX }) {
             let style = if assessment.risk == Risk::Dying { color(Risk::Dying) } else { BOLD };
-            writeln!(self.out, "  {style}{}{style:#}", printable(&checked.title()))?;
+            writeln!(self.out, "  {style}{}{style:#}", to_printable_line(&checked.title()))?;
             let mut explained = None;
             for incident in &assessment.incidents {
                 if is_short && follows_from_crash(incident, &assessment.incidents) {
@@ -144,7 +144,7 @@ impl Page<'_> {
             return Ok(());
         }
         match &incident.log_command {
-            Some(command) => writeln!(self.out, "      its log: {}", printable(command)),
+            Some(command) => writeln!(self.out, "      its log: {}", to_printable_line(command)),
             None => Ok(()),
         }
     }
@@ -189,7 +189,7 @@ impl Page<'_> {
             let start = format!("{0}{1:10}{0:#}  {name}", color(assessment.risk), assessment.risk.words());
             if !report.chosen_rules().is_empty() {
                 let first = fold_findings(checked).into_iter().next();
-                writeln!(self.out, "{start}  {}", printable(first.map_or("", |cause| &cause.lead.message)))?;
+                writeln!(self.out, "{start}  {}", to_printable_line(first.map_or("", |cause| &cause.lead.message)))?;
                 continue;
             }
             let mut lines = (1..=MAX_CAUSES)
@@ -243,11 +243,11 @@ impl Page<'_> {
             writeln!(self.out, "\n{BOLD}Next steps{BOLD:#}")?;
         }
         for (step, number) in triage.steps.iter().zip(1..) {
-            let message = printable(&step.message);
+            let message = to_printable_line(&step.message);
             let message = self.width.map_or_else(|| message.clone(), |width| hang(&message, width));
             writeln!(self.out, "  {0}{number}.{0:#} {message}", color(step.risk))?;
             if !step.command.is_empty() {
-                writeln!(self.out, "       {BOLD}{}{BOLD:#}", printable(&step.command))?;
+                writeln!(self.out, "       {BOLD}{}{BOLD:#}", to_printable_line(&step.command))?;
             }
         }
         Ok(())
@@ -275,7 +275,7 @@ fn name_in_columns(checked: &CheckedWorkload) -> [String; 2] {
     let workload = &checked.workload;
     let component = checked.component.as_ref().map_or(String::new(), |name| format!(" ({name})"));
     let name = format!("{}/{}{component}", short_kind(&workload.object), workload.object.name);
-    [printable(&workload.object.namespace), printable(&name)]
+    [to_printable_line(&workload.object.namespace), to_printable_line(&name)]
 }
 
 /// Lists a workload's worst incident and causes, at most `max_items` in all, and counts the remaining findings.
@@ -288,7 +288,7 @@ fn summarise(checked: &CheckedWorkload, assessment: &Assessed, mut max_items: us
     }
     let mut others = 0;
     for cause in fold_findings(checked) {
-        let rule = printable(&cause.lead.rule);
+        let rule = to_printable_line(&cause.lead.rule);
         match cause.count {
             count if parts.len() >= max_items => others += count,
             1 => parts.push(rule),

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::difference::{DiffStatus, Difference};
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page, counted};
@@ -47,6 +47,6 @@ impl ToText for Difference<'_> {
 
 fn write_finding(page: &mut Page<'_>, finding: &SavedFinding) -> io::Result<()> {
     let (rule, workload) = (&finding.rule, finding.workload_with_file());
-    writeln!(page.out, "  {:<6}  {rule}  {}", finding.severity, printable(&workload))?;
+    writeln!(page.out, "  {:<6}  {rule}  {}", finding.severity, to_printable_line(&workload))?;
     page.wrapped(&finding.message, 10)
 }

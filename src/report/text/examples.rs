@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use crate::kubernetes::plain;
+use crate::kubernetes::scalar_to_string;
 use crate::rules::expand_example_to_statefulset;
 
 /// The maximum length of a line on which a YAML map or list is written in flow style.
@@ -56,7 +56,7 @@ fn expand_example(example: &str) -> String {
 
 /// Formats the replies of an example's running server as a `redis-cli` session.
 fn describe_answers(server: &Value) -> String {
-    let name = plain(&server["live"]);
+    let name = scalar_to_string(&server["live"]);
     let mut text = String::new();
     if let Some(limit) = server["limit"].as_str() {
         let _ = writeln!(text, "# {name} has a memory limit of {limit}");
@@ -65,18 +65,23 @@ fn describe_answers(server: &Value) -> String {
         let Some(fields) = server[key].as_object() else { continue };
         let _ = writeln!(text, "{name}> {command}");
         for (field, value) in fields {
-            let _ = writeln!(text, "{field}:{}", plain(value));
+            let _ = writeln!(text, "{field}:{}", scalar_to_string(value));
         }
     }
     for (directive, value) in server["config"].as_object().into_iter().flatten() {
-        let _ = writeln!(text, "{name}> CONFIG GET {directive}\n{}", plain(value));
+        let _ = writeln!(text, "{name}> CONFIG GET {directive}\n{}", scalar_to_string(value));
     }
     if let Some(slots) = server["served"].as_array() {
-        let slots: Vec<String> = slots.iter().map(plain).collect();
+        let slots: Vec<String> = slots.iter().map(scalar_to_string).collect();
         let _ = writeln!(text, "# in CLUSTER SHARDS, the slots with a working master are {}", slots.join(" and "));
     }
     for master in server["masters"].as_array().into_iter().flatten() {
-        let _ = writeln!(text, "{name}> SENTINEL CKQUORUM {}\n{}", plain(&master["name"]), plain(&master["ckquorum"]));
+        let _ = writeln!(
+            text,
+            "{name}> SENTINEL CKQUORUM {}\n{}",
+            scalar_to_string(&master["name"]),
+            scalar_to_string(&master["ckquorum"])
+        );
     }
     text
 }

@@ -5,7 +5,7 @@ use std::io;
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 use anstyle::Style;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::CheckedFinding;
 use crate::report::excerpt::{Excerpt, Excerpts};
 use crate::report::page::{DIM, Page};
@@ -40,7 +40,7 @@ impl Page<'_> {
         annotations.extend(excerpts.get(spot).map(|excerpt| Mark { location: spot, excerpt, label: None }));
         for (related, location) in checked.finding().related.iter().zip(&checked.related).take(MAX_RELATED) {
             let Some(location) = location.as_ref().filter(|location| *location != spot) else { continue };
-            let label = Some(printable(&related.label));
+            let label = Some(to_printable_line(&related.label));
             annotations.extend(excerpts.get(location).map(|excerpt| Mark { location, excerpt, label }));
         }
         annotations.sort_by_key(|annotation| (annotation.location.file != spot.file, annotation.location));
@@ -48,7 +48,7 @@ impl Page<'_> {
         for line in annotations.chunk_by(is_same_line) {
             let Some(first) = line.first() else { continue };
             if first.location.file != *file {
-                writeln!(self.out, "{:GUTTER$}{DIM}::: {}{DIM:#}", "", printable(&first.location.to_string()))?;
+                writeln!(self.out, "{:GUTTER$}{DIM}::: {}{DIM:#}", "", to_printable_line(&first.location.to_string()))?;
                 file = &first.location.file;
             }
             self.source_line(first, line, caret_style)?;

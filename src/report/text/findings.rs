@@ -8,7 +8,7 @@ use anstyle::{AnsiColor, Style};
 use super::place;
 use super::rollouts::Naming;
 use crate::engine::{ReportedFinding, group_findings};
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::policy::{Action, RulesetSource};
 use crate::report::changes::Comparison;
 use crate::report::format::ToText;
@@ -185,8 +185,8 @@ impl Page<'_> {
         let report = text.report;
         let finding = checked.finding();
         let spot = match &checked.spot {
-            Some(spot) => printable(&spot.to_string()),
-            None if finding.at.object == finding.workload => printable(&finding.at.at.to_string()),
+            Some(spot) => to_printable_line(&spot.to_string()),
+            None if finding.at.object == finding.workload => to_printable_line(&finding.at.at.to_string()),
             None => place(&finding.at),
         };
         // Under `--fail-on`, the action decides the exit code.
@@ -250,7 +250,8 @@ impl Page<'_> {
             Gate::Action(_) => checked.action(),
             Gate::Severity(_) => report.find_action_at_creation(checked),
         };
-        let spot = checked.spot.as_ref().map_or_else(|| place(&finding.at), |spot| printable(&spot.to_string()));
+        let spot =
+            checked.spot.as_ref().map_or_else(|| place(&finding.at), |spot| to_printable_line(&spot.to_string()));
         self.heading(finding, &spot, Some(&describe_webhook(checked, action, report)))?;
         self.wrapped(&finding.message, INDENT)?;
         if let Some(list) = repeats.list(checked) {
@@ -327,8 +328,8 @@ impl Page<'_> {
 
     fn quiet_title(&mut self, checked: &CheckedWorkload) -> io::Result<()> {
         let spot = checked.spot.as_ref().map_or(String::new(), |spot| format!("  {spot}"));
-        let object = printable(&checked.title());
-        writeln!(self.out, "  {DIM}{object}{}{DIM:#}", printable(&spot))
+        let object = to_printable_line(&checked.title());
+        writeln!(self.out, "  {DIM}{object}{}{DIM:#}", to_printable_line(&spot))
     }
 
     /// Writes a note if the text lists more findings than the summary counts, because some have the same cause.
@@ -357,7 +358,7 @@ impl Page<'_> {
         let counts = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
         let objects = counted(report.objects, "object");
         let namespace = report.namespace.as_ref().map_or(String::new(), |name| format!(" of namespace {name}"));
-        let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{counts}", printable(&namespace));
+        let summary = format!("{BOLD}{workloads}{BOLD:#} in {objects}{}{counts}", to_printable_line(&namespace));
         writeln!(self.out, "{}", self.width.map(|width| fill(&summary, width, "")).unwrap_or(summary))?;
         if report.is_of_fleet() && report.chosen_rules().is_empty() {
             self.wrapped(&Totals::of_audit(report).describe(), 0)?;

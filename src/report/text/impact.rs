@@ -5,7 +5,7 @@ use std::io;
 use crate::impact::{
     Change, Impact, NamespaceMemory, Quota, Remaining, RuleChanges, SideEffects, Summary, WorkloadImpact,
 };
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::format::ToText;
 use crate::report::page::{Page, counted};
 use crate::rules::maxmemory::size;
@@ -14,7 +14,7 @@ impl ToText for Impact {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         let Change { old, new } = &self.policies;
         let workloads = counted(self.workloads.len(), "Redis workload");
-        let namespace = self.scope.as_ref().map(|scope| scope.namespace.as_deref().map(printable));
+        let namespace = self.scope.as_ref().map(|scope| scope.namespace.as_deref().map(to_printable_line));
         let scope = match &namespace {
             Some(Some(name)) => format!(" of namespace {name}"),
             Some(None) => " of all namespaces".to_owned(),
@@ -28,7 +28,12 @@ impl ToText for Impact {
                 unchanged += 1;
                 continue;
             }
-            writeln!(page.out, "\n{} (policy {})", printable(&workload.object.to_string()), workload.policy.new)?;
+            writeln!(
+                page.out,
+                "\n{} (policy {})",
+                to_printable_line(&workload.object.to_string()),
+                workload.policy.new
+            )?;
             lines.write(page)?;
         }
         if unchanged > 0 {
@@ -71,7 +76,7 @@ impl WorkloadLines {
         let parts = [("created anew", &self.create), ("next rollout", &self.rollout), ("Pods change", &self.changes)];
         for (head, lines) in parts {
             for (index, line) in lines.iter().enumerate() {
-                writeln!(page.out, "  {:<12}  {}", if index == 0 { head } else { "" }, printable(line))?;
+                writeln!(page.out, "  {:<12}  {}", if index == 0 { head } else { "" }, to_printable_line(line))?;
             }
         }
         Ok(())
@@ -156,10 +161,11 @@ pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) 
             0 => String::new(),
             amount => format!(", {} of it for each node (counted once)", signed_size(amount)),
         };
-        writeln!(page.out, "  {}  {}{nodes}", printable(namespace), signed_size(memory.added.bytes))?;
+        writeln!(page.out, "  {}  {}{nodes}", to_printable_line(namespace), signed_size(memory.added.bytes))?;
         for quota in &memory.quotas {
-            writeln!(page.out, "    {}", printable(&describe_quota(quota)))?;
-            assumes_no_default_class |= quota.left.as_ref().is_ok_and(|remaining| remaining.assumes_no_default_class);
+            writeln!(page.out, "    {}", to_printable_line(&describe_quota(quota)))?;
+            assumes_no_default_class |=
+                quota.remaining.as_ref().is_ok_and(|remaining| remaining.assumes_no_default_class);
         }
     }
     if assumes_no_default_class {
@@ -170,7 +176,7 @@ pub(super) fn write_memory(page: &mut Page<'_>, namespaces: &[NamespaceMemory]) 
 
 fn describe_quota(quota: &Quota) -> String {
     let hard = format!("quota {} of {}", quota.name, size::format_quantity(quota.hard));
-    let remaining = match &quota.left {
+    let remaining = match &quota.remaining {
         Ok(remaining) => remaining,
         Err(why) => return format!("{hard}: can't be counted, since {why}"),
     };

@@ -33,7 +33,7 @@ pub(crate) use self::findings::ReportText;
 pub use self::rule_page::{notice_page, page};
 pub(crate) use self::short::ShortText;
 
-use crate::kubernetes::{Place, Quantity, printable};
+use crate::kubernetes::{Place, Quantity, to_printable_line};
 use crate::report::checked::format_title;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, DIM, Page, fill};
@@ -72,15 +72,15 @@ impl Page<'_> {
 
     /// Writes the heading of an object: its name, and its source location if it has one.
     fn title(&mut self, object: &dyn Display, spot: Option<&Location>) -> io::Result<()> {
-        let spot = spot.map_or(String::new(), |spot| format!("  {DIM}{}{DIM:#}", printable(&spot.to_string())));
-        writeln!(self.out, "{BOLD}{}{BOLD:#}{spot}", printable(&object.to_string()))
+        let spot = spot.map_or(String::new(), |spot| format!("  {DIM}{}{DIM:#}", to_printable_line(&spot.to_string())));
+        writeln!(self.out, "{BOLD}{}{BOLD:#}{spot}", to_printable_line(&object.to_string()))
     }
 }
 
 /// Formats a place as its object and JSON pointer, for an object that has no source file.
 fn place(place: &Place) -> String {
     let line = place.line.map_or(String::new(), |line| format!(" line {line}"));
-    printable(format!("{} {}{line}", place.object, place.at).trim_end())
+    to_printable_line(format!("{} {}{line}", place.object, place.at).trim_end())
 }
 
 /// The methods that print the model of one workload for `inspect`.
@@ -126,32 +126,36 @@ impl Page<'_> {
                 self.line(2, unknown.fact.field(), &unknown.needs.reason())?;
             }
         }
-        let assumptions = workload.assumptions();
+        let assumptions = workload.list_assumptions_by_field();
         if !assumptions.is_empty() {
             self.head("assumed", "", "")?;
             for (fact, assumption) in assumptions {
-                self.line(2, fact, assumption.words())?;
+                self.line(2, fact, assumption.description())?;
             }
         }
         Ok(())
     }
 
     fn head(&mut self, label: &str, name: &str, details: &str) -> io::Result<()> {
-        let name = if name.is_empty() { String::new() } else { format!(" {BOLD}{}{BOLD:#}", printable(name)) };
-        writeln!(self.out, "  {label}{name}{DIM}{}{DIM:#}", printable(details))
+        let name = if name.is_empty() { String::new() } else { format!(" {BOLD}{}{BOLD:#}", to_printable_line(name)) };
+        writeln!(self.out, "  {label}{name}{DIM}{}{DIM:#}", to_printable_line(details))
     }
 
     fn line(&mut self, depth: usize, key: &str, value: &str) -> io::Result<()> {
         let start = format!("{}{key:<14}", "  ".repeat(depth));
-        let value = printable(value);
+        let value = to_printable_line(value);
         let Some(width) = self.width else { return writeln!(self.out, "{start}  {value}") };
         let text = fill(&value, width, &" ".repeat(start.len() + 2));
         writeln!(self.out, "{start}  {}", text.trim_start())
     }
 
     fn container(&mut self, model: &Model, container: &Container) -> io::Result<()> {
-        self.head("container", &container.name, &format!("  {}, {}", container.shown_role().name(), container.image))?;
-        let is_redis = matches!(container.shown_role(), Role::Server | Role::Sentinel | Role::Unknown);
+        self.head(
+            "container",
+            &container.name,
+            &format!("  {}, {}", container.role_for_display().name(), container.image),
+        )?;
+        let is_redis = matches!(container.role_for_display(), Role::Server | Role::Sentinel | Role::Unknown);
         if !is_redis {
             return Ok(());
         }
@@ -166,7 +170,7 @@ impl Page<'_> {
             if let Some(snapshot) = SnapshotView::for_server(&model.workload, container) {
                 self.line(2, "snapshot", &snapshot.to_string())?;
             }
-            if !model.workload.is_under_resource() {
+            if !model.workload.is_attributed_to_operator_resource() {
                 self.line(2, "delivery", &describe_delivery(container))?;
             }
         }
@@ -288,7 +292,7 @@ fn describe_defaults(memory: &Memory) -> String {
 
 fn describe_delivery(server: &Container) -> String {
     match &*server.delivery_of("maxmemory") {
-        _ if server.delivers_in_script("maxmemory") => {
+        _ if server.delivers_directive_in_inline_script("maxmemory") => {
             "maxmemory would be appended to the server's command in the inline script".to_owned()
         }
         Delivery::Args => "maxmemory would be appended to args".to_owned(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use crate::impact::NamespaceMode;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::policy::Mode;
 use crate::report::page::{BOLD, Page, counted};
 
@@ -31,7 +31,7 @@ impl Page<'_> {
                 let more = names.split_off(MAX_NAMED).len();
                 names.push(format!("and {more} more, which `-o json` lists"));
             }
-            self.wrapped(&printable(&format!("{state}: {}", names.join(", "))), 2)?;
+            self.wrapped(&to_printable_line(&format!("{state}: {}", names.join(", "))), 2)?;
         }
         writeln!(self.out)
     }

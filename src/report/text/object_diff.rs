@@ -7,7 +7,7 @@ use similar::{Algorithm, ChangeTag, DiffOp, DiffTag, capture_diff_slices, group_
 
 use super::wrapping::{page_width, write_wrapped};
 use super::yaml_lines::{self, Line};
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::page::{DIM, Page};
 use crate::report::trial::ObjectChange;
 
@@ -53,7 +53,7 @@ fn changed_lines<'a>(group: &[DiffOp], before: &'a [Line], after: &'a [Line]) ->
 
 fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &Line)]) -> io::Result<()> {
     let changed = lines.iter().find(|(tag, _)| *tag != ChangeTag::Equal);
-    let place = printable(changed.map_or("", |(_, line)| line.place.as_str()));
+    let place = to_printable_line(changed.map_or("", |(_, line)| line.place.as_str()));
     writeln!(page.out, "{:INDENT$}{PLACE}@@ {place} @@{PLACE:#}", "")?;
     let common = lines.iter().map(|(_, line)| measure_indent(&line.text)).min().unwrap_or(0);
     for (tag, line) in lines {
@@ -71,7 +71,7 @@ fn write_hunk(page: &mut Page<'_>, lines: &[(ChangeTag, &Line)]) -> io::Result<(
 /// Truncates a YAML line to the page width. Lines are not wrapped, since the mark annotation is long and only repeats
 /// the rest of the diff.
 fn truncate_line(text: &str, width: usize) -> String {
-    let text = printable(text);
+    let text = to_printable_line(text);
     let max_chars = width.saturating_sub(INDENT + 2).max(20);
     if text.chars().count() <= max_chars {
         return text;

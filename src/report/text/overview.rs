@@ -5,7 +5,7 @@ use std::io;
 
 use comfy_table::{Table, presets};
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::format::ToText;
 use crate::report::groups::group;
 use crate::report::overview::Overview;
@@ -40,7 +40,7 @@ impl ToText for Overview<'_> {
             writeln!(page.out, "{BOLD}Incomplete: {why}.{BOLD:#}")?;
         }
         for note in self.report.incident_notes() {
-            writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", printable(&note.why))?;
+            writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", to_printable_line(&note.why))?;
         }
         let counts = Tally::new(self.report).count_all();
         let known = counts.describe_known();
@@ -74,7 +74,7 @@ impl Overview<'_> {
         }
         let mut table = empty_table([self.by.title(), "with findings", "high", "medium", "low", "info"]);
         for group in groups {
-            let name = if group.name.is_empty() { "(none)".to_owned() } else { printable(&group.name) };
+            let name = if group.name.is_empty() { "(none)".to_owned() } else { to_printable_line(&group.name) };
             let [high, medium, low, info] = format_counts(group.findings);
             table.add_row([name, group.workloads.to_string(), high, medium, low, info]);
         }
@@ -86,7 +86,7 @@ impl Overview<'_> {
 fn write_work_list(page: &mut Page<'_>, report: &SavedReport, summaries: &[Standing]) -> io::Result<()> {
     let steps = report.sections.audit.as_ref().map(|audit| audit.next_steps.as_slice()).unwrap_or_default();
     for workload_summary in summaries {
-        let title = printable(&workload_summary.workload.title());
+        let title = to_printable_line(&workload_summary.workload.title());
         writeln!(page.out, "\n{BOLD}{title}{BOLD:#} (risk: {})", workload_summary.risk().words())?;
         write_incidents(page, workload_summary, steps)?;
         let mut minor = 0;
@@ -123,7 +123,7 @@ fn refuses_creation(report: &SavedReport, finding: &SavedFinding) -> bool {
 fn write_finding(page: &mut Page<'_>, cause_group: &Counted, is_creation_refused: bool) -> io::Result<()> {
     let finding = cause_group.lead;
     let note = if is_creation_refused { "  (refused if created)" } else { "" };
-    writeln!(page.out, "  {:<6}  {}{note}", finding.severity, printable(&finding.rule))?;
+    writeln!(page.out, "  {:<6}  {}{note}", finding.severity, to_printable_line(&finding.rule))?;
     page.wrapped(&finding.message, 10)?;
     if let Some(advice) = finding.advice() {
         page.wrapped(&advice, 10)?;
@@ -155,7 +155,7 @@ fn write_incidents(page: &mut Page<'_>, workload_summary: &Standing, steps: &[Ne
     for step in steps.iter().filter(|step| step.workloads == std::slice::from_ref(&workload_summary.workload.object)) {
         page.wrapped(&format!("next step: {}", step.message), 2)?;
         if !step.command.is_empty() {
-            writeln!(page.out, "    {BOLD}{}{BOLD:#}", printable(&step.command))?;
+            writeln!(page.out, "    {BOLD}{}{BOLD:#}", to_printable_line(&step.command))?;
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::Repair;
 use crate::report::page::{BOLD, Page};
 use crate::rules::Applicability;
@@ -19,9 +19,9 @@ impl Page<'_> {
             let effect = if repair.restarts { "restarts its Pods" } else { "restarts nothing" };
             let answer = match &repair.refused {
                 None => format!("accepted; {trust}, {effect}"),
-                Some(reason) => format!("refused: {}", printable(reason)),
+                Some(reason) => format!("refused: {}", to_printable_line(reason)),
             };
-            writeln!(self.out, "  {}  {}", printable(&repair.workload.to_string()), repair.rule)?;
+            writeln!(self.out, "  {}  {}", to_printable_line(&repair.workload.to_string()), repair.rule)?;
             self.wrapped(&repair.fix, 4)?;
             self.wrapped(&answer, 4)?;
         }

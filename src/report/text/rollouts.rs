@@ -5,7 +5,7 @@ use std::io;
 
 use super::impact::{side_effect_lines, write_memory};
 use crate::kubernetes::capacity::NodeMemory;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::RunReport;
 use crate::report::page::{BOLD, Page, counted};
 use crate::report::refusals::{Refusal, describe_by_rule, describe_total, offer_bounded};
@@ -52,7 +52,7 @@ impl Page<'_> {
         let mut unchanged = 0;
         let mut alike: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for rollout in rollouts.iter().filter(|rollout| !report.excluded.contains_key(&rollout.workload.namespace)) {
-            let name = printable(&rollout.workload.to_string());
+            let name = to_printable_line(&rollout.workload.to_string());
             let rules = if rollout.denied.is_empty() { &rollout.patched } else { &rollout.denied };
             let mut notes = report.side_effects.get(&rollout.workload).map(side_effect_lines).unwrap_or_default();
             if report.lowered.contains(&rollout.workload) {
@@ -76,7 +76,7 @@ impl Page<'_> {
                 writeln!(self.out, "  {name}: {} by {}", rollout.outcome(), rules.join(", "))?;
             }
             for note in notes {
-                self.wrapped(&printable(&note), 4)?;
+                self.wrapped(&to_printable_line(&note), 4)?;
             }
             if let Some(bytes) = rollout.exceeds_nodes {
                 let bytes = size::format_mi_rounded_up(bytes);
@@ -115,7 +115,9 @@ impl Page<'_> {
         self.without_maxmemory(report)?;
         write_memory(self, namespaces)?;
         let added = namespaces.iter().fold(0, |sum: i64, namespace| sum.saturating_add(namespace.added.bytes));
-        if let Some(nodes) = nodes.filter(|nodes| added != 0 || nodes.left_after(0) < 0 || listing == Naming::All) {
+        if let Some(nodes) =
+            nodes.filter(|nodes| added != 0 || nodes.free_bytes_after_adding(0) < 0 || listing == Naming::All)
+        {
             writeln!(self.out, "  {}", describe_nodes(nodes, added))?;
         }
         writeln!(self.out)
@@ -150,11 +152,13 @@ impl Page<'_> {
 /// Describes the allocatable memory of the nodes, and how much remains once `added_bytes` are requested too.
 fn describe_nodes(nodes: NodeMemory, added_bytes: i64) -> String {
     let (allocatable, requested) = (rounded_down(nodes.allocatable), size::format_mi_rounded_up(nodes.requested));
-    let remaining = nodes.left_after(added_bytes);
+    let remaining = nodes.free_bytes_after_adding(added_bytes);
     let outlook = match u64::try_from(remaining) {
-        Err(_) if nodes.left_after(0) < 0 => {
-            let missing =
-                format!("{} are missing already", size::format_mi_rounded_up(nodes.left_after(0).unsigned_abs()));
+        Err(_) if nodes.free_bytes_after_adding(0) < 0 => {
+            let missing = format!(
+                "{} are missing already",
+                size::format_mi_rounded_up(nodes.free_bytes_after_adding(0).unsigned_abs())
+            );
             if added_bytes == 0 {
                 missing
             } else {

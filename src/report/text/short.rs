@@ -4,7 +4,7 @@
 use std::io;
 
 use super::findings::color;
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::changes::Comparison;
 use crate::report::format::ToText;
 use crate::report::page::{BOLD, Page};
@@ -16,17 +16,17 @@ pub(crate) struct ShortText<'a>(pub(crate) &'a SavedReport);
 impl ToText for ShortText<'_> {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
         for line in self.0.sections.comparison.iter().flat_map(Comparison::lines) {
-            writeln!(page.out, "{}", printable(&line))?;
+            writeln!(page.out, "{}", to_printable_line(&line))?;
         }
         for note in self.0.incident_notes() {
-            writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", printable(&note.why))?;
+            writeln!(page.out, "{BOLD}incident{BOLD:#}: {}", to_printable_line(&note.why))?;
         }
         for finding in self.0.counted() {
             if let (Some(file), Some(line)) = (&finding.file, finding.line) {
-                write!(page.out, "{}:{line}:{}: ", printable(file), finding.column.unwrap_or(1))?;
+                write!(page.out, "{}:{line}:{}: ", to_printable_line(file), finding.column.unwrap_or(1))?;
             }
-            let (style, rule) = (color(finding.severity), printable(&finding.rule));
-            let text = printable(&format!("{}: {}", finding.workload, finding.message));
+            let (style, rule) = (color(finding.severity), to_printable_line(&finding.rule));
+            let text = to_printable_line(&format!("{}: {}", finding.workload, finding.message));
             writeln!(page.out, "{style}{}{style:#} {BOLD}{rule}{BOLD:#}: {text}", finding.severity)?;
         }
         if let Some(why) = describe_unread_redis(self.0.unread_redis) {

@@ -4,7 +4,7 @@ use std::io;
 
 use anstyle::Style;
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::page::Page;
 
 /// The maximum page width, also used when the output is not a terminal.
@@ -28,7 +28,7 @@ pub(super) fn write_wrapped(page: &mut Page<'_>, indent: usize, style: Style, te
 
 /// Wraps `text` into lines. If `indent` is not zero, the lines after the first are indented by two more columns.
 pub(super) fn wrap(text: &str, indent: usize, width: usize) -> Vec<String> {
-    let text = printable(text);
+    let text = to_printable_line(text);
     let words: Vec<&str> = text.split_whitespace().collect();
     let (first, further) = (" ".repeat(indent), " ".repeat(if indent == 0 { 0 } else { indent + 2 }));
     let options = textwrap::Options::new(width).initial_indent(&first).subsequent_indent(&further);

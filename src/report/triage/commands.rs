@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::incident::{Incident, IncidentKind};
-use crate::kubernetes::{Kind, ObjectRef, shell_word};
+use crate::kubernetes::{Kind, ObjectRef, quote_for_shell};
 
 /// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
 /// policies. Each string of options starts with a space, or is empty.
@@ -53,7 +53,7 @@ impl Commands {
         self.repeat_for(
             workloads,
             "plimsoll audit",
-            &format!(" --rule {}{cluster}{policies}{source}", shell_word(rule)),
+            &format!(" --rule {}{cluster}{policies}{source}", quote_for_shell(rule)),
         )
     }
 
@@ -64,7 +64,7 @@ impl Commands {
         for address in &self.addresses {
             let name = address.split('=').next().and_then(|workload| workload.rsplit('/').next());
             if workloads.iter().any(|workload| name == Some(workload.name.as_str())) {
-                options.push(format!(" --live-address {}", shell_word(address)));
+                options.push(format!(" --live-address {}", quote_for_shell(address)));
             }
         }
         if options.len() > 1 && !self.source.ends_with(&self.login) {
@@ -105,7 +105,7 @@ impl Commands {
         }
         let pod = ObjectRef::new("v1", "Pod", &incident.workload.namespace, incident.pods.first()?);
         let run = if incident.restarts > 0 { " --previous" } else { "" };
-        Some(format!("{} -c {}{run}", self.kubectl("logs", &pod), shell_word(incident.container.as_ref()?)))
+        Some(format!("{} -c {}{run}", self.kubectl("logs", &pod), quote_for_shell(incident.container.as_ref()?)))
     }
 }
 
@@ -116,16 +116,16 @@ fn select(objects: &[&ObjectRef]) -> String {
         return " -A".to_owned();
     }
     let namespace =
-        if first.namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(&first.namespace)) };
+        if first.namespace.is_empty() { String::new() } else { format!(" -n {}", quote_for_shell(&first.namespace)) };
     if objects.iter().any(|object| object != first) {
         return namespace;
     }
     // A custom resource is named with its API group, since another kind may have the same name.
-    let kind = match Kind::of(first).filter(|kind| kind.is_optional()) {
+    let kind = match Kind::of(first).filter(|kind| kind.is_defined_by_crd()) {
         Some(kind) => format!("{}.{}", kind.plural, kind.group()),
         None => short_kind(first),
     };
-    format!(" {}{namespace}", shell_word(&format!("{kind}/{}", first.name)))
+    format!(" {}{namespace}", quote_for_shell(&format!("{kind}/{}", first.name)))
 }
 
 /// Returns the kind of an object as users type it for kubectl, such as `sts`.

@@ -3,7 +3,7 @@
 
 use super::commands::{Commands, OwnPassword};
 use crate::diagnosis::{Action, Console, PasswordSource, Target};
-use crate::kubernetes::shell_word;
+use crate::kubernetes::quote_for_shell;
 
 /// The use of a `redis-cli` command's standard input.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -34,19 +34,20 @@ impl Commands {
                 let directory = of.console.as_ref().and_then(|console| console.directory.as_deref()).unwrap_or(".");
                 let start = format!("{directory}/replaced-{}-{}-", of.port, of.host);
                 // The file name includes the time, so that a second run can't overwrite the backup.
-                self.client(of, &format!(" --rdb {}$(date +%s).rdb", shell_word(&start)), Input::Unused)
+                self.client(of, &format!(" --rdb {}$(date +%s).rdb", quote_for_shell(&start)), Input::Unused)
             }
             Action::ReturnSlots { node, peers } => self.return_slots(node, peers),
             Action::WaitWhile { on, line } => {
                 format!("while {} | grep -q '^{line}'; do sleep 1; done", self.client(on, " INFO", Input::Unused))
             }
             Action::FailOver { sentinel, name } => {
-                let send = self.client(sentinel, &format!(" SENTINEL FAILOVER {}", shell_word(name)), Input::Unused);
+                let send =
+                    self.client(sentinel, &format!(" SENTINEL FAILOVER {}", quote_for_shell(name)), Input::Unused);
                 format!("for try in 1 2 3 4 5; do {send} | grep NOGOODSLAVE || break; sleep 3; done")
             }
             Action::AssignSlots { node } => {
                 let host = if node.console.is_some() { "127.0.0.1" } else { node.host.as_str() };
-                let arguments = format!(" --cluster fix {}", shell_word(&format!("{host}:{}", node.port)));
+                let arguments = format!(" --cluster fix {}", quote_for_shell(&format!("{host}:{}", node.port)));
                 format!("yes yes | {}", self.client(node, &arguments, Input::Piped))
             }
             Action::Kubectl { verb, object, arguments } => {
@@ -55,10 +56,10 @@ impl Commands {
             Action::Debug { pod, image, fields, script, peer } => {
                 let debug = format!(
                     "echo {} | {} --image {} --profile baseline --custom /dev/stdin --attach -- sh -c {}",
-                    shell_word(&fields.to_string()),
+                    quote_for_shell(&fields.to_string()),
                     self.kubectl("debug", pod),
-                    shell_word(image),
-                    shell_word(script)
+                    quote_for_shell(image),
+                    quote_for_shell(script)
                 );
                 match peer {
                     Some(peer) => format!("nodes=$({}) && {debug} sh \"$nodes\"", self.list_nodes(peer)),
@@ -98,7 +99,7 @@ impl Commands {
             let insecure = if target.has_expired_certificate { " --insecure" } else { "" };
             return format!(
                 "{login}redis-cli -h {} -p {}{}{insecure}{arguments}",
-                shell_word(&target.host),
+                quote_for_shell(&target.host),
                 target.port,
                 self.tls
             );
@@ -109,14 +110,14 @@ impl Commands {
         match &console.password {
             Some(source) if target.needs_password => {
                 let script = format!("REDISCLI_AUTH={} {client}{arguments}", expand(source));
-                self.exec(console, flags, &format!("sh -c {}", shell_word(&script)))
+                self.exec(console, flags, &format!("sh -c {}", quote_for_shell(&script)))
             }
             // The password is sent on standard input, since an argument of `kubectl exec` would reach the API server's
             // log.
             None if target.needs_password => {
                 let rest = if stdin == Input::Piped { " cat;" } else { "" };
                 let script = format!("IFS= read -r p; REDISCLI_AUTH=\"$p\" {client}{arguments}");
-                let exec = self.exec(console, " -i", &format!("sh -c {}", shell_word(&script)));
+                let exec = self.exec(console, " -i", &format!("sh -c {}", quote_for_shell(&script)));
                 format!("{{ printf '%s\\n' {};{rest} }} | {exec}", self.own_password())
             }
             _ => self.exec(console, flags, &format!("{client}{arguments}")),
@@ -124,13 +125,13 @@ impl Commands {
     }
 
     fn exec(&self, console: &Console, flags: &str, command: &str) -> String {
-        format!("{} -c {}{flags} -- {command}", self.kubectl("exec", &console.pod), shell_word(&console.container))
+        format!("{} -c {}{flags} -- {command}", self.kubectl("exec", &console.pod), quote_for_shell(&console.container))
     }
 
     fn print_password(&self, target: &Target) -> String {
         match &target.console {
             Some(console @ Console { password: Some(source), .. }) => {
-                self.exec(console, "", &format!("sh -c {}", shell_word(&format!("printf %s {}", expand(source)))))
+                self.exec(console, "", &format!("sh -c {}", quote_for_shell(&format!("printf %s {}", expand(source)))))
             }
             _ => format!("printf %s {}", self.own_password()),
         }
@@ -138,7 +139,7 @@ impl Commands {
 
     fn own_password(&self) -> String {
         match &self.password {
-            OwnPassword::File(path) => format!("\"$(head -n 1 {})\"", shell_word(path)),
+            OwnPassword::File(path) => format!("\"$(head -n 1 {})\"", quote_for_shell(path)),
             OwnPassword::Variable | OwnPassword::Unknown => "\"${REDISCLI_AUTH:?set it to the password}\"".to_owned(),
         }
     }
@@ -147,10 +148,10 @@ impl Commands {
 fn expand(source: &PasswordSource) -> String {
     match source {
         PasswordSource::Variable(name) => format!("\"${name}\""),
-        PasswordSource::File(path) => format!("\"$(cat {})\"", shell_word(path)),
+        PasswordSource::File(path) => format!("\"$(cat {})\"", quote_for_shell(path)),
     }
 }
 
 fn quote_all(words: &[String]) -> String {
-    words.iter().map(|word| format!(" {}", shell_word(word))).collect()
+    words.iter().map(|word| format!(" {}", quote_for_shell(word))).collect()
 }

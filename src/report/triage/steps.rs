@@ -11,7 +11,7 @@ use crate::kubernetes::ObjectRef;
 use crate::report::CheckedWorkload;
 use crate::report::page::counted;
 use crate::rules::{self, Finding, Harm, OutageCause, Severity};
-use crate::workload::LONE_SERVER;
+use crate::workload::ADDRESS_ONLY_KIND;
 
 const MAX_STEPS: usize = 5;
 /// The percentage of its memory limit above which a server counts as nearly full, and is highlighted in the next steps.
@@ -68,7 +68,7 @@ impl Subject<'_> {
 
     /// Returns false for a server that was audited without a Kubernetes workload, which only `redis-cli` can address.
     fn has_workload(&self) -> bool {
-        self.object().kind != LONE_SERVER
+        self.object().kind != ADDRESS_ONLY_KIND
     }
 
     fn stop_dying(&self, commands: &Commands) -> Vec<NextStep> {

@@ -1,6 +1,6 @@
 //! A change after which a server no longer loads or saves its files.
 
-use crate::kubernetes::{Place, Pointer, is_same_namespace};
+use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Door, Doors, FixSafety, Strongest};
@@ -212,7 +212,7 @@ fn describe_old_data_location(scene: &Scene, home: &DataLocation) -> String {
         return home.to_string();
     };
     let mut name = home.to_string();
-    if !is_same_namespace(&claim.namespace, &scene.workload().object.namespace) {
+    if !may_be_same_namespace(&claim.namespace, &scene.workload().object.namespace) {
         name = format!("{name} of namespace {}", claim.namespace);
     }
     if scene.context().door == Door::Files

@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::kubernetes::{
-    CLAIM_SIZE, Contradiction, ObjectRef, Place, Pointer, RefusalCause, RefusedChange, list, shell_word, text,
+    CLAIM_SIZE, FieldConflict, ObjectRef, Place, Pointer, RefusalCause, RefusedChange, array_at, quote_for_shell,
+    text_at,
 };
 use crate::rules::before::ChangeHarm;
 use crate::rules::finding::{Fix, Severity};
@@ -111,12 +112,12 @@ fn report_refused_change(scene: &Scene, old: &Value, new: &Value, change: &Refus
         RefusalCause::StoredDefaultOnServerSide => {
             " under server-side apply, which Flux and Helm 4 use: its default rollingUpdate stays"
         }
-        RefusalCause::Invalid(Contradiction::LabelsOffSelector) => ": the labels don't match the selector",
-        RefusalCause::Invalid(Contradiction::RollingUpdateBesideType(_)) => ": this type allows no rollingUpdate",
-        RefusalCause::Invalid(Contradiction::NoRoomToRoll) => ": maxSurge and maxUnavailable are both 0",
-        RefusalCause::Invalid(Contradiction::MountWithoutVolume) => ": a mount has no volume",
-        RefusalCause::Invalid(Contradiction::HeadlessExposed) => ": a headless Service can't be exposed",
-        RefusalCause::Invalid(Contradiction::UnnamedPort) => ": one of several ports has no name",
+        RefusalCause::Invalid(FieldConflict::LabelsMismatchSelector) => ": the labels don't match the selector",
+        RefusalCause::Invalid(FieldConflict::RollingUpdateForbiddenByType(_)) => ": this type allows no rollingUpdate",
+        RefusalCause::Invalid(FieldConflict::ZeroSurgeAndUnavailable) => ": maxSurge and maxUnavailable are both 0",
+        RefusalCause::Invalid(FieldConflict::MountWithoutVolume) => ": a mount has no volume",
+        RefusalCause::Invalid(FieldConflict::HeadlessExposed) => ": a headless Service can't be exposed",
+        RefusalCause::Invalid(FieldConflict::UnnamedPort) => ": one of several ports has no name",
     };
     let severity = match change.cause {
         _ if scene.is_refusal_certain(change, new) => Severity::High,
@@ -139,12 +140,12 @@ fn report_refused_change(scene: &Scene, old: &Value, new: &Value, change: &Refus
 fn format_advice_for_refused_change(object: &ObjectRef, old: &Value, new: &Value, change: &RefusedChange) -> String {
     let advice = match (change.cause, object.kind.as_str()) {
         (RefusalCause::Invalid(contradiction), _) => match contradiction {
-            Contradiction::LabelsOffSelector => "keep the labels that the selector names",
-            Contradiction::RollingUpdateBesideType(_) => "remove rollingUpdate",
-            Contradiction::NoRoomToRoll => "set `maxUnavailable: 1`",
-            Contradiction::MountWithoutVolume => "add the volume, or remove its mount",
-            Contradiction::HeadlessExposed => "keep the headless Service, and add a second one of that type",
-            Contradiction::UnnamedPort => "give each port a name",
+            FieldConflict::LabelsMismatchSelector => "keep the labels that the selector names",
+            FieldConflict::RollingUpdateForbiddenByType(_) => "remove rollingUpdate",
+            FieldConflict::ZeroSurgeAndUnavailable => "set `maxUnavailable: 1`",
+            FieldConflict::MountWithoutVolume => "add the volume, or remove its mount",
+            FieldConflict::HeadlessExposed => "keep the headless Service, and add a second one of that type",
+            FieldConflict::UnnamedPort => "give each port a name",
         },
         (RefusalCause::StoredDefault | RefusalCause::StoredDefaultOnServerSide, kind) => {
             let defaults = if kind == "Deployment" { "maxSurge: 25%, maxUnavailable: 25%" } else { "partition: 0" };
@@ -173,16 +174,16 @@ fn format_advice_for_refused_statefulset_change(
     change: &RefusedChange,
 ) -> String {
     let namespace =
-        if object.namespace.is_empty() { String::new() } else { format!(" -n {}", shell_word(&object.namespace)) };
+        if object.namespace.is_empty() { String::new() } else { format!(" -n {}", quote_for_shell(&object.namespace)) };
     let orphan_advice = format!(
         "run `kubectl delete statefulset {}{namespace} --cascade=orphan`, which keeps its Pods and claims",
-        shell_word(&object.name)
+        quote_for_shell(&object.name)
     );
     // The StatefulSet controller can't add a claim to a Pod that it adopts, and then stops replacing Pods.
-    let old_templates = list(old, "/spec/volumeClaimTemplates");
+    let old_templates = array_at(old, "/spec/volumeClaimTemplates");
     let is_new =
         |template: &Value| old_templates.iter().all(|old| old["metadata"]["name"] != template["metadata"]["name"]);
-    if list(new, "/spec/volumeClaimTemplates").iter().any(is_new) {
+    if array_at(new, "/spec/volumeClaimTemplates").iter().any(is_new) {
         return format!(
             "keep the field; or {orphan_advice}, apply, and then delete each Pod, lowest ordinal first: \
              only a new Pod mounts the new claim, which is empty"
@@ -190,9 +191,10 @@ fn format_advice_for_refused_statefulset_change(
     }
     if let Some(template) = change.at.as_str().strip_suffix(CLAIM_SIZE).and_then(|at| new.pointer(at)) {
         let first = new["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
-        let claim = shell_word(&format!("{}-{}-{first}", text(template, "/metadata/name"), object.name));
-        let patch =
-            shell_word(&json!({"spec": {"resources": {"requests": {"storage": change.at.find(new)}}}}).to_string());
+        let claim = quote_for_shell(&format!("{}-{}-{first}", text_at(template, "/metadata/name"), object.name));
+        let patch = quote_for_shell(
+            &json!({"spec": {"resources": {"requests": {"storage": change.at.find(new)}}}}).to_string(),
+        );
         return format!(
             "a claim can only grow: enlarge each, as in `kubectl patch pvc {claim}{namespace} -p {patch}`; {orphan_advice}, and then apply"
         );

@@ -117,7 +117,8 @@ impl SceneRule for ClientBypassesSentinel {
                 "give the client the Sentinel Service and the master's name, as `plimsoll inspect` shows them",
             );
             findings.push(
-                Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).with_fix(fix),
+                Self::finding(workload, &client.name.to_string(), client.place_of_host_mention(mention), message)
+                    .with_fix(fix),
             );
         }
     }

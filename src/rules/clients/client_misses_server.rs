@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ClientRole, Keys, Kind, Place, Seen, json, list, text};
+use crate::kubernetes::{ClientRole, DataKeys, Kind, Place, Seen, array_at, json, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Door, Doors, FixSafety};
@@ -155,7 +155,7 @@ fn check_client_port_is_offered_by_service(
     for service in scene
         .list_in_own_namespace(&Kind::SERVICE)?
         .iter()
-        .filter(|service| text(service, "/metadata/name") == address.service)
+        .filter(|service| text_at(service, "/metadata/name") == address.service)
     {
         // A client of a headless Service connects to the Pods directly, so it can reach any of their ports.
         let has_unknown_ports = scene
@@ -166,7 +166,7 @@ fn check_client_port_is_offered_by_service(
         if is_headless(service) && (has_unknown_ports || scene.redis_ports().contains(&port)) {
             return None;
         }
-        for entry in list(service, "/spec/ports") {
+        for entry in array_at(service, "/spec/ports") {
             let target = scene.resolve_target_port(entry);
             let offered = if is_headless(service) { u64::from(target?) } else { entry["port"].as_u64()? };
             if offered == u64::from(port) {
@@ -190,11 +190,11 @@ fn check_password_secret_key_exists(
     let (at, container) = address.container.as_ref()?;
     let client = &connection.from.name;
     let mut missing = None;
-    for (index, entry) in list(container, "/env").iter().enumerate() {
-        let variable = text(entry, "/name").to_ascii_lowercase();
+    for (index, entry) in array_at(container, "/env").iter().enumerate() {
+        let variable = text_at(entry, "/name").to_ascii_lowercase();
         let source = &entry["valueFrom"]["secretKeyRef"];
-        let secret = text(source, "/name");
-        let key = text(source, "/key");
+        let secret = text_at(source, "/name");
+        let key = text_at(source, "/key");
         let names_server =
             ["redis", "valkey", &address.service].iter().any(|word| variable.contains(word) || key.contains(word));
         let is_password = ["pass", "auth"].iter().any(|word| variable.contains(word)) && !variable.contains("sentinel");
@@ -202,7 +202,7 @@ fn check_password_secret_key_exists(
             continue;
         }
         // One password variable whose Secret key exists may be enough for the client, so report nothing then.
-        if !Keys::find(scene.inventory(), "Secret", &client.namespace, secret)?.lack(key) {
+        if !DataKeys::look_up(scene.inventory(), "Secret", &client.namespace, secret)?.is_key_missing(key) {
             return None;
         }
         let outcome = if source["optional"] != true {
@@ -288,7 +288,7 @@ fn client_host_looks_like_redis_address(scene: &Scene, connection: &ClientConnec
 
 fn find_place_of_sentinel_address(connection: &ClientConnection) -> Option<Place> {
     let mention = connection.mentions.iter().find(|mention| mention.host.port == Some(26379))?;
-    Some(connection.from.place_of(mention))
+    Some(connection.from.place_of_host_mention(mention))
 }
 
 fn report_clients_using_old_service_name(scene: &Scene, findings: &mut Vec<Violation>) {
@@ -298,7 +298,7 @@ fn report_clients_using_old_service_name(scene: &Scene, findings: &mut Vec<Viola
         .iter()
         .filter(|service| ports.iter().any(|port| scene.service_forwards_to_port(service, *port)));
     let Some(service) = services.min_by_key(|service| is_headless(service)) else { return };
-    let name = text(service, "/metadata/name");
+    let name = text_at(service, "/metadata/name");
     let mut reported = Vec::new();
     for old_name in list_service_name_variants(name) {
         for connection in scene.list_connections_to_service(&old_name) {
@@ -347,14 +347,15 @@ fn is_client_meant_for_this_server(
     }
     let Some((_, container)) = &address.container else { return false };
     let mut own_secrets: Vec<&str> = scene.all_containers().flat_map(list_secret_names_in_env).collect();
-    own_secrets
-        .extend(list(scene.pod_spec(), "/volumes").iter().filter_map(|volume| volume["secret"]["secretName"].as_str()));
+    own_secrets.extend(
+        array_at(scene.pod_spec(), "/volumes").iter().filter_map(|volume| volume["secret"]["secretName"].as_str()),
+    );
     let secrets = list_secret_names_in_env(container);
     if secrets.iter().any(|secret| own_secrets.contains(secret)) {
         return true;
     }
     let release = "/metadata/labels/app.kubernetes.io~1instance";
-    if !text(client, release).is_empty() && text(client, release) == text(scene.object(), release) {
+    if !text_at(client, release).is_empty() && text_at(client, release) == text_at(scene.object(), release) {
         return true;
     }
     let differs_in_role =
@@ -366,7 +367,7 @@ fn is_client_meant_for_this_server(
 }
 
 fn list_secret_names_in_env(container: &Value) -> Vec<&str> {
-    let keys = list(container, "/env").iter().map(|entry| &entry["valueFrom"]["secretKeyRef"]);
-    let whole = list(container, "/envFrom").iter().map(|source| &source["secretRef"]);
+    let keys = array_at(container, "/env").iter().map(|entry| &entry["valueFrom"]["secretKeyRef"]);
+    let whole = array_at(container, "/envFrom").iter().map(|source| &source["secretRef"]);
     keys.chain(whole).filter_map(|source| source["name"].as_str()).collect()
 }

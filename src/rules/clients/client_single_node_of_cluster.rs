@@ -109,7 +109,8 @@ impl SceneRule for ClientSingleNodeOfCluster {
                     "give the client the Cluster's Service, or several Pods, as `plimsoll inspect` shows them",
                 );
                 findings.push(
-                    Self::finding(workload, &client.name.to_string(), client.place_of(mention), message).with_fix(fix),
+                    Self::finding(workload, &client.name.to_string(), client.place_of_host_mention(mention), message)
+                        .with_fix(fix),
                 );
             }
         }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{json, list, text};
+use crate::kubernetes::{array_at, json, text_at};
 use crate::redis::is_directive;
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
@@ -110,15 +110,15 @@ fn find_mount_index_and_path_of_unread_config<'a>(scene: &Scene<'a>, container: 
             return Some((file.mount_index, file.path.clone()));
         }
     }
-    for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
-        let folder = text(mount, "/mountPath").trim_end_matches('/');
+    for (index, mount) in array_at(container, "/volumeMounts").iter().enumerate() {
+        let folder = text_at(mount, "/mountPath").trim_end_matches('/');
         let product = folder.trim_start_matches("/usr/local").strip_prefix("/etc/");
         if !product.is_some_and(|product| PRODUCT_NAMES.contains(&product))
             || files.iter().any(|file| file.mount_index == index)
         {
             continue;
         }
-        let name = scene.find_volume_for_mount(mount).map_or("", |volume| text(volume, "/configMap/name"));
+        let name = scene.find_volume_for_mount(mount).map_or("", |volume| text_at(volume, "/configMap/name"));
         if !name.is_empty() && scene.find_config_map(name).is_none() && !container_mentions_file(container, folder) {
             return Some((index, format!("the configuration in {folder}/")));
         }
@@ -155,7 +155,10 @@ fn build_advice_to_load_config_file(scene: &Scene, server: &Container, path: &st
             .to_owned()
     } else if is_scripted && server.image.contains("redis-stack") {
         "mount it at /redis-stack.conf".to_owned()
-    } else if list(container, "/command").is_empty() && list(container, "/args").is_empty() && path.starts_with('/') {
+    } else if array_at(container, "/command").is_empty()
+        && array_at(container, "/args").is_empty()
+        && path.starts_with('/')
+    {
         format!("add `args: [{file}]`")
     } else {
         format!("give the server {file} as its first argument")

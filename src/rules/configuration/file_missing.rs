@@ -9,7 +9,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Absence, MissingFile, NeededBy, find_missing_files};
+use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_missing_files};
 
 rule! {
     /// A program, file or folder that the server needs is not there
@@ -86,19 +86,21 @@ impl SceneRule for FileMissing {
 fn format_missing_file_message(file: &MissingFile) -> String {
     let path = &file.path;
     let cause = match &file.absence {
-        Absence::NotInImage => format!("neither the image nor a volume has {path}"),
-        Absence::NotInVolume(volume) => format!("{path} is not in volume {volume}"),
-        Absence::WrongSubPath(volume) => {
+        AbsenceReason::NotInImage => format!("neither the image nor a volume has {path}"),
+        AbsenceReason::NotInVolume(volume) => format!("{path} is not in volume {volume}"),
+        AbsenceReason::WrongSubPath(volume) => {
             format!("{path} is an empty folder, since its subPath is not in volume {volume}")
         }
-        Absence::NoProgramName => "the first item is taken for the name of a program, and no shell reads it".to_owned(),
-        Absence::NotExecutable => format!("{path} is not executable"),
+        AbsenceReason::NoProgramName => {
+            "the first item is taken for the name of a program, and no shell reads it".to_owned()
+        }
+        AbsenceReason::NotExecutable => format!("{path} is not executable"),
     };
     match file.needed_by {
         NeededBy::Command => format!("its command always fails: {cause}"),
         NeededBy::BitnamiScript => format!("its start script works only in Bitnami's image: {cause}"),
         NeededBy::Probe(probe) => format!("{probe} can never pass: {cause}"),
-        NeededBy::Configuration if matches!(file.absence, Absence::WrongSubPath(_)) => {
+        NeededBy::Configuration if matches!(file.absence, AbsenceReason::WrongSubPath(_)) => {
             format!("the server does not get its configuration: {cause}")
         }
         NeededBy::Configuration => format!("the server can't open its configuration, and exits: {cause}"),
@@ -108,12 +110,14 @@ fn format_missing_file_message(file: &MissingFile) -> String {
 
 fn advice_for_missing_file(file: &MissingFile) -> &'static str {
     match (&file.absence, file.needed_by) {
-        (Absence::NoProgramName, _) => "write the program and each argument as items of their own, or use `sh -c`",
-        (Absence::NotExecutable, _) => "set `defaultMode: 0755` on the volume",
-        (Absence::WrongSubPath(_), _) => "set subPath to a key of the ConfigMap or Secret",
+        (AbsenceReason::NoProgramName, _) => {
+            "write the program and each argument as items of their own, or use `sh -c`"
+        }
+        (AbsenceReason::NotExecutable, _) => "set `defaultMode: 0755` on the volume",
+        (AbsenceReason::WrongSubPath(_), _) => "set subPath to a key of the ConfigMap or Secret",
         (_, NeededBy::BitnamiScript) => "use Bitnami's image, or a chart that is made for this one",
         (_, NeededBy::Directive("logfile")) => "write `logfile \"\"` to log to the container's output",
-        (Absence::NotInVolume(_), _) => "correct the path, or add it to the volume",
+        (AbsenceReason::NotInVolume(_), _) => "correct the path, or add it to the volume",
         (_, NeededBy::Command | NeededBy::Probe(_)) => {
             "use a program that the image has, or an image that has this one"
         }

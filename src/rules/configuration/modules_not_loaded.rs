@@ -1,6 +1,6 @@
 //! A command that skips the script by which an image loads its modules.
 
-use crate::kubernetes::list;
+use crate::kubernetes::array_at;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
@@ -8,7 +8,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::split_image;
+use crate::workload::split_repository_and_tag;
 
 rule! {
     /// The command skips the modules that the image was chosen for
@@ -55,8 +55,8 @@ impl SceneRule for ModulesNotLoaded {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
         for server in workload.servers() {
-            let field = if list(scene.container_json(server), "/command").is_empty() { "args" } else { "command" };
-            let advice = match (split_image(&server.image).0.rsplit('/').next(), field) {
+            let field = if array_at(scene.container_json(server), "/command").is_empty() { "args" } else { "command" };
+            let advice = match (split_repository_and_tag(&server.image).0.rsplit('/').next(), field) {
                 // Redis Stack loads its modules in the image's default command, so `args` alone already replace that
                 // script.
                 (Some("redis-stack" | "redis-stack-server"), _) => "remove it, and put the options into REDIS_ARGS",
@@ -64,7 +64,8 @@ impl SceneRule for ModulesNotLoaded {
                 (Some("redismod"), _) => "add --loadmodule for each module",
                 _ => continue,
             };
-            if list(scene.container_json(server), &format!("/{field}")).is_empty() || scene.may_load_modules(server) {
+            if array_at(scene.container_json(server), &format!("/{field}")).is_empty() || scene.may_load_modules(server)
+            {
                 continue;
             }
             let message = ViolationMessage::with_container_label(

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Pointer, command_line, list, text};
+use crate::kubernetes::{Pointer, array_at, lowercase_command_line, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
@@ -12,7 +12,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::is_busybox;
+use crate::workload::is_busybox_or_alpine_image;
 
 rule! {
     /// Kubernetes does not start the Pod
@@ -92,14 +92,14 @@ fn build_pod_start_finding(
 }
 
 fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {
-    for (index, entry) in list(container, "/env").iter().enumerate() {
+    for (index, entry) in array_at(container, "/env").iter().enumerate() {
         for (field, kind) in [("secretKeyRef", "Secret"), ("configMapKeyRef", "ConfigMap")] {
             let source = &entry["valueFrom"][field];
-            let Some(fault) = describe_missing_secret_or_config_map_key(scene, kind, source, text(source, "/key"))
+            let Some(fault) = describe_missing_secret_or_config_map_key(scene, kind, source, text_at(source, "/key"))
             else {
                 continue;
             };
-            let name = text(container, "/name");
+            let name = text_at(container, "/name");
             let message = ViolationMessage::with_container_as_subject(name, format!("can't start: {fault}"));
             let fix = format!("name a key that the {kind} has, or add this one");
             return Some(build_pod_start_finding(
@@ -115,22 +115,23 @@ fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &V
 }
 
 fn check_volume_items_reference_existing_keys(scene: &Scene) -> Option<Violation> {
-    let mounts: Vec<&Value> = scene.all_containers().flat_map(|container| list(container, "/volumeMounts")).collect();
-    for (index, volume) in list(scene.pod_spec(), "/volumes").iter().enumerate() {
+    let mounts: Vec<&Value> =
+        scene.all_containers().flat_map(|container| array_at(container, "/volumeMounts")).collect();
+    for (index, volume) in array_at(scene.pod_spec(), "/volumes").iter().enumerate() {
         // The kubelet does not set up a volume that no container mounts.
         if !mounts.iter().any(|mount| mount["name"] == volume["name"]) {
             continue;
         }
-        for projection in list(volume, "/projected/sources").iter().chain([volume]) {
+        for projection in array_at(volume, "/projected/sources").iter().chain([volume]) {
             for (source, kind) in [(&projection["secret"], "Secret"), (&projection["configMap"], "ConfigMap")] {
-                let mut keys = list(source, "/items").iter().map(|item| text(item, "/key"));
+                let mut keys = array_at(source, "/items").iter().map(|item| text_at(item, "/key"));
                 let Some(fault) =
                     keys.find_map(|key| describe_missing_secret_or_config_map_key(scene, kind, source, key))
                 else {
                     continue;
                 };
                 let message =
-                    format!("volume {} can't be mounted, so the Pod never starts: {fault}", text(volume, "/name"));
+                    format!("volume {} can't be mounted, so the Pod never starts: {fault}", text_at(volume, "/name"));
                 let fix = format!("name a key that the {kind} has, or add this one");
                 return Some(build_pod_start_finding(
                     scene,
@@ -147,28 +148,29 @@ fn check_volume_items_reference_existing_keys(scene: &Scene) -> Option<Violation
 
 fn describe_missing_secret_or_config_map_key(scene: &Scene, kind: &str, source: &Value, key: &str) -> Option<String> {
     let name = source["name"].as_str().or(source["secretName"].as_str())?;
-    if source["optional"] == true || !scene.find_config_map_or_secret_keys(kind, name)?.lack(key) {
+    if source["optional"] == true || !scene.find_config_map_or_secret_keys(kind, name)?.is_key_missing(key) {
         return None;
     }
     Some(format!("{kind} {name} has no key {key}"))
 }
 
 fn check_mounts_have_volumes(scene: &Scene) -> Option<Violation> {
-    let claims = list(scene.object(), "/spec/volumeClaimTemplates").iter().map(|claim| text(claim, "/metadata/name"));
+    let claims =
+        array_at(scene.object(), "/spec/volumeClaimTemplates").iter().map(|claim| text_at(claim, "/metadata/name"));
     let volumes: Vec<&str> =
-        list(scene.pod_spec(), "/volumes").iter().map(|volume| text(volume, "/name")).chain(claims).collect();
+        array_at(scene.pod_spec(), "/volumes").iter().map(|volume| text_at(volume, "/name")).chain(claims).collect();
     if scene.has_injection_annotation() || volumes.iter().any(|volume| has_placeholder(volume.as_bytes())) {
         return None;
     }
     for (at, container) in scene.list_containers_with_pointers() {
-        for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
-            let volume = text(mount, "/name");
+        for (index, mount) in array_at(container, "/volumeMounts").iter().enumerate() {
+            let volume = text_at(mount, "/name");
             if volume.is_empty() || volumes.contains(&volume) || has_placeholder(volume.as_bytes()) {
                 continue;
             }
             let fault =
                 format!("mounts {volume}, but no volume or claim template has that name: Kubernetes refuses the Pod");
-            let message = ViolationMessage::with_container_as_subject(text(container, "/name"), fault);
+            let message = ViolationMessage::with_container_as_subject(text_at(container, "/name"), fault);
             let fix = "give the mount the name of its volume, or add the volume";
             return Some(build_pod_start_finding(
                 scene,
@@ -185,17 +187,17 @@ fn check_mounts_have_volumes(scene: &Scene) -> Option<Violation> {
 /// Reports an unprivileged init container that runs `sysctl -w`, as guides to Redis recommend. Only `busybox` images
 /// are reported, because other builds of `sysctl` may ignore the error.
 fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Violation> {
-    for (index, container) in list(scene.pod_spec(), "/initContainers").iter().enumerate() {
-        let line = command_line(container);
+    for (index, container) in array_at(scene.pod_spec(), "/initContainers").iter().enumerate() {
+        let line = lowercase_command_line(container);
         let command = line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim();
         let always_fails = command.starts_with("sysctl -w ")
             && !command.contains([';', '|', '\n'])
-            && is_busybox(text(container, "/image"))
+            && is_busybox_or_alpine_image(text_at(container, "/image"))
             && container["securityContext"]["privileged"] != true
             && container["securityContext"]["procMount"] != "Unmasked"
             && find_mount_containing_path(container, "/proc/sys").is_none();
         if always_fails {
-            let name = text(container, "/name");
+            let name = text_at(container, "/name");
             let message =
                 format!("init container {name} is not privileged, so `sysctl -w` fails and the Pod never starts");
             let fix = "set the value on the node and remove the init container, or make it privileged";

@@ -1,6 +1,6 @@
 //! An image that starts as root, with a security context under which that start fails.
 
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -12,7 +12,10 @@ use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, changes_user_blindly, is_busybox, keeps_capability, starts_as_root};
+use crate::workload::{
+    Container, entrypoint_switches_user_unchecked, image_starts_as_root, is_busybox_or_alpine_image,
+    keeps_default_capability,
+};
 
 rule! {
     /// The image starts as root, and the security context stops it
@@ -96,20 +99,20 @@ fn explain_why_start_as_root_fails(scene: &Scene, redis: &Container) -> Option<S
     let container = scene.container_json(redis);
     let user = scene.effective_security_context_field(container, "runAsUser");
     let is_root = user.is_null() || *user == 0;
-    if !is_root || !starts_as_root(text(container, "/image")) {
+    if !is_root || !image_starts_as_root(text_at(container, "/image")) {
         return None;
     }
     if *scene.effective_security_context_field(container, "runAsNonRoot") == true {
         return Some("runAsNonRoot forbids that".to_owned());
     }
-    if !changes_user_blindly(container) || container["securityContext"]["privileged"] == true {
+    if !entrypoint_switches_user_unchecked(container) || container["securityContext"]["privileged"] == true {
         return None;
     }
     // A new volume belongs to root, so the entrypoint must `chown` it, unless an init container does that.
     let must_chown = find_mount_containing_path(container, "/data").is_some()
-        && list(scene.pod_spec(), "/initContainers").is_empty();
+        && array_at(scene.pod_spec(), "/initContainers").is_empty();
     let needed: &[&str] = if must_chown { &["SETUID", "SETGID", "CHOWN"] } else { &["SETUID", "SETGID"] };
-    let dropped = needed.iter().find(|capability| !keeps_capability(container, capability))?;
+    let dropped = needed.iter().find(|capability| !keeps_default_capability(container, capability))?;
     Some(format!("the image's entrypoint fails without the capability {dropped}"))
 }
 
@@ -117,19 +120,20 @@ fn explain_why_start_as_root_fails(scene: &Scene, redis: &Container) -> Option<S
 fn check_non_redis_containers_running_as_root(scene: &Scene) -> Option<Violation> {
     let workload = scene.workload();
     for (at, container) in scene.list_containers_with_pointers() {
-        let image = text(container, "/image");
+        let image = text_at(container, "/image");
         let user = scene.effective_security_context_field(container, "runAsUser");
-        let is_root = *user == 0 || (user.is_null() && (starts_as_root(image) || is_busybox(image)));
+        let is_root =
+            *user == 0 || (user.is_null() && (image_starts_as_root(image) || is_busybox_or_alpine_image(image)));
         if !is_root || *scene.effective_security_context_field(container, "runAsNonRoot") != true {
             continue;
         }
-        if starts_as_root(image) && workload.redis_containers().any(|redis| redis.at == at) {
+        if image_starts_as_root(image) && workload.redis_containers().any(|redis| redis.at == at) {
             continue;
         }
         if scene.custom_resource_kind().is_some() || (user.is_null() && scene.is_on_openshift_or_already_running()) {
             return None;
         }
-        let name = text(container, "/name");
+        let name = text_at(container, "/name");
         let kind = if at.is_within(&scene.pointer_in_pod_template("spec/initContainers")) {
             "init container"
         } else {

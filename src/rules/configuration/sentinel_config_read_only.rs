@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::member;
+use crate::kubernetes::json_member;
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
@@ -106,7 +106,7 @@ fn find_read_only_config_mount_index_and_kind(
     let path = variant.config_file_paths()?.first().filter(|path| !path.contains("${") && !path.contains(".."))?;
     let (index, mount) = find_mount_containing_path(container, path)?;
     let volume = scene.find_volume_for_mount(mount).unwrap_or(&Value::Null);
-    let source = SOURCES.into_iter().find(|(field, _)| member(volume, field).is_some_and(Value::is_object));
+    let source = SOURCES.into_iter().find(|(field, _)| json_member(volume, field).is_some_and(Value::is_object));
     let source =
         source.map(|(_, source)| source).or_else(|| (mount["readOnly"] == true).then_some("a read-only mount"))?;
     Some((index, source))

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::said;
+use crate::kubernetes::iter_strings_at;
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -90,7 +90,10 @@ fn container_exits_if_server_daemonizes<'a>(scene: &Scene<'a>, container: &'a Va
     if variant.is_main_process() {
         return true;
     }
-    let Some(last_word) = said(container, "/command").chain(said(container, "/args")).last() else { return false };
+    let Some(last_word) = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")).last()
+    else {
+        return false;
+    };
     let files = scene.list_mounted_files(container);
     let mounted = files.iter().find(|file| file.path == last_word).and_then(MountedFile::contents);
     variant.runs_in_script_foreground() && is_server_last_command(mounted.unwrap_or(&last_word))

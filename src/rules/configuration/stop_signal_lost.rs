@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{text, words};
+use crate::kubernetes::{strings_at, text_at};
 use crate::redis::is_official_image;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -12,7 +12,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
 use crate::shell::{Link, base_name, mentions_server, outline};
-use crate::workload::{Container, Persistence, split_image};
+use crate::workload::{Container, Persistence, split_repository_and_tag};
 
 rule! {
     /// The stop signal does not reach the server
@@ -95,7 +95,7 @@ impl SceneRule for StopSignalLost {
 /// Returns true if a shell remains PID 1 while the server runs, on every execution path of the start script.
 fn shell_remains_pid_1(scene: &Scene, server: &Container) -> bool {
     let container = scene.container_json(server);
-    let line = [words(container, "/command"), words(container, "/args")].concat();
+    let line = [strings_at(container, "/command"), strings_at(container, "/args")].concat();
     let Some((program, arguments)) = line.split_first() else { return false };
     let lacks_exec = StartVariant::list_for_container(server).all(|variant| !variant.is_main_process());
     let shell = base_name(program);
@@ -107,7 +107,7 @@ fn shell_remains_pid_1(scene: &Scene, server: &Container) -> bool {
     };
     let is_inline = arguments.iter().take(operand).any(|option| !option.starts_with("--") && option.contains('c'));
     let (Some(script), true) = (arguments.get(operand), is_inline) else { return lacks_exec };
-    let image = text(container, "/image");
+    let image = text_at(container, "/image");
     // Busybox's shell implicitly `exec`s the last command only if no newline follows; a YAML block ends with a newline.
     let is_busybox = shell == "ash" || (shell == "sh" && image.contains("alpine"));
     if shell == "dash" || (shell == "sh" && image_uses_dash_as_sh(image)) || (is_busybox && script.ends_with('\n')) {
@@ -146,7 +146,7 @@ fn runs_mounted_server_script<'a>(scene: &Scene<'a>, container: &'a Value, comma
 /// Returns true if the image is known to be based on Debian or Ubuntu, whose `sh` is dash. Returns false for an image
 /// with only a digest.
 fn image_uses_dash_as_sh(image: &str) -> bool {
-    match split_image(image).1 {
+    match split_repository_and_tag(image).1 {
         Some(tag) => tag.contains("debian") || (is_official_image(image) && !tag.contains("alpine")),
         None => is_official_image(image) && !image.contains('@'),
     }

@@ -85,7 +85,7 @@ impl SceneRule for DragonflyAuthMissing {
 fn check_memcached_port_without_password(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
     let port = server.unauthenticated_memcached_port()?;
     let name = &server.container.name;
-    let at = server.flags.get("memcached_port").value()?.origin.clone();
+    let at = server.flags.get_effective_value("memcached_port").value()?.origin.clone();
     let text =
         format!("requires no password on its memcached port {port}: anyone who can connect can read and delete data");
     let finding = DragonflyAuthMissing::finding(

@@ -75,12 +75,12 @@ impl SceneRule for DragonflyPasswordInPlainText {
 }
 
 fn find_plain_text_password(server: &DragonflyServer) -> Option<Place> {
-    for (name, value, at) in server.flags.written() {
+    for (name, value, at) in server.flags.list_explicit_flags() {
         if PASSWORD_SETTINGS.contains(&name) && value.is_some_and(is_literal_password) {
             return Some(at.clone());
         }
     }
-    PASSWORD_SETTINGS.iter().find_map(|name| match server.flags.variable(name) {
+    PASSWORD_SETTINGS.iter().find_map(|name| match server.flags.get_env_value_for_flag(name) {
         Fact::Set(variable) if is_literal_password(&variable.value) => Some(variable.origin),
         Fact::Set(_) | Fact::Unset | Fact::Unknown(_) => None,
     })

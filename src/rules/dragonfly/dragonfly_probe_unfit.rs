@@ -1,6 +1,6 @@
 //! A Dragonfly without a readiness probe, or with a liveness probe that restarts a healthy server.
 
-use crate::kubernetes::{Pointer, list, words};
+use crate::kubernetes::{Pointer, array_at, strings_at};
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -98,7 +98,7 @@ impl SceneRule for DragonflyProbeUnfit {
                 };
                 findings.push(build_probe_finding(scene, &server, "timeout", &probe.at, message).with_fix(fix));
             }
-            let command = words(&probe.declared, "/exec/command").join(" ");
+            let command = strings_at(&probe.declared, "/exec/command").join(" ");
             if command.contains("PONG")
                 && !command.contains("LOADING")
                 && probes.startup.is_none()
@@ -131,6 +131,6 @@ fn build_probe_finding(
 }
 
 fn has_persistent_volume_claim(scene: &Scene) -> bool {
-    !list(scene.object(), "/spec/volumeClaimTemplates").is_empty()
-        || list(scene.pod_spec(), "/volumes").iter().any(|volume| volume.get("persistentVolumeClaim").is_some())
+    !array_at(scene.object(), "/spec/volumeClaimTemplates").is_empty()
+        || array_at(scene.pod_spec(), "/volumes").iter().any(|volume| volume.get("persistentVolumeClaim").is_some())
 }

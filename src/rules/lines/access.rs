@@ -7,19 +7,19 @@ use super::block::{
 };
 use super::login::{CLI_PASSWORD, choose_password_secret_name, find_password_value_from};
 use super::parts::{build_ingress_rules, build_password_secret_key_ref, format_create_password_secret_command};
-use crate::kubernetes::{ObjectRef, said, shell_word};
+use crate::kubernetes::{ObjectRef, iter_strings_at, quote_for_shell};
 use crate::rules::info::Door;
 use crate::rules::ruleset::should_omit_warnings_from_denials;
 use crate::rules::scene::{EnvValue, Scene, StartupRole};
 use crate::shell::{base_name, is_server};
-use crate::workload::{Container, Topology, tag_numbers};
+use crate::workload::{Container, Topology, parse_tag_version_numbers};
 
 pub(super) const PASSWORD: &str = "REDIS_PASSWORD";
 
 /// Returns true if options reach the server through a shell, and not through the container's `args`.
 fn is_started_by_script(scene: &Scene, redis: &Container) -> bool {
     let container = scene.container_json(redis);
-    for word in said(container, "/command").chain(said(container, "/args")) {
+    for word in iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")) {
         match base_name(&word) {
             "sh" | "bash" | "ash" | "dash" => return true,
             "docker-entrypoint.sh" => {}
@@ -39,7 +39,7 @@ fn is_admission_create_of_independent_server(scene: &Scene) -> bool {
         && context.old.is_none()
         && should_omit_warnings_from_denials(scene.ruleset())
         && scene.custom_resource_kind().is_none()
-        && !scene.workload().servers().any(|server| scene.workload().is_plain_replica(server))
+        && !scene.workload().servers().any(|server| scene.workload().is_permanent_replica_of_other_workload(server))
 }
 
 /// Returns the snippets that set a password on a server by command-line options, and pass it to the server's clients.
@@ -67,11 +67,11 @@ pub(crate) fn build_password_snippets(scene: &Scene, server: &Container) -> Vec<
     if source.is_none() && master.is_none() {
         let namespace = match scene.workload().object.namespace.as_str() {
             "" | "default" => String::new(),
-            namespace => format!(" -n {}", shell_word(namespace)),
+            namespace => format!(" -n {}", quote_for_shell(namespace)),
         };
         lines.push(AdviceSnippet::for_use_outside_manifest(
             "Run",
-            format_create_password_secret_command(&shell_word(&secret)) + &namespace,
+            format_create_password_secret_command(&quote_for_shell(&secret)) + &namespace,
         ));
     }
     let source = source.unwrap_or_else(|| build_password_secret_key_ref(&secret));
@@ -81,7 +81,7 @@ pub(crate) fn build_password_snippets(scene: &Scene, server: &Container) -> Vec<
     if scene.workload().topology != Topology::Standalone {
         options.extend(["--masterauth", password]);
         // During the rollout, a master that has no password yet accepts a replica's `AUTH` only if it names the user.
-        if tag_numbers(&server.image).next().is_none_or(|major| major >= 6) {
+        if parse_tag_version_numbers(&server.image).next().is_none_or(|major| major >= 6) {
             options.extend(["--masteruser", "default"]);
         }
     }

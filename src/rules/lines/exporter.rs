@@ -8,7 +8,7 @@ use super::block::{
 };
 use super::login::{DEFAULT_PORT, choose_password_secret_name, password_value_from_or_placeholder};
 use super::parts::{build_exporter_container, build_password_secret_key_ref};
-use crate::kubernetes::{Kind, Quantity, list, plain, text};
+use crate::kubernetes::{Kind, Quantity, array_at, scalar_to_string, text_at};
 use crate::rules::scene::{Scene, Tristate};
 use crate::workload::Container;
 
@@ -67,7 +67,7 @@ pub(crate) fn derive_exporter_resources_and_security_context(scene: &Scene, serv
         }
     }
     for range in scene.list_in_own_namespace(&Kind::LIMIT_RANGE).unwrap_or_default() {
-        for item in list(range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
+        for item in array_at(range, "/spec/limits").iter().filter(|item| text_at(item, "/type") == "Container") {
             raise_resources_to_minimum(&mut resources, &item["min"]);
         }
     }
@@ -89,7 +89,7 @@ fn raise_resources_to_minimum(resources: &mut Value, minimum: &Value) {
 }
 
 fn parse_quantity_in_thousandths(quantity: &Value) -> Option<u64> {
-    Quantity::parse(&plain(quantity)).ok()?.times(1000).bytes()
+    Quantity::parse(&scalar_to_string(quantity)).ok()?.saturating_mul(1000).bytes()
 }
 
 /// Copies the fields of a `securityContext` that restrict a container, and omits those that grant privileges.

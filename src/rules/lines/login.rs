@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::block::AdviceSnippet;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::rules::scene::{EnvValue, Scene, Tristate};
 use crate::workload::{Container, Workload};
 
@@ -29,8 +29,8 @@ pub(crate) fn password_value_from_or_placeholder(scene: &Scene, server: &Contain
 /// Returns the `valueFrom` of the server's password variables; `None` unless they all refer to the same Secret key.
 pub(super) fn find_password_value_from(scene: &Scene, server: &Container) -> Option<Value> {
     let mut sources = Vec::new();
-    for entry in list(scene.container_json(server), "/env") {
-        let name = text(entry, "/name").to_ascii_lowercase();
+    for entry in array_at(scene.container_json(server), "/env") {
+        let name = text_at(entry, "/name").to_ascii_lowercase();
         let is_password = (name.contains("pass") || name.contains("auth")) && !name.contains("sentinel");
         if is_password && entry["valueFrom"]["secretKeyRef"].is_object() {
             sources.push(&entry["valueFrom"]);

@@ -5,10 +5,10 @@ use serde_json::json;
 
 use super::block::{AdviceSnippet, format_container_name, is_manifest_editable_by_user};
 use super::login::LocalCliCommand;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::rules::maxmemory::disk::DEFAULT_GRACE_SECONDS;
 use crate::rules::scene::{Scene, StartVariant, Tristate};
-use crate::workload::{Container, Role, Workload, tag_numbers};
+use crate::workload::{Container, Role, Workload, parse_tag_version_numbers};
 
 /// The seconds of the termination grace period that the preStop failover leaves for the server's own shutdown.
 const SHUTDOWN_RESERVE_SECONDS: u64 = 10;
@@ -43,8 +43,8 @@ impl SentinelAddress {
         let offers_port =
             |entry: &serde_json::Value| entry["port"] == port && scene.resolve_target_port(entry) == Some(port);
         let service =
-            scene.selecting_services().iter().find(|service| list(service, "/spec/ports").iter().any(offers_port));
-        let host = if is_in_server_pod { "127.0.0.1" } else { text(service?, "/metadata/name") };
+            scene.selecting_services().iter().find(|service| array_at(service, "/spec/ports").iter().any(offers_port));
+        let host = if is_in_server_pod { "127.0.0.1" } else { text_at(service?, "/metadata/name") };
         let master = find_monitored_master_name(scene.workload())?.to_owned();
         needs_no_shell_quoting(host).then(|| Self { host: host.to_owned(), port, master })
     }
@@ -54,7 +54,7 @@ impl SentinelAddress {
 /// first: a master that the Sentinels can no longer reach is never demoted, and would accept writes that the new master
 /// lacks.
 pub(crate) fn build_pre_stop_failover_snippets(scene: &Scene, server: &Container) -> Option<Vec<AdviceSnippet>> {
-    let mut version = tag_numbers(&server.image);
+    let mut version = parse_tag_version_numbers(&server.image);
     let can_pause_writes = version.next().is_none_or(|major| (major, version.next().unwrap_or(2)) >= (6, 2));
     if !is_manifest_editable_by_user(scene) || !can_pause_writes {
         return None;

@@ -1,6 +1,6 @@
 //! A running server whose current directives differ from those in its configuration.
 
-use crate::redis::{has_one_plain_value, is_start_only};
+use crate::redis::{has_one_plain_value, is_settable_only_at_start};
 use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
@@ -118,7 +118,7 @@ fn affects_stored_data(directive: &str) -> bool {
 }
 
 fn requires_restart(directive: &str) -> bool {
-    is_start_only(directive) || PORT_DIRECTIVES.contains(&directive)
+    is_settable_only_at_start(directive) || PORT_DIRECTIVES.contains(&directive)
 }
 
 /// Returns the advice for the differences. It is a ready `CONFIG SET` command only if a single directive differs, and

@@ -62,7 +62,7 @@ impl ModelRule for LiveEvicting {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);
+            let (used, maxmemory) = (server.answers.bytes_counted_for_maxmemory()?, info.number(MAXMEMORY)?);
             let evicted = info.number("evicted_keys").filter(|evicted| *evicted > 0)?;
             if maxmemory == 0 || percent_of_whole(used, maxmemory) < FULL_PERCENT {
                 return None;

@@ -141,7 +141,7 @@ fn check_data_against_template_limit(scene: &Scene, server: &LiveServer) -> Opti
     if starts_empty || scene.find_memory_autoscaler(container).is_some() {
         return None;
     }
-    let used = server.answers.counted_memory().unwrap_or(0);
+    let used = server.answers.bytes_counted_for_maxmemory().unwrap_or(0);
     let (severity, amount) = if memory_needed_without_fork(used) > template_limit {
         (Severity::High, format!("holds {}", size::format_mb_rounded_up(used)))
     } else if memory_needed_without_fork(running_maxmemory) > template_limit {
@@ -305,7 +305,7 @@ fn check_maxmemory_after_resize(
 /// data is known to fit.
 fn advise_setting_maxmemory(server: &LiveServer, maxmemory: u64) -> String {
     let text = size::format_redis_size(maxmemory);
-    match server.answers.counted_memory() {
+    match server.answers.bytes_counted_for_maxmemory() {
         Some(used) if used <= maxmemory => format_config_set_advice(server, MAXMEMORY, &text),
         Some(used) => format!(
             "raise the memory limit or delete keys first: the server holds {}, so `{MAXMEMORY} {text}` would evict keys or refuse writes",

@@ -70,7 +70,7 @@ impl ModelRule for LiveMemoryAbove80 {
     fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
-            let (used, maxmemory) = (server.answers.counted_memory()?, info.number(MAXMEMORY)?);
+            let (used, maxmemory) = (server.answers.bytes_counted_for_maxmemory()?, info.number(MAXMEMORY)?);
             let is_cache = info.text("maxmemory_policy")?.starts_with("allkeys-");
             if is_cache || maxmemory == 0 || percent_of_whole(used, maxmemory) <= MAX_USED_PERCENT {
                 return None;

@@ -81,7 +81,7 @@ impl SceneRule for LiveQueueFilling {
 }
 
 fn check_queue_memory_use(workload: &Workload, server: &LiveServer, purpose: &KnownPurpose) -> Option<ServerProblem> {
-    let used = server.answers.counted_memory()?;
+    let used = server.answers.bytes_counted_for_maxmemory()?;
     let maxmemory = server.answers.info.number(MAXMEMORY)?;
     let used_percent = percent_of_whole(used, maxmemory);
     if maxmemory == 0 || used_percent <= FILLING_PERCENT {

@@ -62,7 +62,7 @@ const MAX_DOWN_SECONDS: u64 = 10;
 impl ModelRule for LiveReplicationLag {
     fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
-            if server.answers.is_fresh() {
+            if server.answers.has_just_started() {
                 return None;
             }
             report_master_link_down(workload, &server.answers).or_else(|| report_most_lagging_replica(&server.answers))
@@ -72,14 +72,16 @@ impl ModelRule for LiveReplicationLag {
 
 /// Reports a replica whose master does not answer.
 fn report_master_link_down(workload: &Workload, answers: &Answers) -> Option<ServerProblem> {
-    if !answers.is_link_down() {
+    if !answers.is_master_link_down() {
         return None;
     }
     let message = match answers.info.number("master_link_down_since_seconds") {
         Some(since) if since < MAX_DOWN_SECONDS => return None,
         Some(since) => format!("the link to its master has been down for {since} seconds"),
         // The master may be configured to delay the first sync for longer than the audit waited.
-        None if workload.live.iter().any(|other| !other.answers.replicas_in("wait_bgsave").is_empty()) => return None,
+        None if workload.live.iter().any(|other| !other.answers.list_replicas_in_state("wait_bgsave").is_empty()) => {
+            return None;
+        }
         None => "has never synced with its master".to_owned(),
     };
     let fix =
@@ -89,12 +91,12 @@ fn report_master_link_down(workload: &Workload, answers: &Answers) -> Option<Ser
 
 /// Reports the replica that lags furthest behind this master.
 fn report_most_lagging_replica(answers: &Answers) -> Option<ServerProblem> {
-    let replica = answers.lagging_replicas().into_iter().max_by_key(|replica| (replica.bytes, replica.seconds))?;
+    let replica = answers.list_lagging_replicas().into_iter().max_by_key(|replica| (replica.bytes, replica.seconds))?;
     let behind = size::format_mb_rounded_up(replica.bytes);
     Some(ServerProblem {
         severity: Severity::Medium,
         gap: fraction_of(replica.bytes, answers.info.number("repl_backlog_size")?),
-        message: if replica.is_silent() {
+        message: if replica.has_stopped_acknowledging() {
             format!("a replica has not answered for {} seconds and is {behind} behind", replica.seconds)
         } else {
             format!("a replica is {behind} behind, more than the replication backlog holds")

@@ -87,7 +87,9 @@ impl Demand {
     pub fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let config = server.config.as_ref();
         let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
-        let demand = if workload.topology != Topology::Standalone || config.is_some_and(|config| config.is_followed) {
+        let demand = if workload.topology != Topology::Standalone
+            || config.is_some_and(|config| config.has_replicas_elsewhere)
+        {
             Self::for_replicated_server(writes)
         } else {
             Self::for_standalone_server(persists.then_some(writes))

@@ -38,7 +38,7 @@ impl ForkBehavior {
     pub(crate) fn for_server(workload: &Workload, server: &Container) -> Self {
         let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
         let never = workload.topology == Topology::Standalone && persistence == Some(&Persistence::None);
-        let is_followed = server.config.as_ref().is_some_and(|config| config.is_followed);
+        let is_followed = server.config.as_ref().is_some_and(|config| config.has_replicas_elsewhere);
         if never && !is_followed { Self::Never } else { Self::Maybe }
     }
 

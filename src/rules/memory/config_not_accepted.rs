@@ -138,7 +138,10 @@ fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Vio
     let mut findings: Vec<Violation> = Vec::new();
     let Some(config) = &redis.config else { return findings };
     for problem in &config.problems {
-        let Some((meant, name)) = config.find_misspelt(problem).zip(problem.directive.as_deref()) else { continue };
+        let Some((meant, name)) = config.find_intended_directive_for_typo(problem).zip(problem.directive.as_deref())
+        else {
+            continue;
+        };
         let subject = format!("{}/{name}", redis.name);
         if findings.iter().any(|finding| finding.subject == subject) {
             continue;
@@ -186,13 +189,14 @@ fn report_conflicting_directives(scene: &Scene, redis: &Container) -> Option<Vio
     }
     let (variant, conflict) = first?;
     let directive = &conflict.line.name;
-    let is_in_doubt = conflict.may_be_lifted && Server::of_image(&redis.image).may_be_newer();
+    let is_in_doubt =
+        conflict.newer_release_may_allow && Server::of_image(&redis.image).may_be_newer_than_known_releases();
     let doubt = if is_in_doubt { ", unless a newer release allows it" } else { "" };
     let sentence = format!("redis-server exits at its start: {directive} {}{doubt}", conflict.reason);
     let message = ViolationMessage::with_container_label(&redis.name, sentence);
     let subject = format!("{}{CONFLICT_MARKER}{directive}", redis.name);
     let finding = ConfigNotAccepted::finding(scene.workload(), &subject, variant.place_of_line(conflict.line), message);
-    let finding = finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display(conflict.remedy));
+    let finding = finding.since_ruleset(Ruleset::V0_3).with_fix(Fix::display(conflict.advice));
     Some(if is_in_doubt { downgrade_to_warning(finding) } else { finding })
 }
 
@@ -238,9 +242,13 @@ fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let problems = &chart.container.config.as_ref()?.problems;
     let problem = problems.iter().find(|problem| problem.place == chart.finding.at);
     let directive = problem.and_then(|problem| problem.directive.as_deref());
-    Some(chart.note_referring_to_key(
-        &chart.find_helm_key_of_directive_at(&chart.finding.at)?.holder(directive.unwrap_or_default()),
-    ))
+    Some(
+        chart.note_referring_to_key(
+            &chart
+                .find_helm_key_of_directive_at(&chart.finding.at)?
+                .values_key_containing_directive(directive.unwrap_or_default()),
+        ),
+    )
 }
 
 #[cfg(test)]

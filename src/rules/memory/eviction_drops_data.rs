@@ -67,7 +67,7 @@ impl SceneRule for EvictionDropsData {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let Some(purpose) = scene.purpose().filter(|purpose| purpose.keeps_keys()) else { return };
         let workload = scene.workload();
-        for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
+        for server in workload.servers().filter(|server| !workload.is_permanent_replica_of_other_workload(server)) {
             let Some(policy) = find_evicting_maxmemory_policy(server) else { continue };
             let lost = match purpose.value {
                 _ if policy.value.starts_with("volatile-") => "keys that expire, such as locks,",

@@ -86,7 +86,7 @@ impl SceneRule for MaxmemoryPolicyUnfit {
             Some(_) => Some(DefaultPurpose::Cache),
             None => self.purpose,
         };
-        for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
+        for server in workload.servers().filter(|server| !workload.is_permanent_replica_of_other_workload(server)) {
             let Some(config) = &server.config else { continue };
             let Some(policy) = config.maxmemory_policy.value() else { continue };
             let persists =

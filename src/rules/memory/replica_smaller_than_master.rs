@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Quantity, list, text};
+use crate::kubernetes::{Quantity, array_at, text_at};
 use crate::rules::finding::{Edit, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
@@ -155,9 +155,9 @@ fn suggest_replica_size_for_master_data(
 /// Returns false if no container of `workload` has a memory limit above `limit`. The caller can then skip building the
 /// workload's model.
 fn may_have_larger_memory_limit(workload: &Value, limit: u64) -> bool {
-    let containers = list(workload, "/spec/template/spec/containers").iter();
+    let containers = array_at(workload, "/spec/template/spec/containers").iter();
     let mut limits =
-        containers.map(|container| Quantity::parse(text(container, "/resources/limits/memory")).ok()?.bytes());
+        containers.map(|container| Quantity::parse(text_at(container, "/resources/limits/memory")).ok()?.bytes());
     limits.len() == 0 || limits.any(|other| other.is_none_or(|other| other > limit))
 }
 
@@ -205,7 +205,7 @@ pub(crate) fn rule_id_if_master_outgrows_replicas(
         has_external_replicas || master.topology == Topology::Replication || master.watched_by.is_some();
     let is_master = is_replicated
         && master.replicas.value() == Some(&1)
-        && !master.servers().any(|server| master.is_plain_replica(server));
+        && !master.servers().any(|server| master.is_permanent_replica_of_other_workload(server));
     (is_master && edits.iter().any(is_larger)).then(|| ReplicaSmallerThanMaster::INFO.id.into())
 }
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::kubernetes::{ClientRole, Kind, command_line, list};
+use crate::kubernetes::{ClientRole, Kind, array_at, lowercase_command_line};
 use crate::operators::Feature;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -16,7 +16,7 @@ use crate::rules::ruleset::{Ruleset, should_print_exporter_fix_without_applying,
 use crate::rules::scene::{Auth, EnvValue, HostKind, Scene, Tristate};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
-use crate::workload::{ChartRelease, Container, Role, split_image};
+use crate::workload::{ChartRelease, Container, Role, split_repository_and_tag};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -143,7 +143,7 @@ fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Viol
     let auth = scene.ports_and_auth(server);
     let container = scene.container_json(exporter);
     let may_log_in = LOGIN_VARIABLES.iter().any(|name| scene.read_env_variable(container, name) != EnvValue::Unset);
-    let command = command_line(container);
+    let command = lowercase_command_line(container);
     // An exporter that a shell script starts is skipped, because the script may set the password variable.
     let has_options = ["password", "user", "addr", "sh "].iter().any(|word| command.contains(word));
     if auth.password != Tristate::Yes
@@ -167,7 +167,7 @@ fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Viol
 }
 
 fn exporter_scrapes_server_in_own_pod<'a>(scene: &Scene<'a>, exporter: &'a Value, auth: Auth) -> bool {
-    let is_written = list(exporter, "/env").iter().any(|entry| entry["name"] == "REDIS_ADDR");
+    let is_written = array_at(exporter, "/env").iter().any(|entry| entry["name"] == "REDIS_ADDR");
     let address = match scene.read_env_variable(exporter, "REDIS_ADDR") {
         // The default address applies only if `REDIS_ADDR` is absent. If it is empty, Prometheus chooses the servers.
         EnvValue::Unset if !is_written => "localhost:6379",
@@ -182,7 +182,8 @@ fn exporter_scrapes_server_in_own_pod<'a>(scene: &Scene<'a>, exporter: &'a Value
 /// Returns true if the server's Helm chart can create a ServiceMonitor, and either the release's values enable it or
 /// some ServiceMonitor already exists.
 fn should_enable_chart_service_monitor(scene: &Scene, container_name: &str) -> bool {
-    let key = ChartRelease::of(scene.object(), container_name).and_then(|release| release.chart.service_monitor);
+    let key = ChartRelease::recognise_from_workload(scene.object(), container_name)
+        .and_then(|release| release.chart.service_monitor);
     let Some(key) = key else { return false };
     let release = scene.rendering_facts().and_then(|facts| facts.values.as_ref());
     let monitors = scene
@@ -197,7 +198,7 @@ fn should_enable_chart_service_monitor(scene: &Scene, container_name: &str) -> b
 
 /// Returns true for an image of Bitnami's that has moved to `bitnamilegacy`.
 fn is_retired_bitnami_image(image: &str) -> bool {
-    let (repository, tag) = split_image(image);
+    let (repository, tag) = split_repository_and_tag(image);
     let repository = repository.trim_start_matches("docker.io/");
     repository.starts_with("bitnamilegacy/")
         || (repository.starts_with("bitnami/") && tag.is_some_and(|tag| tag != "latest"))

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, list};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at};
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Edit, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Stage};
@@ -104,10 +104,11 @@ fn report_blocked_peer_port(scene: &Scene, direction: TrafficDirection) -> Optio
     // A NetworkPolicy that opens no Redis port is not reported: it is a default, which other policies may add to.
     let ports = scene.redis_ports();
     let opens_redis = |rule: &Value| {
-        !list(rule, "/ports").is_empty() && ports.iter().any(|port| scene.network_rule_includes_port(rule, *port))
+        !array_at(rule, "/ports").is_empty() && ports.iter().any(|port| scene.network_rule_includes_port(rule, *port))
     };
-    let is_for_redis =
-        |rule: &Value| opens_redis(rule) || (direction == TrafficDirection::Ingress && list(rule, "/ports").is_empty());
+    let is_for_redis = |rule: &Value| {
+        opens_redis(rule) || (direction == TrafficDirection::Ingress && array_at(rule, "/ports").is_empty())
+    };
     let policy = policies.into_iter().find(|policy| direction.rules_in_policy(policy).iter().any(is_for_redis))?;
     let (object, at) = (ObjectRef::of(policy), Pointer::new("/spec").key(direction.rules_field_name()));
     let message = format!(
@@ -150,7 +151,7 @@ fn report_blocked_client_port(scene: &Scene) -> Option<Violation> {
     let policies = scene.list_ingress_network_policies()?;
     let selector = selector_for_workload_pods(scene);
     for rule in policies.iter().flat_map(|policy| TrafficDirection::Ingress.rules_in_policy(policy)) {
-        let from = list(rule, "/from");
+        let from = array_at(rule, "/from");
         let is_for_peers = !from.is_empty() && from.iter().all(|peer| peer["podSelector"] == selector);
         if !is_for_peers && ports.iter().any(|port| scene.network_rule_includes_port(rule, *port)) {
             return None;

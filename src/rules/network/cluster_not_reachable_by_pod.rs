@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, is_external, json, said, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, is_exposed_outside_cluster, iter_strings_at, json, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -98,7 +98,7 @@ impl SceneRule for ClusterNotReachableByPod {
         {
             let message = format!(
                 "Service {} routes external clients to the Cluster, whose nodes redirect them to addresses inside Kubernetes",
-                text(service, "/metadata/name")
+                text_at(service, "/metadata/name")
             );
             let fix = "give each Pod an outside Service and announce its address (cluster-announce-ip, cluster-announce-port), \
                        or keep the clients inside";
@@ -115,7 +115,7 @@ fn find_external_service_shared_by_pods<'a>(scene: &Scene<'a>, server: &Containe
         .selecting_services()
         .iter()
         .copied()
-        .filter(|service| is_external(service) && !is_internal_load_balancer(service));
+        .filter(|service| is_exposed_outside_cluster(service) && !is_internal_load_balancer(service));
     let service =
         services.find(|service| auth.open_ports().any(|port| scene.service_forwards_to_port(service, port)))?;
     (is_one_of_many && scene.pod_spec()["hostNetwork"] != true).then_some(service)
@@ -155,7 +155,7 @@ fn read_announced_address(scene: &Scene, server: &Container, variant: StartVaria
     }
     variant.config_file_paths()?;
     let container = scene.container_json(server);
-    let mut texts: Vec<_> = said(container, "/command").chain(said(container, "/args")).collect();
+    let mut texts: Vec<_> = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")).collect();
     texts.extend(scene.list_mounted_files(container).iter().filter_map(MountedFile::contents).map(Cow::Borrowed));
     let words: Vec<&str> =
         texts.iter().flat_map(|text| text.split([' ', '\t', '\n', ';', '"'])).filter(|word| !word.is_empty()).collect();

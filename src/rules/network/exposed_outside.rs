@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -13,7 +13,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Auth, Scene, Tristate, is_internal_load_balancer};
 use crate::rules::violation::Violation;
-use crate::workload::{Container, Role, guess_original};
+use crate::workload::{Container, Role, guess_public_original_of_image};
 
 /// The profile setting that denies, except for an info finding, such as a private load balancer in front of a server
 /// with a password. That finding is only reported.
@@ -148,7 +148,7 @@ fn check_exposed_copies_of_redis_images(scene: &Scene, services: &[&Value]) -> O
     }
     let workload = scene.workload();
     workload.containers.iter().find_map(|redis| {
-        let original = guess_original(redis, scene.object())?;
+        let original = guess_public_original_of_image(redis, scene.object())?;
         let auth = Some(scene.ports_and_auth(redis)).filter(|auth| auth.password == Tristate::Unknown)?;
         let port = auth.port.number().unwrap_or(if redis.role == Role::Sentinel { 26379 } else { 6379 });
         let exposure = find_port_exposures(scene, services, redis, port).into_iter().next()?;
@@ -196,15 +196,15 @@ pub(crate) fn find_port_exposures(
         let place = workload.place(scene.pointer_in_pod_template("spec/hostNetwork"));
         exposures.push(PortExposure { name: "hostNetwork".to_owned(), place, is_private: false });
     }
-    for (index, entry) in list(scene.container_json(redis), "/ports").iter().enumerate() {
+    for (index, entry) in array_at(scene.container_json(redis), "/ports").iter().enumerate() {
         let has_host_port = entry["hostPort"].as_u64().is_some_and(|number| number != 0);
-        if has_host_port && entry["containerPort"] == port && !text(entry, "/hostIP").starts_with("127.") {
+        if has_host_port && entry["containerPort"] == port && !text_at(entry, "/hostIP").starts_with("127.") {
             let place = workload.place(redis.at.join("ports").key(index).key("hostPort"));
             exposures.push(PortExposure { name: "a hostPort".to_owned(), place, is_private: false });
         }
     }
     for service in services.iter().filter(|service| scene.service_forwards_to_port(service, port)) {
-        let has_own_type = matches!(text(service, "/spec/type"), "LoadBalancer" | "NodePort");
+        let has_own_type = matches!(text_at(service, "/spec/type"), "LoadBalancer" | "NodePort");
         let field = if has_own_type { "/spec/type" } else { "/spec/externalIPs" };
         let place = Place::new(ObjectRef::of(service), Pointer::new(field));
         exposures.push(PortExposure {
@@ -217,12 +217,12 @@ pub(crate) fn find_port_exposures(
 }
 
 fn is_restricted_load_balancer(service: &Value) -> bool {
-    let ranges = list(service, "/spec/loadBalancerSourceRanges");
+    let ranges = array_at(service, "/spec/loadBalancerSourceRanges");
     let is_limited =
         !ranges.is_empty() && !ranges.iter().any(|range| range.as_str().is_some_and(|range| range.ends_with("/0")));
     let annotations = json::at(service, "/metadata/annotations").and_then(Value::as_object);
     let ends_tls = annotations.is_some_and(|annotations| annotations.keys().any(|key| key.ends_with("-ssl-cert")));
-    is_internal_load_balancer(service) || (text(service, "/spec/type") == "LoadBalancer" && (is_limited || ends_tls))
+    is_internal_load_balancer(service) || (text_at(service, "/spec/type") == "LoadBalancer" && (is_limited || ends_tls))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, json, plain, service_selects, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, json, scalar_to_string, service_selects_labels, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
@@ -71,7 +71,7 @@ impl SceneRule for GoverningServiceSelectsOthers {
             return;
         }
         let is_only_pod = scene.selects_single_pod(service) && workload.replicas.value().is_none_or(|pods| *pods <= 1);
-        if service_selects(service, scene.pod_labels())
+        if service_selects_labels(service, scene.pod_labels())
             || is_only_pod
             || has_placeholder_or_missing_pod_labels(scene, service)
         {
@@ -79,7 +79,7 @@ impl SceneRule for GoverningServiceSelectsOthers {
         }
         let message = format!(
             "governing Service {} does not select all Pods of the StatefulSet, so they get no stable DNS names",
-            text(service, "/metadata/name")
+            text_at(service, "/metadata/name")
         );
 
         let place = Place::new(ObjectRef::of(service), Pointer::new("/spec/selector"));
@@ -104,7 +104,7 @@ fn has_placeholder_or_missing_pod_labels(scene: &Scene, service: &Value) -> bool
         [Some(value), json::get(labels, key)]
             .into_iter()
             .flatten()
-            .any(|value| has_placeholder(plain(value).as_bytes()))
+            .any(|value| has_placeholder(scalar_to_string(value).as_bytes()))
     })
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -97,7 +97,7 @@ fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container
         ConnectionBlocker::Egress { policy, port } => (
             format!(
                 "NetworkPolicy {} restricts its egress, and none allows the master",
-                text(policy, "/metadata/name")
+                text_at(policy, "/metadata/name")
             ),
             format!(
                 "add an egress rule to the Pods of the master and its replicas{}",
@@ -108,13 +108,13 @@ fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container
         ConnectionBlocker::Dns { policy } => (
             format!(
                 "NetworkPolicy {} restricts its egress, and none allows DNS for the master's name",
-                text(policy, "/metadata/name")
+                text_at(policy, "/metadata/name")
             ),
             "add an egress rule for port 53, UDP and TCP, to the cluster's DNS".to_owned(),
             locate_network_policy_field(policy, "egress"),
         ),
         ConnectionBlocker::Ingress { policy } => (
-            format!("NetworkPolicy {} opens the master's port to other Pods only", text(policy, "/metadata/name")),
+            format!("NetworkPolicy {} opens the master's port to other Pods only", text_at(policy, "/metadata/name")),
             "add the Pods of the replicas and Sentinels to `from`".to_owned(),
             locate_network_policy_field(policy, "ingress"),
         ),

@@ -96,7 +96,7 @@ fn lacks_announce_ip_directive(scene: &Scene, redis: &Container) -> bool {
         let is_unannounced = if redis.role == Role::Sentinel {
             variant
                 .directive_lines("sentinel")
-                .is_some_and(|mut lines| !lines.any(|line| line.is_sentinel("announce-ip")))
+                .is_some_and(|mut lines| !lines.any(|line| line.is_sentinel_directive("announce-ip")))
         } else {
             variant.directive_value("replica-announce-ip") == ConfiguredValue::Unset
         };

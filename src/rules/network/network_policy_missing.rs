@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, list};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
@@ -134,8 +134,8 @@ fn is_protected_by_policy_outside_helm_release(scene: &Scene) -> bool {
 /// Returns the place of the first NetworkPolicy ingress rule that has no `from` and covers a Redis port, and that port.
 fn find_redis_port_open_to_all(scene: &Scene, policies: &[&Value]) -> Option<(Place, u16)> {
     for policy in policies {
-        for (index, rule) in list(policy, "/spec/ingress").iter().enumerate() {
-            if list(rule, "/from").is_empty()
+        for (index, rule) in array_at(policy, "/spec/ingress").iter().enumerate() {
+            if array_at(rule, "/from").is_empty()
                 && let Some(port) =
                     scene.redis_ports().into_iter().find(|port| scene.network_rule_includes_port(rule, *port))
             {
@@ -172,7 +172,8 @@ fn advise_values_for_same_namespace_policy(chart: &ChartFix) -> Option<HelmAdvic
     let mut steps = Vec::new();
     for setting in chart.keys.chart.namespace_policy {
         // Only keys under `networkPolicy.` are set: another key, such as a list of extra objects, may hold user values.
-        let (key, value) = setting.fill(&Value::Null).filter(|(key, _)| key.starts_with("networkPolicy."))?;
+        let (key, value) =
+            setting.to_key_and_json_value(&Value::Null).filter(|(key, _)| key.starts_with("networkPolicy."))?;
         steps.push(chart.build_step_setting_helm_value(key, value));
     }
     if steps.is_empty() || chart.finding.at.object.kind == "NetworkPolicy" {

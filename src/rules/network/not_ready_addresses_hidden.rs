@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, list, said, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, iter_strings_at, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -13,7 +13,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, is_headless};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::Violation;
-use crate::workload::{Chart, Topology};
+use crate::workload::{KnownChart, Topology};
 
 rule! {
     /// The governing Service hides the peers that a Pod needs to get ready
@@ -127,7 +127,7 @@ fn explain_why_readiness_needs_peer_dns(scene: &Scene, service: &ObjectRef) -> O
         return None;
     }
     let has_pod_services = starts.iter().any(|start| contains_any_word(start, &PER_POD_SERVICE_HINTS));
-    let mut is_gated = !list(scene.pod_spec(), "/initContainers").is_empty();
+    let mut is_gated = !array_at(scene.pod_spec(), "/initContainers").is_empty();
     for redis in scene.workload().redis_containers() {
         for probe in [&redis.probes.readiness, &redis.probes.startup].into_iter().flatten() {
             is_gated = true;
@@ -159,8 +159,8 @@ fn read_startup_command_scripts_and_env<'a>(scene: &Scene<'a>, container: &'a Va
         container,
         format!("{} {}", join_string_array_at(container, "/command"), join_string_array_at(container, "/args")),
     );
-    for entry in list(container, "/env") {
-        start.extend(["\n", text(entry, "/name"), "=", text(entry, "/value")]);
+    for entry in array_at(container, "/env") {
+        start.extend(["\n", text_at(entry, "/name"), "=", text_at(entry, "/value")]);
     }
     start
 }
@@ -173,7 +173,7 @@ fn append_mounted_scripts_to_command<'a>(scene: &Scene<'a>, container: &'a Value
 }
 
 fn join_string_array_at(object: &Value, pointer: &str) -> String {
-    said(object, pointer).collect::<Vec<_>>().join(" ")
+    iter_strings_at(object, pointer).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns true if `text` contains a DNS name under the Service's domain, or the Service's bare name in a position
@@ -207,7 +207,7 @@ fn script_waits_for_dns(start_script: &str) -> bool {
 
 /// Returns a note for a chart, such as redis-ha, that has no Helm value for `publishNotReadyAddresses`.
 fn advise_chart_values(chart: &ChartFix) -> Option<HelmAdvice> {
-    let Chart { name, hides_unready_pods, .. } = chart.keys.chart;
+    let KnownChart { name, hides_unready_pods, .. } = chart.keys.chart;
     let note = format!("chart {name} has no value for it: patch the Service, for example with a post-renderer");
     hides_unready_pods.then_some(HelmAdvice::Note(note))
 }

@@ -2,7 +2,9 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, json, list, said, service_selects, text};
+use crate::kubernetes::{
+    Kind, ObjectRef, Place, Pointer, array_at, iter_strings_at, json, service_selects_labels, text_at,
+};
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
@@ -127,7 +129,7 @@ fn service_selects_master_and_replicas(scene: &Scene, server: &Container, servic
     {
         return false;
     }
-    let mut hosts = server.config.iter().flat_map(Config::master_hosts);
+    let mut hosts = server.config.iter().flat_map(Config::master_host_per_start_command);
     let always_follows = hosts.all(|host| host.is_some());
     if always_follows && selects_master_of_other_workload(scene, service) {
         return true;
@@ -136,7 +138,7 @@ fn service_selects_master_and_replicas(scene: &Scene, server: &Container, servic
     // own master if the script names the workload's first Pod.
     let has_own_master = workload.topology == Topology::Sentinel
         || (workload.may_be_replica(server)
-            && (!workload.is_plain_replica(server) || mentions_dns_name_of_first_pod(scene)));
+            && (!workload.is_permanent_replica_of_other_workload(server) || mentions_dns_name_of_first_pod(scene)));
     let has_both = has_own_master && workload.replicas.value().is_some_and(|pods| *pods > 1);
     has_both && !selects_by_master_role_label(service) && !has_separate_service_for_master(scene, service)
 }
@@ -148,8 +150,8 @@ fn mentions_dns_name_of_first_pod(scene: &Scene) -> bool {
             .any(|word| word.starts_with(&pod))
     };
     scene.all_containers().any(|container| {
-        let mut words = said(container, "/command").chain(said(container, "/args"));
-        let mut values = list(container, "/env").iter().map(|entry| text(entry, "/value"));
+        let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
+        let mut values = array_at(container, "/env").iter().map(|entry| text_at(entry, "/value"));
         words.any(|word| names_pod(&word))
             || values.any(names_pod)
             || scene.list_mounted_files(container).iter().filter_map(MountedFile::contents).any(names_pod)
@@ -160,7 +162,7 @@ fn service_has_sentinel_port(scene: &Scene, service: &Value) -> bool {
     let sentinels = scene.workload().containers.iter().filter(|container| container.role == Role::Sentinel);
     let mut ports = sentinels.flat_map(|sentinel| scene.ports_and_auth(sentinel).open_ports()).chain([26379]);
     ports.any(|port| scene.service_forwards_to_port(service, port))
-        || list(service, "/spec/ports").iter().any(|entry| text(entry, "/name").contains("sentinel"))
+        || array_at(service, "/spec/ports").iter().any(|entry| text_at(entry, "/name").contains("sentinel"))
 }
 
 fn is_named_or_labelled_for_reads(service: &Value) -> bool {
@@ -168,7 +170,7 @@ fn is_named_or_labelled_for_reads(service: &Value) -> bool {
         ["/metadata/labels", "/metadata/annotations"].into_iter().flat_map(|at| list_map_entries_at(service, at));
     // kubectl stores the whole last applied manifest in an annotation, which could match any word.
     let mut tags = tags.filter(|(key, _)| !key.starts_with("kubectl."));
-    contains_any_whole_word(text(service, "/metadata/name"), &READ_SERVICE_WORDS)
+    contains_any_whole_word(text_at(service, "/metadata/name"), &READ_SERVICE_WORDS)
         || tags.any(|(key, value)| {
             contains_any_whole_word(value, &READ_SERVICE_WORDS)
                 || (contains_any_whole_word(key, &READ_SERVICE_WORDS) && value != "false")
@@ -187,10 +189,13 @@ fn selects_by_master_role_label(service: &Value) -> bool {
 fn has_separate_service_for_master(scene: &Scene, mixed_service: &Value) -> bool {
     scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default().iter().any(|service| {
         let narrows = scene.selects_single_pod(service)
-            || (!service_selects(service, scene.pod_labels())
-                && service_selects(mixed_service, json::at(service, "/spec/selector").and_then(Value::as_object)));
+            || (!service_selects_labels(service, scene.pod_labels())
+                && service_selects_labels(
+                    mixed_service,
+                    json::at(service, "/spec/selector").and_then(Value::as_object),
+                ));
         narrows
-            && (contains_any_whole_word(text(service, "/metadata/name"), &WRITE_SERVICE_WORDS)
+            && (contains_any_whole_word(text_at(service, "/metadata/name"), &WRITE_SERVICE_WORDS)
                 || selects_by_master_role_label(service))
     })
 }
@@ -199,7 +204,7 @@ fn has_separate_service_for_master(scene: &Scene, mixed_service: &Value) -> bool
 fn selects_master_of_other_workload(scene: &Scene, service: &Value) -> bool {
     scene.redis_candidates_in_namespace().iter().any(|other| {
         let labels = json::at(other, "/spec/template/metadata/labels").or_else(|| json::at(other, "/metadata/labels"));
-        service_selects(service, labels.and_then(Value::as_object))
+        service_selects_labels(service, labels.and_then(Value::as_object))
             && ObjectRef::of(other) != scene.workload().object
             && Workload::read(other, scene.inventory()).is_some_and(|other| starts_as_master(&other))
     })
@@ -208,7 +213,8 @@ fn selects_master_of_other_workload(scene: &Scene, service: &Value) -> bool {
 fn starts_as_master(workload: &Workload) -> bool {
     let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
     workload.replicas.value() != Some(&0)
-        && configs.any(|config| config.unseen.is_none() && config.master_hosts().all(|host| host.is_none()))
+        && configs
+            .any(|config| config.unseen.is_none() && config.master_host_per_start_command().all(|host| host.is_none()))
 }
 
 fn list_map_entries_at<'a>(object: &'a Value, pointer: &str) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {

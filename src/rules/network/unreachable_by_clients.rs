@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, list, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -106,11 +106,12 @@ fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Viol
     let exporter = workload.containers.iter().find(|container| container.role == Role::Exporter)?;
     let port = scene.ports_and_auth(workload.servers().next()?).open_ports().next()?;
     for service in scene.selecting_services().iter().filter(|service| !is_headless(service)) {
-        let name = text(service, "/metadata/name");
-        for (index, entry) in list(service, "/spec/ports").iter().enumerate() {
+        let name = text_at(service, "/metadata/name");
+        for (index, entry) in array_at(service, "/spec/ports").iter().enumerate() {
             let Some(target) = scene.resolve_target_port(entry) else { continue };
-            let is_for_metrics =
-                ["metrics", "exporter"].iter().any(|word| name.ends_with(word) || text(entry, "/name").contains(word));
+            let is_for_metrics = ["metrics", "exporter"]
+                .iter()
+                .any(|word| name.ends_with(word) || text_at(entry, "/name").contains(word));
             let is_for_redis = (entry["port"] == 6379 || entry["port"] == port) && !is_for_metrics;
             if !is_for_redis
                 || !declares_container_port(scene, exporter, target)
@@ -141,7 +142,7 @@ fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Op
         if scene.find_service_mesh().is_some() || !ports.any(|port| scene.service_forwards_to_port(service, port)) {
             continue;
         }
-        let (name, family) = (text(service, "/metadata/name"), family.name());
+        let (name, family) = (text_at(service, "/metadata/name"), family.name());
         let message = ViolationMessage::with_container_as_subject(
             &redis.name,
             format!("binds no {family} address, but Service {name} is {family} only: its clients are refused"),
@@ -195,7 +196,7 @@ fn is_port_declared_by_non_redis_container(scene: &Scene, port: u16) -> bool {
 }
 
 fn declares_container_port(scene: &Scene, container: &Container, port: u16) -> bool {
-    list(scene.container_json(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
+    array_at(scene.container_json(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
 }
 
 fn report_service_with_wrong_target_port(scene: &Scene, redis: &Container) -> Option<Violation> {
@@ -212,7 +213,7 @@ fn report_service_with_wrong_target_port(scene: &Scene, redis: &Container) -> Op
     let has_working_service = scene.selecting_services().iter().any(|service| reaches(service));
     let mut mistargeted = Vec::new();
     for service in scene.selecting_services().iter().filter(|service| !reaches(service)) {
-        let index = list(service, "/spec/ports")
+        let index = array_at(service, "/spec/ports")
             .iter()
             .position(|entry| service_port_targets_closed_port(scene, redis, port, entry));
         if let Some(index) = index
@@ -245,16 +246,16 @@ fn service_port_targets_closed_port(scene: &Scene, redis: &Container, redis_port
         (6379, &["redis", "valkey", "keydb"])
     };
     let target = scene.resolve_target_port(service_port);
-    let is_meant = [default_port, redis_port]
-        .iter()
-        .any(|number| service_port["port"] == *number || target == Some(*number))
-        || (names.contains(&text(service_port, "/name").trim_start_matches("tcp-")) && service_port["port"] != 26379);
-    if !is_meant || !matches!(text(service_port, "/protocol"), "" | "TCP") {
+    let is_meant =
+        [default_port, redis_port].iter().any(|number| service_port["port"] == *number || target == Some(*number))
+            || (names.contains(&text_at(service_port, "/name").trim_start_matches("tcp-"))
+                && service_port["port"] != 26379);
+    if !is_meant || !matches!(text_at(service_port, "/protocol"), "" | "TCP") {
         return false;
     }
     // A named `targetPort` that this Pod does not declare may belong to other Pods behind the same Service.
     let Some(target) = target else {
-        return !is_port_name_declared_by_other_workload(scene, text(service_port, "/targetPort"));
+        return !is_port_name_declared_by_other_workload(scene, text_at(service_port, "/targetPort"));
     };
     let mut auths = scene.workload().redis_containers().map(|other| scene.ports_and_auth(other));
     let may_listen = auths.any(|auth| has_unknown_port(auth) || auth.open_ports().any(|open| open == target));
@@ -266,8 +267,8 @@ fn service_port_targets_closed_port(scene: &Scene, redis: &Container, redis_port
 fn is_port_name_declared_by_other_workload(scene: &Scene, port_name: &str) -> bool {
     let others =
         scene.redis_candidates_in_namespace().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
-    let containers = others.flat_map(|other| list(other, "/spec/template/spec/containers"));
-    containers.flat_map(|container| list(container, "/ports")).any(|port| text(port, "/name") == port_name)
+    let containers = others.flat_map(|other| array_at(other, "/spec/template/spec/containers"));
+    containers.flat_map(|container| array_at(container, "/ports")).any(|port| text_at(port, "/name") == port_name)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The rule that reports a liveness probe which fails when another server is down.
 
-use crate::kubernetes::{said, text};
+use crate::kubernetes::{iter_strings_at, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
@@ -92,14 +92,14 @@ impl SceneRule for LivenessDependsOnOthers {
 }
 
 fn describe_dependency_on_other_server(scene: &Scene, redis: &Container, liveness: &Probe) -> Option<&'static str> {
-    let hosts = ["/tcpSocket/host", "/httpGet/host"].map(|pointer| text(&liveness.declared, pointer));
+    let hosts = ["/tcpSocket/host", "/httpGet/host"].map(|pointer| text_at(&liveness.declared, pointer));
     if hosts.iter().any(|host| !host.is_empty() && scene.classify_host(host) == HostKind::Other) {
         return Some(CONNECTS_TO_OTHER_HOST);
     }
     // This early return avoids reading the script, the slowest part of the rule. A command without any of these
     // substrings queries only its own Pod.
     let hints = ["/", "-h", "-u", "_stat"];
-    if !said(&liveness.declared, "/exec/command").any(|word| hints.iter().any(|hint| word.contains(hint))) {
+    if !iter_strings_at(&liveness.declared, "/exec/command").any(|word| hints.iter().any(|hint| word.contains(hint))) {
         return None;
     }
     let script = scene.parse_probe_script(redis, liveness);

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Place, json, list, said, text};
-use crate::redis::{Applied, Password, is_password_placeholder};
+use crate::kubernetes::{Place, array_at, iter_strings_at, json, text_at};
+use crate::redis::{Applied, PasswordForm, is_password_placeholder};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -109,7 +109,7 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
     // password only in a ConfigMap's line or in a container argument.
     let is_verbatim = (place.object.kind == "ConfigMap" && place.line.is_some())
         || is_password_literal_in_container_args(line, container);
-    let is_filled_by_flux = line.password() == Some(Password::Variable)
+    let is_filled_by_flux = line.password_form() == Some(PasswordForm::Variable)
         && scene.rendering_facts().is_some_and(|facts| facts.has_hidden_variables);
     let unexpanded = if is_verbatim && !is_filled_by_flux {
         find_unexpanded_variable_used_as_password(line, container)
@@ -126,9 +126,9 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
                 Some(PasswordFault::UndeclaredVariable)
             }
             // If the model assumes any fact, its password may be a dummy value, so the comparison would prove nothing.
-            (ProbePassword::Literal(_), None) if scene.workload().assumed_facts().next().is_some() => None,
+            (ProbePassword::Literal(_), None) if scene.workload().list_assumed_facts().next().is_some() => None,
             (ProbePassword::Literal(_), None) => {
-                (line.password() == Some(Password::Literal)).then_some(PasswordFault::DifferentLiteral)
+                (line.password_form() == Some(PasswordForm::Literal)).then_some(PasswordFault::DifferentLiteral)
             }
             (ProbePassword::Variable { name, keeps_line_break }, None) => {
                 keeps_line_break.and_then(|is_kept| find_trailing_line_break_mismatch(scene, redis, &name, is_kept))
@@ -153,7 +153,7 @@ fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation>
 /// Returns the `requirepass` line and its place, if that line alone sets the password on every execution path of the
 /// container's start script.
 fn find_effective_requirepass_line<'a>(redis: &'a Container, container: &Value) -> Option<(&'a Applied, Place)> {
-    if !is_known_image(&redis.image) && list(container, "/command").is_empty() {
+    if !is_known_image(&redis.image) && array_at(container, "/command").is_empty() {
         return None;
     }
     let first = StartVariant::list_for_container(redis).next()?;
@@ -167,27 +167,28 @@ fn find_effective_requirepass_line<'a>(redis: &'a Container, container: &Value) 
             return None;
         }
     }
-    (line.password()? != Password::Empty).then_some((line, first.place_of_line(line)))
+    (line.password_form()? != PasswordForm::Empty).then_some((line, first.place_of_line(line)))
 }
 
 /// Returns true if an item of the container's `command` or `args` is literally the password of the `requirepass` line.
 fn is_password_literal_in_container_args(requirepass: &Applied, container: &Value) -> bool {
-    let mut words = said(container, "/command").chain(said(container, "/args"));
+    let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
     words.any(|word| requirepass.has_password(word.trim_start_matches("--requirepass ").trim_matches('"')))
 }
 
 /// Returns true if the password is a `$(NAME)` in `command` or `args` that the kubelet leaves unexpanded.
 fn is_password_an_undeclared_variable_reference(requirepass: &Applied, container: &Value) -> bool {
-    let mut words = said(container, "/command").chain(said(container, "/args"));
+    let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
     words.any(|word| word.starts_with("$(") && word.ends_with(')') && requirepass.has_password(&word))
 }
 
 /// Returns the name of the container's environment variable whose unexpanded reference, such as `${NAME}`, is the
 /// password. Other names are ignored, because a tool may substitute them before the manifest is applied.
 fn find_unexpanded_variable_used_as_password<'a>(requirepass: &Applied, container: &'a Value) -> Option<&'a str> {
-    let entries =
-        list(container, "/env").iter().filter(|entry| !is_password_placeholder(text(entry, "/value").as_bytes()));
-    entries.map(|entry| text(entry, "/name")).find(|name| {
+    let entries = array_at(container, "/env")
+        .iter()
+        .filter(|entry| !is_password_placeholder(text_at(entry, "/value").as_bytes()));
+    entries.map(|entry| text_at(entry, "/name")).find(|name| {
         [format!("${name}"), format!("${{{name}}}"), format!("$({name})")]
             .iter()
             .any(|form| requirepass.has_password(form))
@@ -272,16 +273,18 @@ fn find_trailing_line_break_mismatch(
     variable: &str,
     is_kept_by_probe: bool,
 ) -> Option<PasswordFault<'static>> {
-    let entry = list(scene.container_json(redis), "/env").iter().rfind(|entry| entry["name"] == variable)?;
+    let entry = array_at(scene.container_json(redis), "/env").iter().rfind(|entry| entry["name"] == variable)?;
     let source = &entry["valueFrom"]["secretKeyRef"];
-    if !scene.find_config_map_or_secret_keys("Secret", text(source, "/name"))?.ends_in_line_break(text(source, "/key"))
+    if !scene
+        .find_config_map_or_secret_keys("Secret", text_at(source, "/name"))?
+        .value_ends_in_line_break(text_at(source, "/key"))
     {
         return None;
     }
     let with_break = format!("{STAND_IN}\n");
     let mut object = scene.object().clone();
     for (at, container) in scene.list_containers_with_pointers() {
-        for (index, other) in list(container, "/env").iter().enumerate() {
+        for (index, other) in array_at(container, "/env").iter().enumerate() {
             if ["name", "key"].iter().all(|field| other["valueFrom"]["secretKeyRef"][field] == source[field]) {
                 *object.pointer_mut(at.key("env").key(index).as_str())? =
                     serde_json::json!({"name": other["name"], "value": with_break});

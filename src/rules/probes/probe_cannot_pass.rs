@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{json, list, member, text};
+use crate::kubernetes::{array_at, json, json_member, text_at};
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -163,7 +163,7 @@ fn find_probe_fault(scene: &Scene, redis: &Container, probe: &Probe) -> Option<P
         return None;
     }
     for handler in ["tcpSocket", "httpGet"] {
-        if let Some(target) = member(&probe.declared, handler).filter(|target| target.is_object()) {
+        if let Some(target) = json_member(&probe.declared, handler).filter(|target| target.is_object()) {
             return find_tcp_or_http_probe_fault(scene, redis, probe, target, handler == "httpGet");
         }
     }
@@ -189,13 +189,13 @@ fn find_tcp_or_http_probe_fault(
     target: &Value,
     is_http: bool,
 ) -> Option<ProbeFault> {
-    if !text(target, "/host").is_empty() || probe.mesh().is_some() {
+    if !text_at(target, "/host").is_empty() || probe.find_rewriting_mesh().is_some() {
         return None;
     }
-    let number = match member(target, "port")? {
+    let number = match json_member(target, "port")? {
         Value::String(name) if name.parse::<u16>().is_err() => {
-            let ports = list(scene.container_json(redis), "/ports");
-            let Some(port) = ports.iter().find(|port| text(port, "/name") == name) else {
+            let ports = array_at(scene.container_json(redis), "/ports");
+            let Some(port) = ports.iter().find(|port| text_at(port, "/name") == name) else {
                 // The kubelet ignores a liveness probe whose port name it can't resolve, so only other probes block the
                 // Pod.
                 let blocks = !probe.at.as_str().ends_with("livenessProbe") && !name.contains(['$', '{']);
@@ -345,7 +345,7 @@ fn suggest_server_port_for_tcp_probes(
     let port = scene.ports_and_auth(redis).open_ports().next()?;
     let mut steps = Vec::new();
     for FailingProbe { probe, .. } in failing {
-        member(&probe.declared, "tcpSocket")?;
+        json_member(&probe.declared, "tcpSocket")?;
         steps.push(AdviceStep::set_workload_field(probe.at.join("tcpSocket/port"), port));
     }
     Some(steps.into())

@@ -1,6 +1,6 @@
 //! The rule that reports a server or Sentinel without a readiness probe.
 
-use crate::kubernetes::list;
+use crate::kubernetes::array_at;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Applicability, Severity};
 use crate::rules::info::{FixSafety, Stage};
@@ -88,7 +88,8 @@ impl SceneRule for ProbeMissing {
                 &redis.name,
                 "has no readinessProbe: it gets clients before it can answer them",
             );
-            let section = ChartRelease::of(scene.object(), &redis.name).and_then(|release| release.section(false));
+            let section = ChartRelease::recognise_from_workload(scene.object(), &redis.name)
+                .and_then(|release| release.section_for_container(false));
             let severity =
                 if section.is_some_and(|keys| keys.probes.is_none()) { Severity::Info } else { Severity::Low };
             let finding = Self::finding(workload, &redis.name, workload.place(redis.at.clone()), message);
@@ -102,7 +103,7 @@ fn find_non_tls_port(scene: &Scene, redis: &Container) -> Option<u16> {
     if let Some(port) = scene.ports_and_auth(redis).port.number().or_else(|| scene.find_port_in_sentinel_sources()) {
         return Some(port);
     }
-    let [declared] = list(scene.container_json(redis), "/ports") else { return None };
+    let [declared] = array_at(scene.container_json(redis), "/ports") else { return None };
     u16::try_from(declared["containerPort"].as_u64()?).ok()
 }
 

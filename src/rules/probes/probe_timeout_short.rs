@@ -104,7 +104,7 @@ impl ModelRule for ProbeTimeoutShort {
                 if effective >= minimum {
                     continue;
                 }
-                let timeout_source = match probe.mesh() {
+                let timeout_source = match probe.find_rewriting_mesh() {
                     _ if inner >= probe.timeout_seconds => String::new(),
                     Some(mesh) => format!(" in the sidecar of {mesh}"),
                     None => " in its own command".to_owned(),
@@ -120,7 +120,11 @@ impl ModelRule for ProbeTimeoutShort {
                 let finding = Self::finding(workload, &subject, place, message)
                     .with_consequence("a short pause fails the probe")
                     .with_gap_to_allowed_value(gap);
-                let script = probe.inner.as_ref().and_then(InnerTimeout::script).filter(|path| path.starts_with('/'));
+                let script = probe
+                    .inner
+                    .as_ref()
+                    .and_then(InnerTimeout::mounted_script_path)
+                    .filter(|path| path.starts_with('/'));
                 let finding = finding.with_quoted_text_to_redact(script.map(str::to_owned));
                 findings.push(
                     finding
@@ -142,7 +146,7 @@ fn choose_severity(probe_kind: &str, probe: &Probe, timeout_seconds: i64) -> Sev
 }
 
 fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> ProposedFix {
-    if let Some(mesh) = probe.mesh() {
+    if let Some(mesh) = probe.find_rewriting_mesh() {
         return Fix::display(&format!(
             "{mesh} has rewritten this probe and keeps its own timeout: set timeoutSeconds to {minimum_seconds} before the sidecar is \
              injected"
@@ -159,7 +163,7 @@ fn propose_longer_probe_timeout(probe: &Probe, minimum_seconds: i64) -> Proposed
         let step = AdviceStep::ProbeTiming { at: probe.at.join("timeoutSeconds"), seconds: wanted, command };
         ProposedFix::from_step(Applicability::Safe, step).with_replaces_user_value(replaces)
     };
-    if let Some(script) = short_inner.and_then(InnerTimeout::script) {
+    if let Some(script) = short_inner.and_then(InnerTimeout::mounted_script_path) {
         let manual_step = format!("raise the `timeout` in {script} to {minimum_seconds} s");
         if probe.timeout_seconds >= minimum_seconds {
             return Fix::display(&manual_step).into();

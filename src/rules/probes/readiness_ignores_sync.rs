@@ -1,6 +1,6 @@
 //! The rule that reports a replica which becomes ready before it has synced the master's data.
 
-use crate::kubernetes::{json, text};
+use crate::kubernetes::{json, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
@@ -13,7 +13,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_probe_script};
 use crate::rules::step::AdviceStep;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{ChartRelease, Container, Fact, Topology, tag_numbers};
+use crate::workload::{ChartRelease, Container, Fact, Topology, parse_tag_version_numbers};
 
 /// The shortest `minReadySeconds` that is taken to give a replica time to sync before a rollout continues.
 const MIN_SYNC_PAUSE_SECONDS: u64 = 30;
@@ -77,15 +77,17 @@ const CHECK_MASTER_LINK_ADVICE: &str =
 impl SceneRule for ReadinessIgnoresSync {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let rolls_by_itself =
-            scene.custom_resource_kind().is_none() && text(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
+        let rolls_by_itself = scene.custom_resource_kind().is_none()
+            && text_at(scene.object(), "/spec/updateStrategy/type") != "OnDelete";
         let Some(&pods) = workload.replicas.value() else { return };
         if !rolls_by_itself || !matches!(workload.topology, Topology::Replication | Topology::Sentinel) {
             return;
         }
         for server in workload.servers() {
-            let follows_another =
-                server.config.as_ref().is_some_and(|config| config.master_hosts().all(|host| host.is_some()));
+            let follows_another = server
+                .config
+                .as_ref()
+                .is_some_and(|config| config.master_host_per_start_command().all(|host| host.is_some()));
             let may_be_replica = workload.may_be_replica(server) || workload.watched_by.is_some();
             let has_partner = pods > 1 || (pods == 1 && follows_another);
             if !may_be_replica || !has_partner {
@@ -100,7 +102,7 @@ impl SceneRule for ReadinessIgnoresSync {
             {
                 continue;
             }
-            let outcome = if workload.is_plain_replica(server) {
+            let outcome = if workload.is_permanent_replica_of_other_workload(server) {
                 "clients read an empty or old data set"
             } else {
                 "a rollout may stop the last Pod that has the data"
@@ -123,8 +125,8 @@ impl SceneRule for ReadinessIgnoresSync {
                 );
             }
             let fix = ProposedFix::manual_from_options(options);
-            let is_of_chart =
-                runs_bitnami_probe_script(readiness) || ChartRelease::of(scene.object(), &server.name).is_some();
+            let is_of_chart = runs_bitnami_probe_script(readiness)
+                || ChartRelease::recognise_from_workload(scene.object(), &server.name).is_some();
             let finding = Self::finding(workload, &server.name, workload.place(readiness.at.clone()), message);
             let finding = finding.with_severity(if is_of_chart { Severity::Info } else { Severity::Low }).with_fix(fix);
             let lines = lines::build_replica_readiness_probe_snippets(scene, server).unwrap_or_default();
@@ -159,7 +161,8 @@ fn may_fail_on_unsynced_replica(server: &Container, script: &ProbeScript) -> boo
 /// Returns true if `replica-serve-stale-data no` would make the probe fail on a replica without a link to its master.
 /// Before Redis 7.0, such a replica still answers `PING`.
 fn would_fail_on_masterdown_reply(server: &Container, script: &ProbeScript) -> bool {
-    script.fails_on_ping_error("masterdown") && tag_numbers(&server.image).next().is_none_or(|major| major >= 7)
+    script.fails_on_ping_error("masterdown")
+        && parse_tag_version_numbers(&server.image).next().is_none_or(|major| major >= 7)
 }
 
 /// Returns true if the `startupProbe` or `minReadySeconds` may delay a rollout until the replica has synced.

@@ -1,6 +1,6 @@
 //! The rule that reports a termination grace period which ends before the server has shut down.
 
-use crate::kubernetes::member;
+use crate::kubernetes::json_member;
 use crate::rules::finding::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
@@ -63,7 +63,7 @@ rule! {
 impl SceneRule for TerminationGraceShort {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let written = member(scene.pod_spec(), GRACE_PERIOD_FIELD).filter(|seconds| !seconds.is_null());
+        let written = json_member(scene.pod_spec(), GRACE_PERIOD_FIELD).filter(|seconds| !seconds.is_null());
         let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };
         for server in workload.servers() {
             // An operator writes its own `preStop` hook, so no sleep is counted for its workloads.

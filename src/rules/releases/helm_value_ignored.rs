@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Pointer, Quantity, json, list, plain, text};
+use crate::kubernetes::{ObjectRef, Pointer, Quantity, array_at, json, scalar_to_string, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
@@ -10,7 +10,10 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::Violation;
-use crate::workload::{Container, Fact, ForeignValue, HELM_VALUES, Intent, ReleaseValues, Topology, find_preset};
+use crate::workload::{
+    Container, Fact, HELM_VALUES, IntendedEffect, MisplacedValue, Topology, UserReleaseValues,
+    find_matching_resources_preset,
+};
 
 rule! {
     /// A Helm value has no effect
@@ -75,10 +78,10 @@ impl SceneRule for HelmValueIgnored {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let Some(values) = scene.rendering_facts().and_then(|facts| facts.values.as_ref()) else { return };
-        let Some(release) = values.find_chart(scene.object(), &server.name) else { return };
-        let mut ignored: Vec<ForeignValue> = Vec::new();
+        let Some(release) = values.recognise_chart(scene.object(), &server.name) else { return };
+        let mut ignored: Vec<MisplacedValue> = Vec::new();
         let mut effects = Vec::new();
-        for value in release.list_foreign_values(values) {
+        for value in release.list_misplaced_values(values) {
             let Some(effect) = find_unmet_helm_value_intent(scene, server, values, &value.intent) else { continue };
             if ignored.iter().all(|earlier| earlier.key != value.key) {
                 ignored.push(value);
@@ -88,7 +91,7 @@ impl SceneRule for HelmValueIgnored {
             }
         }
         let Some(first) = ignored.first() else { return };
-        let is_high = ignored.iter().any(|value| value.is_stray)
+        let is_high = ignored.iter().any(|value| value.is_outside_chart_prefix)
             || effects.iter().any(|effect| effect.severity == Severity::High);
         let keys: Vec<String> = ignored.iter().map(|value| format!("`{}`", value.key)).collect();
         let effects: Vec<String> = effects.into_iter().map(|effect| effect.description).collect();
@@ -103,12 +106,15 @@ impl SceneRule for HelmValueIgnored {
         );
         let at = first.key.split('.').fold(Pointer::root().key(HELM_VALUES), |at, key| at.key(key));
         let mut advice = format_advice_for_ignored_values(&ignored);
-        if let Some(switch) = release.claim_switch().map(|key| format!("{}{key}", values.prefix))
+        if let Some(switch) = release.persistence_enabled_key().map(|key| format!("{}{key}", values.prefix))
             && !scene.may_have_durable_volume()
             && ignored.iter().any(|value| {
-                matches!(value.intent, Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_))
+                matches!(
+                    value.intent,
+                    IntendedEffect::ClaimSize(_) | IntendedEffect::StorageClass(_) | IntendedEffect::ExistingClaim(_)
+                )
             })
-            && ignored.iter().all(|value| value.home.as_ref() != Some(&switch))
+            && ignored.iter().all(|value| value.correct_key.as_ref() != Some(&switch))
         {
             advice = format!("{advice}; also set {switch} to true");
         }
@@ -144,39 +150,42 @@ impl UnmetIntent {
 fn find_unmet_helm_value_intent(
     scene: &Scene,
     server: &Container,
-    values: &ReleaseValues,
-    intent: &Intent,
+    values: &UserReleaseValues,
+    intent: &IntendedEffect,
 ) -> Option<UnmetIntent> {
     find_unmet_storage_intent(scene, intent)
         .or_else(|| find_unmet_password_intent(scene, server, values, intent))
         .or_else(|| find_unmet_memory_directive_or_topology_intent(scene, server, intent))
 }
 
-fn find_unmet_storage_intent(scene: &Scene, intent: &Intent) -> Option<UnmetIntent> {
+fn find_unmet_storage_intent(scene: &Scene, intent: &IntendedEffect) -> Option<UnmetIntent> {
     match intent {
-        Intent::Claim(true) | Intent::ClaimSize(_) | Intent::StorageClass(_) | Intent::ExistingClaim(_)
+        IntendedEffect::Claim(true)
+        | IntendedEffect::ClaimSize(_)
+        | IntendedEffect::StorageClass(_)
+        | IntendedEffect::ExistingClaim(_)
             if !scene.may_have_durable_volume() =>
         {
             Some(UnmetIntent::with_high_severity("no claim for its data"))
         }
-        Intent::Claim(false) if find_volume_claim_or_template(scene).is_some() => {
+        IntendedEffect::Claim(false) if find_volume_claim_or_template(scene).is_some() => {
             Some(UnmetIntent::with_medium_severity("a claim"))
         }
-        Intent::ClaimSize(size)
+        IntendedEffect::ClaimSize(size)
             if quantities_differ(
                 size,
-                text(find_volume_claim_or_template(scene)?, "/spec/resources/requests/storage"),
+                text_at(find_volume_claim_or_template(scene)?, "/spec/resources/requests/storage"),
             ) =>
         {
             Some(UnmetIntent::with_medium_severity("a claim of another size"))
         }
-        Intent::StorageClass(class)
+        IntendedEffect::StorageClass(class)
             if class.trim_start_matches('-')
-                != text(find_volume_claim_or_template(scene)?, "/spec/storageClassName") =>
+                != text_at(find_volume_claim_or_template(scene)?, "/spec/storageClassName") =>
         {
             Some(UnmetIntent::with_medium_severity("a claim without that storage class"))
         }
-        Intent::ExistingClaim(name) if !contains_name_at_any_depth(scene.pod_spec(), &["/claimName"], name) => {
+        IntendedEffect::ExistingClaim(name) if !contains_name_at_any_depth(scene.pod_spec(), &["/claimName"], name) => {
             Some(UnmetIntent::with_high_severity("another claim"))
         }
         _ => None,
@@ -186,17 +195,21 @@ fn find_unmet_storage_intent(scene: &Scene, intent: &Intent) -> Option<UnmetInte
 fn find_unmet_password_intent(
     scene: &Scene,
     server: &Container,
-    values: &ReleaseValues,
-    intent: &Intent,
+    values: &UserReleaseValues,
+    intent: &IntendedEffect,
 ) -> Option<UnmetIntent> {
     let password = scene.ports_and_auth(server).password;
     match intent {
-        Intent::Login(true) | Intent::Password | Intent::Secret(_) if password == Tristate::No => {
+        IntendedEffect::Login(true) | IntendedEffect::Password | IntendedEffect::Secret(_)
+            if password == Tristate::No =>
+        {
             Some(UnmetIntent::with_high_severity("no password"))
         }
-        Intent::Login(false) if password == Tristate::Yes => Some(UnmetIntent::with_medium_severity("a password")),
-        Intent::Password if values.makes_secret => Some(UnmetIntent::with_medium_severity("another password")),
-        Intent::Secret(name)
+        IntendedEffect::Login(false) if password == Tristate::Yes => {
+            Some(UnmetIntent::with_medium_severity("a password"))
+        }
+        IntendedEffect::Password if values.makes_secret => Some(UnmetIntent::with_medium_severity("another password")),
+        IntendedEffect::Secret(name)
             if !contains_name_at_any_depth(
                 scene.pod_spec(),
                 &["/secretName", "/secretKeyRef/name", "/secretRef/name"],
@@ -205,7 +218,7 @@ fn find_unmet_password_intent(
         {
             Some(UnmetIntent::with_medium_severity("another password"))
         }
-        Intent::SecretKey(key) if !json::holds(scene.pod_spec(), key) => {
+        IntendedEffect::SecretKey(key) if !json::holds(scene.pod_spec(), key) => {
             Some(UnmetIntent::with_medium_severity("its password from another key of the Secret"))
         }
         _ => None,
@@ -215,22 +228,27 @@ fn find_unmet_password_intent(
 fn find_unmet_memory_directive_or_topology_intent(
     scene: &Scene,
     server: &Container,
-    intent: &Intent,
+    intent: &IntendedEffect,
 ) -> Option<UnmetIntent> {
     let resources = &scene.container_json(server)["resources"];
     let topology = scene.workload().topology;
     match intent {
-        Intent::Resources(wanted)
-            if ["limits", "requests"]
-                .iter()
-                .any(|kind| quantities_differ(&plain(&wanted[kind]["memory"]), &plain(&resources[kind]["memory"]))) =>
+        IntendedEffect::Resources(wanted)
+            if ["limits", "requests"].iter().any(|kind| {
+                quantities_differ(
+                    &scalar_to_string(&wanted[kind]["memory"]),
+                    &scalar_to_string(&resources[kind]["memory"]),
+                )
+            }) =>
         {
             Some(UnmetIntent::with_high_severity("the chart's default memory"))
         }
-        Intent::Preset if resources["limits"].is_null() || find_preset(resources, false) == Some("nano") => {
+        IntendedEffect::Preset
+            if resources["limits"].is_null() || find_matching_resources_preset(resources, false) == Some("nano") =>
+        {
             Some(UnmetIntent::with_high_severity("the chart's default memory"))
         }
-        Intent::Directive { name, argument } => match server.config.as_ref()?.directive(name) {
+        IntendedEffect::Directive { name, argument } => match server.config.as_ref()?.directive(name) {
             // An unset directive is no difference if the wanted argument is one of these Redis defaults.
             Fact::Unset if !["no", "0", "noeviction", "everysec"].contains(&argument.as_str()) => {
                 Some(UnmetIntent::with_medium_severity(&format!("no `{name}`")))
@@ -240,13 +258,13 @@ fn find_unmet_memory_directive_or_topology_intent(
             }
             _ => None,
         },
-        Intent::Replication(true) if topology == Topology::Standalone => {
+        IntendedEffect::Replication(true) if topology == Topology::Standalone => {
             Some(UnmetIntent::with_medium_severity("no replicas"))
         }
-        Intent::Replication(false) if topology == Topology::Replication => {
+        IntendedEffect::Replication(false) if topology == Topology::Replication => {
             Some(UnmetIntent::with_medium_severity("replicas"))
         }
-        Intent::Sentinels if matches!(topology, Topology::Standalone | Topology::Replication) => {
+        IntendedEffect::Sentinels if matches!(topology, Topology::Standalone | Topology::Replication) => {
             Some(UnmetIntent::with_medium_severity("no Sentinels"))
         }
         _ => None,
@@ -255,10 +273,10 @@ fn find_unmet_memory_directive_or_topology_intent(
 
 /// Returns the workload's first volume claim template, or else the first PersistentVolumeClaim among its volumes.
 fn find_volume_claim_or_template<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
-    if let Some(template) = list(scene.object(), "/spec/volumeClaimTemplates").first() {
+    if let Some(template) = array_at(scene.object(), "/spec/volumeClaimTemplates").first() {
         return Some(template);
     }
-    let name = list(scene.pod_spec(), "/volumes")
+    let name = array_at(scene.pod_spec(), "/volumes")
         .iter()
         .find_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())?;
     scene
@@ -286,17 +304,17 @@ fn contains_name_at_any_depth(value: &Value, pointers: &[&str], name: &str) -> b
     match value {
         Value::Array(items) => items.iter().any(|item| contains_name_at_any_depth(item, pointers, name)),
         Value::Object(fields) => {
-            pointers.iter().any(|pointer| text(value, pointer) == name)
+            pointers.iter().any(|pointer| text_at(value, pointer) == name)
                 || fields.values().any(|field| contains_name_at_any_depth(field, pointers, name))
         }
         _ => false,
     }
 }
 
-fn format_advice_for_ignored_values(ignored: &[ForeignValue]) -> String {
+fn format_advice_for_ignored_values(ignored: &[MisplacedValue]) -> String {
     let mut replacements = Vec::new();
     let mut steps = Vec::new();
-    for ForeignValue { key, correct_key: home, .. } in ignored {
+    for MisplacedValue { key, correct_key: home, .. } in ignored {
         match home {
             Some(home) => replacements.push(format!("{home} for `{key}`")),
             None => steps.push(format!("remove `{key}`, or take a chart that has it")),

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Pointer, json, list, text};
+use crate::kubernetes::{Pointer, array_at, json, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
@@ -10,7 +10,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::Violation;
-use crate::workload::SecretKey;
+use crate::workload::RandomSecretKey;
 
 rule! {
     /// The password changes whenever Argo CD renders the chart
@@ -81,14 +81,14 @@ impl SceneRule for PasswordRegenerated {
         // Init containers are searched too, because they often write the password into the Redis configuration.
         let mut containers = vec![scene.container_json(server)];
         if workload.containers.first().is_some_and(|first| first.name == server.name) {
-            containers.extend(list(scene.pod_spec(), "/initContainers"));
+            containers.extend(array_at(scene.pod_spec(), "/initContainers"));
         }
-        let is_used = |key: &&SecretKey| {
+        let is_used = |key: &&RandomSecretKey| {
             containers.iter().any(|container| reads_secret_key_as_redis_password(scene, container, key))
         };
-        let Some(SecretKey { secret, key }) = facts.random_keys.iter().find(is_used) else { return };
+        let Some(RandomSecretKey { secret, key }) = facts.random_keys.iter().find(is_used) else { return };
         let value = facts.values.as_ref().and_then(|values| {
-            let key = values.find_chart(scene.object(), &server.name)?.chart.password_keys.secret?;
+            let key = values.recognise_chart(scene.object(), &server.name)?.chart.password_keys.secret?;
             Some(format!("{}{key}", values.prefix))
         });
         let message = format!(
@@ -110,21 +110,25 @@ impl SceneRule for PasswordRegenerated {
 
 /// Returns true if a container reads this key of a Secret as its Redis password. The Secret may also contain
 /// certificates and other passwords.
-fn reads_secret_key_as_redis_password(scene: &Scene, container: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
+fn reads_secret_key_as_redis_password(
+    scene: &Scene,
+    container: &Value,
+    RandomSecretKey { secret, key }: &RandomSecretKey,
+) -> bool {
     let has_word = |name: &str, words: &[&str]| words.iter().any(|word| name.to_ascii_lowercase().contains(word));
     let is_password = |name: &str| has_word(name, &["pass", "pw", "auth", "secret", ".acl", ".conf"]);
-    let is_in_variable = list(container, "/env").iter().any(|variable| {
+    let is_in_variable = array_at(container, "/env").iter().any(|variable| {
         let reference = &variable["valueFrom"]["secretKeyRef"];
         reference["name"] == *secret
             && reference["key"] == *key
-            && (is_password(key) || is_password(text(variable, "/name")))
+            && (is_password(key) || is_password(text_at(variable, "/name")))
     });
-    let is_in_environment = list(container, "/envFrom").iter().any(|source| source["secretRef"]["name"] == *secret);
-    let is_mounted = list(scene.pod_spec(), "/volumes").iter().any(|volume| {
-        let items = list(volume, "/secret/items");
+    let is_in_environment = array_at(container, "/envFrom").iter().any(|source| source["secretRef"]["name"] == *secret);
+    let is_mounted = array_at(scene.pod_spec(), "/volumes").iter().any(|volume| {
+        let items = array_at(volume, "/secret/items");
         volume["secret"]["secretName"] == *secret
             && (items.is_empty() || items.iter().any(|item| item["key"] == *key))
-            && list(container, "/volumeMounts").iter().any(|mount| mount["name"] == volume["name"])
+            && array_at(container, "/volumeMounts").iter().any(|mount| mount["name"] == volume["name"])
     });
     let is_redis_key = key == "password"
         || has_word(key, &["redis", "valkey", "keydb", "default", ".acl"])

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::clients::ClientConnection;
 use super::lists::Scene;
 use super::variables::EnvValue;
-use crate::kubernetes::{Client, Mention, NamedClient, Place, Pointer, list, text, words};
+use crate::kubernetes::{ClientFacts, HostMention, NamedClient, Place, Pointer, array_at, strings_at, text_at};
 
 /// Substrings which suggest that an environment variable or a command-line option contains an address.
 const ADDRESS_WORDS: [&str; 7] = ["host", "addr", "url", "uri", "server", "endpoint", "connection"];
@@ -39,11 +39,15 @@ impl<'a> Scene<'a> {
             .collect()
     }
 
-    fn read_address_from_host_mention(&self, client: &NamedClient, mention: &Mention) -> Option<ConfiguredAddress<'a>> {
+    fn read_address_from_host_mention(
+        &self,
+        client: &NamedClient,
+        mention: &HostMention,
+    ) -> Option<ConfiguredAddress<'a>> {
         let object = self.inventory().object(&client.name).found()?;
-        let at = client.place_of(mention);
+        let at = client.place_of_host_mention(mention);
         let service = mention.host.service.clone();
-        if Client::is_summary(object) {
+        if ClientFacts::is_summary_object(object) {
             // A low number may be an image tag, as in `redis:7`, rather than a port.
             let port = mention.host.port.filter(|port| *port > 1024 && *port != 26379)?;
             let address =
@@ -52,8 +56,8 @@ impl<'a> Scene<'a> {
         }
         let lists =
             ["/spec/template/spec/containers", "/spec/jobTemplate/spec/template/spec/containers", "/spec/containers"];
-        let containers = lists.into_iter().find(|pointer| !list(object, pointer).is_empty())?;
-        for (index, container) in list(object, containers).iter().enumerate() {
+        let containers = lists.into_iter().find(|pointer| !array_at(object, pointer).is_empty())?;
+        for (index, container) in array_at(object, containers).iter().enumerate() {
             let container_at = Pointer::new(containers).key(index);
             let setting = if at.at.parent().as_ref() == Some(&container_at) {
                 find_host_command_line_option(container, &service)
@@ -93,16 +97,17 @@ impl<'a> Scene<'a> {
         value_place: &Place,
     ) -> Option<HostSetting> {
         let written = value_place.at.find(self.inventory().object(&value_place.object).found()?)?;
-        let value = written.as_str().unwrap_or(text(written, "/value"));
+        let value = written.as_str().unwrap_or(text_at(written, "/value"));
         let name = if written.is_string() {
             let key = value_place.at.segments().last()?;
-            let entry =
-                list(container, "/env").iter().find(|entry| text(entry, "/valueFrom/configMapKeyRef/key") == key);
-            entry.map_or(key, |entry| text(entry, "/name").to_owned())
+            let entry = array_at(container, "/env")
+                .iter()
+                .find(|entry| text_at(entry, "/valueFrom/configMapKeyRef/key") == key);
+            entry.map_or(key, |entry| text_at(entry, "/name").to_owned())
         } else {
-            text(written, "/name").to_owned()
+            text_at(written, "/name").to_owned()
         };
-        let is_own = list(container, "/env").iter().rfind(|entry| entry["name"] == name) == Some(written);
+        let is_own = array_at(container, "/env").iter().rfind(|entry| entry["name"] == name) == Some(written);
         if !is_own && self.read_env_variable_in_namespace(namespace, container, &name) != EnvValue::Text(value) {
             return None;
         }
@@ -118,7 +123,7 @@ impl<'a> Scene<'a> {
 
 /// Returns the container's command-line option whose value names a Service, as `--host=NAME` or `--host NAME`.
 fn find_host_command_line_option(container: &Value, service_name: &str) -> Option<HostSetting> {
-    let line = [words(container, "/command"), words(container, "/args")].concat().join(" ");
+    let line = [strings_at(container, "/command"), strings_at(container, "/args")].concat().join(" ");
     let words: Vec<&str> = line.split([' ', '\n', '=']).collect();
     let options = || {
         words.iter().zip(words.iter().skip(1)).filter(|(name, value)| name.starts_with('-') && !value.starts_with('-'))

@@ -7,7 +7,7 @@ use super::auth_variables::ImageEnvironment;
 use super::lists::Scene;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::json;
-use crate::redis::{Anonymous, Applied, Password, anonymous_rights, read_acl_file};
+use crate::redis::{AnonymousAccess, Applied, PasswordForm, evaluate_anonymous_access, parse_acl_file};
 use crate::workload::{Container, Role};
 
 impl<'a> Scene<'a> {
@@ -71,7 +71,7 @@ impl<'a> Scene<'a> {
     /// Reads the ACL file that is mounted at `path` as `user` directives; `None` if its text is unknown.
     pub(super) fn read_mounted_acl_file(&self, container: &'a Value, path: &str) -> Option<Vec<Applied>> {
         let file = self.list_mounted_files(container).into_iter().rfind(|file| file.path == path)?;
-        Some(read_acl_file(path, file.contents()?))
+        Some(parse_acl_file(path, file.contents()?))
     }
 
     fn requires_client_password(&self, container: &'a Value, variant: StartVariant) -> Tristate {
@@ -80,19 +80,19 @@ impl<'a> Scene<'a> {
             // lost.
             ConfiguredValue::Text(path) if !path.is_empty() => {
                 match self.read_configured_acl_file(container, variant) {
-                    Some(users) => anonymous_rights(users.iter()).or(Some(Anonymous::Admitted)),
-                    None => Some(Anonymous::Unclear),
+                    Some(users) => evaluate_anonymous_access(users.iter()).or(Some(AnonymousAccess::Admitted)),
+                    None => Some(AnonymousAccess::Unclear),
                 }
             }
-            ConfiguredValue::WithPlaceholder(_) => Some(Anonymous::Unclear),
+            ConfiguredValue::WithPlaceholder(_) => Some(AnonymousAccess::Unclear),
             ConfiguredValue::Text(_) | ConfiguredValue::Unset | ConfiguredValue::Unknown => {
-                variant.directive_lines("user").and_then(anonymous_rights)
+                variant.directive_lines("user").and_then(evaluate_anonymous_access)
             }
         };
         let answer = match rights {
-            Some(Anonymous::Refused) => Tristate::Yes,
-            Some(Anonymous::Admitted) => Tristate::No,
-            Some(Anonymous::Unclear) => Tristate::Unknown,
+            Some(AnonymousAccess::Refused) => Tristate::Yes,
+            Some(AnonymousAccess::Admitted) => Tristate::No,
+            Some(AnonymousAccess::Unclear) => Tristate::Unknown,
             None => match self.directive_sets_password(variant, "requirepass") {
                 Tristate::No if variant.directive_lines("user").is_none() => Tristate::Unknown,
                 answer => answer,
@@ -119,15 +119,15 @@ impl<'a> Scene<'a> {
 
     fn has_sentinel_auth_pass(&self, variant: StartVariant) -> Tristate {
         let Some(mut lines) = variant.directive_lines("sentinel") else { return Tristate::Unknown };
-        self.line_sets_nonempty_password(lines.find(|line| line.is_sentinel("auth-pass")))
+        self.line_sets_nonempty_password(lines.find(|line| line.is_sentinel_directive("auth-pass")))
     }
 
     fn line_sets_nonempty_password(&self, line: Option<&Applied>) -> Tristate {
-        match line.and_then(Applied::password) {
-            None | Some(Password::Empty) => Tristate::No,
-            Some(Password::Literal | Password::Template) => Tristate::Yes,
-            Some(Password::Variable) if self.uses_required_secret() => Tristate::Yes,
-            Some(Password::Variable) => Tristate::Unknown,
+        match line.and_then(Applied::password_form) {
+            None | Some(PasswordForm::Empty) => Tristate::No,
+            Some(PasswordForm::Literal | PasswordForm::Template) => Tristate::Yes,
+            Some(PasswordForm::Variable) if self.uses_required_secret() => Tristate::Yes,
+            Some(PasswordForm::Variable) => Tristate::Unknown,
         }
     }
 }

@@ -8,7 +8,7 @@ use super::answers::{Auth, Port, Tristate, requires_client_certificates};
 use super::lists::Scene;
 use super::variables::EnvValue;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::workload::{Container, Role};
 
 impl Scene<'_> {
@@ -17,7 +17,7 @@ impl Scene<'_> {
     pub(crate) fn find_missing_bitnami_tls_variable(&self, redis: &Container) -> Option<String> {
         let container = self.container_json(redis);
         let variables = ImageEnvironment::for_container(self, redis, StartVariant::list_for_container(redis).next()?);
-        let runs_entrypoint = ["/command", "/args"].iter().all(|field| list(container, field).is_empty());
+        let runs_entrypoint = ["/command", "/args"].iter().all(|field| array_at(container, field).is_empty());
         let role_prefix = if variables.is_sentinel { "SENTINEL_" } else { "" };
         let is_on = matches!(variables.read_variable_with_product_prefix(&format!("{role_prefix}TLS_ENABLED")), EnvValue::Text(value) if is_truthy_env_value(value));
         if !runs_entrypoint || !variables.is_used_by_bitnami_script() || !is_on {
@@ -57,7 +57,7 @@ impl<'s, 'a> ImageEnvironment<'s, 'a> {
     /// Returns the ports, password and TLS settings that result when the environment variables are applied on top of
     /// the directives.
     pub(super) fn apply_variables_to_auth(&self, from_directives: Auth) -> Auth {
-        let image = text(self.container, "/image");
+        let image = text_at(self.container, "/image");
         if image.contains("redis-stack") {
             return from_directives; // The start script of redis-stack uses `REDIS_ARGS`, which the model already reads.
         }
@@ -142,7 +142,7 @@ impl<'s, 'a> ImageEnvironment<'s, 'a> {
 
     /// Returns true if Bitnami's script writes the environment variables into the Redis configuration.
     fn is_used_by_bitnami_script(&self) -> bool {
-        text(self.container, "/image").contains("bitnami") && !self.has_mounted_config_file
+        text_at(self.container, "/image").contains("bitnami") && !self.has_mounted_config_file
     }
 
     /// Reads the environment variable `MASTER_<suffix>` or, as Valkey's images name it, `PRIMARY_<suffix>`.
@@ -173,7 +173,7 @@ impl<'s, 'a> ImageEnvironment<'s, 'a> {
         );
         match self.read_variable_with_product_prefix("REPLICATION_MODE") {
             _ if self.is_sentinel => has_master_variable,
-            _ if text(self.container, "/image").contains("-cluster") => self.is_set_directly_or_by_file("PASSWORD"),
+            _ if text_at(self.container, "/image").contains("-cluster") => self.is_set_directly_or_by_file("PASSWORD"),
             EnvValue::Text("master" | "primary") => self.is_set_directly_or_by_file("PASSWORD"),
             EnvValue::Text(_) => has_master_variable,
             EnvValue::Unset => Tristate::No,
@@ -235,7 +235,7 @@ impl<'s, 'a> ImageEnvironment<'s, 'a> {
     }
 
     fn read_variable_with_product_prefix(&self, unprefixed_name: &str) -> EnvValue<'a> {
-        let image = text(self.container, "/image");
+        let image = text_at(self.container, "/image");
         let product = [("valkey", "VALKEY"), ("keydb", "KEYDB")].into_iter().find(|(part, _)| image.contains(part));
         self.scene.read_env_variable(
             self.container,
@@ -245,8 +245,8 @@ impl<'s, 'a> ImageEnvironment<'s, 'a> {
 
     /// Returns true if the container may have an environment variable whose name contains one of these substrings.
     fn may_have_variable_name_containing(&self, substrings: &[&str]) -> bool {
-        let mut names = list(self.container, "/env").iter().map(|entry| text(entry, "/name"));
-        !list(self.container, "/envFrom").is_empty()
+        let mut names = array_at(self.container, "/env").iter().map(|entry| text_at(entry, "/name"));
+        !array_at(self.container, "/envFrom").is_empty()
             || names.any(|name| substrings.iter().any(|substring| name.contains(substring)))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, ObjectRef, Quantity, json, list, plain, text};
+use crate::kubernetes::{Kind, ObjectRef, Quantity, array_at, json, scalar_to_string, text_at};
 use crate::workload::Container;
 
 /// A VerticalPodAutoscaler that sets a container's memory.
@@ -56,7 +56,7 @@ impl<'a> MemoryAutoscaler<'a> {
 
     fn from_vpa(autoscaler: &'a Value, container_name: &str) -> Option<Self> {
         // A container policy with the container's name takes precedence over the policy for `*`.
-        let policies = list(autoscaler, "/spec/resourcePolicy/containerPolicies");
+        let policies = array_at(autoscaler, "/spec/resourcePolicy/containerPolicies");
         let named = [container_name, "*"].map(|name| policies.iter().find(|policy| policy["containerName"] == name));
         let policy = named.into_iter().flatten().next().unwrap_or(&Value::Null);
         let controlled = policy["controlledResources"].as_array();
@@ -66,20 +66,20 @@ impl<'a> MemoryAutoscaler<'a> {
             return None;
         }
         let floor = match json::at(policy, "/minAllowed/memory").filter(|floor| !floor.is_null()) {
-            Some(floor) => Some(Quantity::parse(&plain(floor)).ok()?.bytes()?),
+            Some(floor) => Some(Quantity::parse(&scalar_to_string(floor)).ok()?.bytes()?),
             None => None,
         };
         Some(Self {
             autoscaler,
             min_request_bytes: floor,
-            scales_limit: text(policy, "/controlledValues") != "RequestsOnly",
+            scales_limit: text_at(policy, "/controlledValues") != "RequestsOnly",
         })
     }
 }
 
 fn autoscaler_targets_workload(autoscaler: &Value, pointer: &str, workload: &ObjectRef) -> bool {
     json::at(autoscaler, pointer)
-        .is_some_and(|target| text(target, "/name") == workload.name && text(target, "/kind") == workload.kind)
+        .is_some_and(|target| text_at(target, "/name") == workload.name && text_at(target, "/kind") == workload.kind)
 }
 
 /// Returns true if the autoscaler mode at `pointer` is `Off`. YAML 1.1 parses an unquoted `Off` as `false`.

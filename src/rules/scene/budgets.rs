@@ -3,7 +3,9 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, controller, json, selects, text};
+use crate::kubernetes::{
+    Kind, ObjectRef, Place, Pointer, find_controller_owner, json, selector_matches_labels, text_at,
+};
 use crate::rules::remedy::AdviceOption;
 use crate::rules::step::AdviceStep;
 
@@ -15,7 +17,7 @@ pub(crate) struct DisruptionBudget<'a> {
 
 impl DisruptionBudget<'_> {
     pub(crate) fn name(&self) -> &str {
-        text(self.object, "/metadata/name")
+        text_at(self.object, "/metadata/name")
     }
 
     /// Returns the place of the budget's `maxUnavailable` or `minAvailable`, or of its `spec` if neither is set.
@@ -49,8 +51,11 @@ impl DisruptionBudget<'_> {
     }
 
     fn selects_pods_of(self, workload: &Value) -> bool {
-        let template = if text(workload, "/kind") == "Pod" { workload } else { &workload["spec"]["template"] };
-        selects(self.spec_field("selector"), json::at(template, "/metadata/labels").and_then(Value::as_object))
+        let template = if text_at(workload, "/kind") == "Pod" { workload } else { &workload["spec"]["template"] };
+        selector_matches_labels(
+            self.spec_field("selector"),
+            json::at(template, "/metadata/labels").and_then(Value::as_object),
+        )
     }
 }
 
@@ -89,8 +94,8 @@ impl<'a> Scene<'a> {
                 .iter()
                 .map(AsRef::<Value>::as_ref);
             let labels = self.pod_labels();
-            budgets.extend(listed.filter(|budget| selects(json::at(budget, "/spec/selector"), labels)));
-            budgets.retain(|budget| text(budget, "/apiVersion") == "policy/v1");
+            budgets.extend(listed.filter(|budget| selector_matches_labels(json::at(budget, "/spec/selector"), labels)));
+            budgets.retain(|budget| text_at(budget, "/apiVersion") == "policy/v1");
         }
         budgets.retain(|budget| !self.is_budget_controlled_by_operator(budget));
         budgets.into_iter().map(|object| DisruptionBudget { object }).collect()
@@ -128,7 +133,7 @@ impl<'a> Scene<'a> {
     /// resources have a `pdb` block for these numbers.
     fn is_budget_controlled_by_operator(&self, budget: &Value) -> bool {
         let Some(component) = self.component else {
-            return self.workload().operator.is_some() && controller(budget).is_some();
+            return self.workload().operator.is_some() && find_controller_owner(budget).is_some();
         };
         let place = Place::new(ObjectRef::of(budget), Pointer::root());
         component.makes(&place.object) && !component.locate(&place).at.as_str().ends_with("/pdb")
@@ -153,7 +158,7 @@ impl<'a> Scene<'a> {
         let mut all = own;
         for other in self.redis_candidates_in_namespace().iter().filter(|other| budget.selects_pods_of(other)) {
             let is_made_by_another =
-                matches!(text(other, "/kind"), "Pod" | "ReplicaSet") && controller(other).is_some();
+                matches!(text_at(other, "/kind"), "Pod" | "ReplicaSet") && find_controller_owner(other).is_some();
             if is_made_by_another || ObjectRef::of(other) == workload.object {
                 continue;
             }
@@ -173,7 +178,8 @@ impl<'a> Scene<'a> {
         let Some(wanted) = json::at(budget.object, "/spec/selector/matchLabels").and_then(Value::as_object) else {
             return json::at(budget.object, "/spec/selector") == json::at(self.object(), "/spec/selector");
         };
-        let own = json::at(self.object(), "/spec/selector").filter(|own| selects(Some(own), Some(wanted)));
+        let own =
+            json::at(self.object(), "/spec/selector").filter(|own| selector_matches_labels(Some(own), Some(wanted)));
         own.is_some() || wanted.values().any(|value| ["redis", "valkey"].iter().any(|name| json::mentions(value, name)))
     }
 }

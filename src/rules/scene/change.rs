@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{ObjectRef, is_same_namespace, list, text};
+use crate::kubernetes::{ObjectRef, array_at, may_be_same_namespace, text_at};
 use crate::rules::before::WorkloadBeforeChange;
 
 impl<'a> Scene<'a> {
@@ -33,14 +33,14 @@ impl<'a> Scene<'a> {
             && self.workload_relocation().is_none()
             && old.kind == new.kind
             && old.name == new.name
-            && is_same_namespace(&old.namespace, &new.namespace)
+            && may_be_same_namespace(&old.namespace, &new.namespace)
     }
 
     /// Finds this scene's version of an object from the other side of a change. Either side may omit the namespace.
     pub(crate) fn find_own_version_of_object(&self, object_ref: &ObjectRef) -> Option<&'a Value> {
         let mut name = object_ref.clone();
         let own_namespace = &self.workload().object.namespace;
-        if is_same_namespace(&name.namespace, own_namespace) {
+        if may_be_same_namespace(&name.namespace, own_namespace) {
             name.namespace.clone_from(own_namespace);
         }
         self.inventory().object(&name).found()
@@ -56,18 +56,18 @@ impl<'a> Scene<'a> {
                 names.insert(ObjectRef::new("v1", kind, namespace, name));
             }
         };
-        for volume in list(self.pod_spec(), "/volumes") {
-            add("PersistentVolumeClaim", text(volume, "/persistentVolumeClaim/claimName"));
-            for source in list(volume, "/projected/sources").iter().chain([volume]) {
-                add("ConfigMap", text(source, "/configMap/name"));
+        for volume in array_at(self.pod_spec(), "/volumes") {
+            add("PersistentVolumeClaim", text_at(volume, "/persistentVolumeClaim/claimName"));
+            for source in array_at(volume, "/projected/sources").iter().chain([volume]) {
+                add("ConfigMap", text_at(source, "/configMap/name"));
             }
         }
-        for container in list(self.pod_spec(), "/containers") {
-            for source in list(container, "/envFrom") {
-                add("ConfigMap", text(source, "/configMapRef/name"));
+        for container in array_at(self.pod_spec(), "/containers") {
+            for source in array_at(container, "/envFrom") {
+                add("ConfigMap", text_at(source, "/configMapRef/name"));
             }
-            for variable in list(container, "/env") {
-                add("ConfigMap", text(variable, "/valueFrom/configMapKeyRef/name"));
+            for variable in array_at(container, "/env") {
+                add("ConfigMap", text_at(variable, "/valueFrom/configMapKeyRef/name"));
             }
         }
         names.extend(

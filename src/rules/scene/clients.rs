@@ -6,13 +6,13 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{
-    ClientRole, Kind, Mention, NamedClient, ProxiedClient, find_proxied_clients, service_key, text,
+    ClientRole, HostMention, Kind, NamedClient, ProxiedClient, find_proxied_clients, format_service_key, text_at,
 };
 
 /// A client workload, with the settings in which the client names the address of this Redis.
 pub(crate) struct ClientConnection {
     pub(crate) from: NamedClient,
-    pub(crate) mentions: Vec<Mention>,
+    pub(crate) mentions: Vec<HostMention>,
 }
 
 impl<'a> Scene<'a> {
@@ -51,11 +51,12 @@ impl<'a> Scene<'a> {
     pub(crate) fn list_connections_to_service(&self, service_name: &str) -> Vec<ClientConnection> {
         let namespace = &self.workload().object.namespace;
         let mut connections = Vec::new();
-        for summary in self.list_in_namespace(&Kind::CLIENTS, &service_key(namespace, service_name)).unwrap_or_default()
+        for summary in
+            self.list_in_namespace(&Kind::CLIENTS, &format_service_key(namespace, service_name)).unwrap_or_default()
         {
-            let from = NamedClient::read(summary);
+            let from = NamedClient::from_workload_or_summary(summary);
             let mut mentions = from.client.mentions.clone();
-            mentions.retain(|Mention { host, role, .. }| {
+            mentions.retain(|HostMention { host, role, .. }| {
                 *role == ClientRole::Application && host.namespace == *namespace && host.service == service_name
             });
             connections.push(ClientConnection { from, mentions });
@@ -65,14 +66,14 @@ impl<'a> Scene<'a> {
 
     /// Returns the names of the Services that select the workload's Pods.
     pub(crate) fn selecting_service_names(&self) -> Vec<&'a str> {
-        self.selecting_services().iter().map(|service| text(service, "/metadata/name")).collect()
+        self.selecting_services().iter().map(|service| text_at(service, "/metadata/name")).collect()
     }
 
     /// Lists the inventory's summaries of the clients that refer to a Service that selects the workload's Pods.
     pub(super) fn list_client_summaries(&self) -> Vec<&'a Arc<Value>> {
         let mut summaries = Vec::new();
         for service in self.selecting_service_names() {
-            let key = service_key(&self.workload().object.namespace, service);
+            let key = format_service_key(&self.workload().object.namespace, service);
             summaries.extend(self.list_in_namespace(&Kind::CLIENTS, &key).unwrap_or_default());
         }
         summaries
@@ -82,7 +83,7 @@ impl<'a> Scene<'a> {
     /// for the master addresses each Pod by its own Service.
     pub(crate) fn service_names_including_single_pod(&self) -> Vec<&'a str> {
         let mut names = self.selecting_service_names();
-        names.extend(self.list_single_pod_services().map(|service| text(service, "/metadata/name")));
+        names.extend(self.list_single_pod_services().map(|service| text_at(service, "/metadata/name")));
         names
     }
 
@@ -92,7 +93,7 @@ impl<'a> Scene<'a> {
             &self.workload().object.namespace,
             &self.service_names_including_single_pod(),
             |namespace, service| {
-                self.list_in_namespace(&Kind::CLIENTS, &service_key(namespace, service))
+                self.list_in_namespace(&Kind::CLIENTS, &format_service_key(namespace, service))
                     .unwrap_or_default()
                     .iter()
                     .collect()
@@ -110,9 +111,9 @@ impl<'a> Scene<'a> {
         let services = self.selecting_service_names();
         let mut connections: Vec<ClientConnection> = Vec::new();
         for summary in client_summaries {
-            let from = NamedClient::read(summary);
+            let from = NamedClient::from_workload_or_summary(summary);
             let mut mentions = from.client.mentions.clone();
-            mentions.retain(|Mention { host, role, .. }| {
+            mentions.retain(|HostMention { host, role, .. }| {
                 roles.contains(role)
                     && host.namespace == own.namespace
                     && services.contains(&host.service.as_str())

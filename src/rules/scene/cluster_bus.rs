@@ -5,7 +5,7 @@
 use super::lists::Scene;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::Place;
-use crate::redis::{BUS_PROTECTION, Reaches, reaches_redis};
+use crate::redis::{BUS_PROTECTION, MeetsMinimumVersion, compare_image_with_minimum_redis};
 use crate::workload::Container;
 
 const FIRST_RELEASE_WITH_BUS_PROTECTION: [u16; 3] = [8, 12, 0];
@@ -43,17 +43,22 @@ impl Scene<'_> {
             if !is_plain_node || !(variant.is_main_process() || variant.runs_in_script_foreground()) {
                 return None;
             }
-            let reaches = reaches_redis(&server.image, FIRST_RELEASE_WITH_BUS_PROTECTION);
+            let reaches = compare_image_with_minimum_redis(&server.image, FIRST_RELEASE_WITH_BUS_PROTECTION);
             // The entrypoint of a private image is unknown, so the tag of such an image causes at most a warning.
-            if variant.is_started_by_image_script(self.container_json(server)) && reaches != Reaches::IfNumberedAlike {
+            if variant.is_started_by_image_script(self.container_json(server))
+                && reaches != MeetsMinimumVersion::IfTagIsRedisVersion
+            {
                 return None;
             }
             let (cause, directive) = match (variant.directive_value(BUS_PROTECTION), reaches) {
                 (written, _) if written.equals_ignoring_case("yes") => (BusProtectionCause::Written, BUS_PROTECTION),
-                (ConfiguredValue::Unset, Reaches::Always) => (BusProtectionCause::ByDefault, "cluster-enabled"),
-                (ConfiguredValue::Unset, Reaches::ByMovingTag | Reaches::IfNumberedAlike) => {
-                    (BusProtectionCause::PerhapsByDefault, "cluster-enabled")
+                (ConfiguredValue::Unset, MeetsMinimumVersion::Always) => {
+                    (BusProtectionCause::ByDefault, "cluster-enabled")
                 }
+                (
+                    ConfiguredValue::Unset,
+                    MeetsMinimumVersion::ByMovingTag | MeetsMinimumVersion::IfTagIsRedisVersion,
+                ) => (BusProtectionCause::PerhapsByDefault, "cluster-enabled"),
                 _ => return None,
             };
             failure

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::said;
+use crate::kubernetes::iter_strings_at;
 use crate::shell::{Link, Stmt, base_name, outline};
 use crate::workload::{Container, Probe};
 
@@ -58,7 +58,7 @@ impl Scene<'_> {
 
 /// Returns true if a probe runs one of the scripts of Bitnami's charts.
 pub(crate) fn runs_bitnami_probe_script(probe: &Probe) -> bool {
-    let mut words = said(&probe.declared, "/exec/command").filter(|word| word.contains("/ping_"));
+    let mut words = iter_strings_at(&probe.declared, "/exec/command").filter(|word| word.contains("/ping_"));
     words.any(|word| BITNAMI_SCRIPTS.iter().any(|(names, _)| names.iter().any(|name| word.contains(name))))
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, Quantity, Seen, json, list, plain, text};
+use crate::kubernetes::{Kind, Lookup, Quantity, Seen, array_at, json, scalar_to_string, text_at};
 use crate::workload::Container;
 
 /// An amount of CPU in thousandths of a core.
@@ -15,7 +15,7 @@ pub(crate) struct Millicores(pub(crate) u64);
 impl Millicores {
     /// Reads a quantity such as `250m` or `0.5`.
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        Quantity::parse(text).ok()?.times(1000).bytes().map(Self)
+        Quantity::parse(text).ok()?.saturating_mul(1000).bytes().map(Self)
     }
 }
 
@@ -62,7 +62,7 @@ fn read_cpu_resources(container_or_pod: &Value) -> Option<CpuResources> {
     for (pointer, amount) in [("/resources/requests/cpu", &mut cpu.request), ("/resources/limits/cpu", &mut cpu.limit)]
     {
         if let Some(written) = json::at(container_or_pod, pointer).filter(|written| !written.is_null()) {
-            *amount = Some(Millicores::parse(&plain(written))?);
+            *amount = Some(Millicores::parse(&scalar_to_string(written))?);
         }
     }
     // A CPU limit of 0 means unlimited.
@@ -72,7 +72,7 @@ fn read_cpu_resources(container_or_pod: &Value) -> Option<CpuResources> {
 
 /// Fills in a missing CPU request or limit from a LimitRange, with the same fallbacks as the API server.
 fn apply_limit_range_defaults(cpu: &mut CpuResources, limit_range: &Value) {
-    for item in list(limit_range, "/spec/limits").iter().filter(|item| text(item, "/type") == "Container") {
+    for item in array_at(limit_range, "/spec/limits").iter().filter(|item| text_at(item, "/type") == "Container") {
         let limit = read_millicores_at(item, "/default/cpu").or(read_millicores_at(item, "/max/cpu"));
         cpu.limit = cpu.limit.or(limit);
         cpu.request = cpu
@@ -84,5 +84,5 @@ fn apply_limit_range_defaults(cpu: &mut CpuResources, limit_range: &Value) {
 }
 
 fn read_millicores_at(item: &Value, pointer: &str) -> Option<Millicores> {
-    Millicores::parse(&plain(json::at(item, pointer)?))
+    Millicores::parse(&scalar_to_string(json::at(item, pointer)?))
 }

@@ -63,8 +63,8 @@ impl<'a> Scene<'a> {
         new: Option<&Container>,
     ) -> PredictedDataOutcome {
         let is_replica = match new {
-            Some(new) => self.workload().is_plain_replica(new),
-            None => old_scene.workload().is_plain_replica(old),
+            Some(new) => self.workload().is_permanent_replica_of_other_workload(new),
+            None => old_scene.workload().is_permanent_replica_of_other_workload(old),
         };
         if is_replica {
             return PredictedDataOutcome::WithMaster;
@@ -128,9 +128,9 @@ impl<'a> Scene<'a> {
 
 /// Lists the containers that are Redis servers. If there is none, lists the containers whose role is unknown.
 fn list_data_containers(workload: &Workload) -> Vec<&Container> {
-    let has_known = workload.containers.iter().any(|container| container.shown_role() == Role::Server);
+    let has_known = workload.containers.iter().any(|container| container.role_for_display() == Role::Server);
     let role = if has_known { Role::Server } else { Role::Unknown };
-    workload.containers.iter().filter(|container| container.shown_role() == role).collect()
+    workload.containers.iter().filter(|container| container.role_for_display() == role).collect()
 }
 
 fn configured_persistence(server: &Container) -> Option<Persistence> {

@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{ObjectRef, is_same_namespace, json, list, text, without_defaults};
+use crate::kubernetes::{ObjectRef, array_at, json, may_be_same_namespace, strip_api_server_defaults, text_at};
 use crate::rules::transition::Relocation;
 use crate::workload::{Container, Fact};
 
@@ -44,7 +44,7 @@ impl DataLocation {
                 DurableVolume::Claim { claim, bound_to },
                 DurableVolume::Claim { claim: other, bound_to: other_bound_to },
             ) => {
-                (claim.name == other.name && is_same_namespace(&claim.namespace, &other.namespace))
+                (claim.name == other.name && may_be_same_namespace(&claim.namespace, &other.namespace))
                     || (!bound_to.is_empty() && bound_to == other_bound_to)
             }
             (DurableVolume::HostPath(path), DurableVolume::HostPath(other)) => path == other,
@@ -89,15 +89,15 @@ impl Scene<'_> {
             Some(Fact::Set(volume)) => {
                 // The model may point to `appendonlydir`, which is a subfolder of the server's data directory.
                 let folder = volume.folder.trim_end_matches("appendonlydir").trim_matches('/');
-                let per_pod = volume.mount.find(self.object()).map_or("", |mount| text(mount, "/subPathExpr"));
+                let per_pod = volume.mount.find(self.object()).map_or("", |mount| text_at(mount, "/subPathExpr"));
                 let folder = Some(format!("{per_pod}/{folder}").trim_matches('/').to_owned());
                 locations.extend(self.find_durable_volume(&volume.name).map(|volume| DataLocation { volume, folder }));
             }
             Some(Fact::Unknown(_)) | None => {
-                for mount in list(self.container_json(server), "/volumeMounts") {
-                    let Some(volume) = self.find_durable_volume(text(mount, "/name")) else { continue };
+                for mount in array_at(self.container_json(server), "/volumeMounts") {
+                    let Some(volume) = self.find_durable_volume(text_at(mount, "/name")) else { continue };
                     let may_hold_data =
-                        matches!(volume, DurableVolume::Claim { .. }) || text(mount, "/mountPath").contains("data");
+                        matches!(volume, DurableVolume::Claim { .. }) || text_at(mount, "/mountPath").contains("data");
                     if may_hold_data && mount["readOnly"] != true {
                         locations.push(DataLocation { volume, folder: None });
                     }
@@ -108,26 +108,27 @@ impl Scene<'_> {
     }
 
     fn find_durable_volume(&self, volume_name: &str) -> Option<DurableVolume> {
-        let templates = list(self.object(), "/spec/volumeClaimTemplates");
-        if let Some(template) = templates.iter().find(|template| text(template, "/metadata/name") == volume_name) {
+        let templates = array_at(self.object(), "/spec/volumeClaimTemplates");
+        if let Some(template) = templates.iter().find(|template| text_at(template, "/metadata/name") == volume_name) {
             let first = json::at(self.object(), "/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0);
             let claim =
                 self.claim_ref_in_own_namespace(&format!("{volume_name}-{}-{first}", self.workload().object.name));
-            return Some(DurableVolume::Claim { claim, bound_to: text(template, "/spec/volumeName").to_owned() });
+            return Some(DurableVolume::Claim { claim, bound_to: text_at(template, "/spec/volumeName").to_owned() });
         }
-        let volume = list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == volume_name)?;
+        let volume =
+            array_at(self.pod_spec(), "/volumes").iter().find(|volume| text_at(volume, "/name") == volume_name)?;
         let mut sources = volume.as_object()?.iter();
         let (kind, source) =
             sources.find(|(kind, source)| !NON_DURABLE_VOLUME_KEYS.contains(&kind.as_str()) && !source.is_null())?;
         Some(match kind.as_str() {
             "persistentVolumeClaim" => {
-                let claim = self.claim_ref_in_own_namespace(text(source, "/claimName"));
+                let claim = self.claim_ref_in_own_namespace(text_at(source, "/claimName"));
                 let bound_to =
-                    self.inventory().object(&claim).found().map_or("", |claim| text(claim, "/spec/volumeName"));
+                    self.inventory().object(&claim).found().map_or("", |claim| text_at(claim, "/spec/volumeName"));
                 DurableVolume::Claim { claim, bound_to: bound_to.to_owned() }
             }
-            "hostPath" => DurableVolume::HostPath(text(source, "/path").trim_end_matches('/').to_owned()),
-            _ => DurableVolume::Inline { name: volume_name.to_owned(), source: without_defaults(source) },
+            "hostPath" => DurableVolume::HostPath(text_at(source, "/path").trim_end_matches('/').to_owned()),
+            _ => DurableVolume::Inline { name: volume_name.to_owned(), source: strip_api_server_defaults(source) },
         })
     }
 

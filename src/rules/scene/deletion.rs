@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::data_home::{DataLocation, DurableVolume};
 use super::lists::Scene;
 use super::refusals::RemovalCause;
-use crate::kubernetes::{ObjectRef, list, text};
+use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::workload::Topology;
 
 /// The deletion of one or more claims by a change. `Display` prints the cause.
@@ -98,7 +98,7 @@ impl Scene<'_> {
         let old = old_scene.find_own_version_of_object(claim)?;
         let new = self.find_own_version_of_object(claim).filter(|_| self.workload_relocation().is_none());
         // A cluster dump also contains claims that were never in a manifest, so their absence is no removal.
-        if new.is_none() && !text(old, "/metadata/uid").is_empty() {
+        if new.is_none() && !text_at(old, "/metadata/uid").is_empty() {
             return None;
         }
         self.find_removal_by_deployer(old, new)
@@ -154,10 +154,10 @@ fn retention_policy_deletes_claims(statefulset: &Value, policy_field: &str) -> b
 /// Returns a claim's name without the Pod ordinal; `None` unless the claim comes from a claim template of `workload`.
 fn strip_ordinal_of_template_claim<'n>(workload: &Value, claim_name: &'n str) -> Option<&'n str> {
     let (prefix, _) = claim_name.rsplit_once('-')?;
-    let name = prefix.strip_suffix(text(workload, "/metadata/name"))?.strip_suffix('-')?;
-    list(workload, "/spec/volumeClaimTemplates")
+    let name = prefix.strip_suffix(text_at(workload, "/metadata/name"))?.strip_suffix('-')?;
+    array_at(workload, "/spec/volumeClaimTemplates")
         .iter()
-        .any(|template| text(template, "/metadata/name") == name)
+        .any(|template| text_at(template, "/metadata/name") == name)
         .then_some(prefix)
 }
 

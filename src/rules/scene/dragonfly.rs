@@ -5,13 +5,13 @@
 
 use super::answers::Tristate;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, field, text};
+use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, string_in_map, text_at};
 use crate::operators::field_name;
 use crate::rules::finding::Fix;
 use crate::rules::proposal::ProposedFix;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::step::AdviceStep;
-use crate::workload::{Container, DragonflyFlags, Fact, split_image};
+use crate::workload::{Container, DragonflyFlags, Fact, split_repository_and_tag};
 
 /// The first Dragonfly release in which `--proactor_threads` takes precedence over the CPU limit.
 const THREADS_FLAG_WINS_SINCE: (u16, u16) = (1, 38);
@@ -64,7 +64,7 @@ pub(crate) enum DragonflyThreadCount {
 impl<'a> Scene<'a> {
     pub(crate) fn list_dragonfly_servers(&self) -> Vec<DragonflyServer<'a>> {
         let mut servers = Vec::new();
-        for container in self.workload().dragonflies() {
+        for container in self.workload().list_dragonfly_containers() {
             let Some(flags) = DragonflyFlags::read(self.object(), &container.at, self.inventory()) else { continue };
             servers.push(DragonflyServer { container, flags, keys: self.dragonfly_setting_names(container) });
         }
@@ -74,7 +74,7 @@ impl<'a> Scene<'a> {
     /// Counts a Dragonfly server's threads. If the flag and the CPU limit disagree and the release is unknown, returns
     /// the lower number.
     pub(crate) fn count_dragonfly_threads(&self, server: &DragonflyServer) -> DragonflyThreadCount {
-        let flag = match server.flags.get("proactor_threads") {
+        let flag = match server.flags.get_effective_value("proactor_threads") {
             Fact::Unset => None,
             Fact::Set(flag) => match flag.value.parse::<u64>() {
                 Ok(0) => None,
@@ -116,14 +116,16 @@ impl<'a> Scene<'a> {
         let listed = self.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default().iter().map(|service| &**service);
         let mut names = Vec::new();
         for service in operator_services.chain(self.governing_service()).chain(listed) {
-            if text(service, "/spec/clusterIP") != "None" && text(service, "/spec/type") != "ExternalName" {
-                names.push(text(service, "/metadata/name"));
+            if text_at(service, "/spec/clusterIP") != "None" && text_at(service, "/spec/type") != "ExternalName" {
+                names.push(text_at(service, "/metadata/name"));
             }
         }
         // Manifest files don't contain the Services that the operator creates for other `Dragonfly` resources.
         for other in self.list_in_own_namespace(&Kind::REDIS_CANDIDATES).unwrap_or_default() {
-            if text(other, "/kind") == "Dragonfly" {
-                names.push(field(other, "/spec/serviceSpec", "name").unwrap_or(text(other, "/metadata/name")));
+            if text_at(other, "/kind") == "Dragonfly" {
+                names.push(
+                    string_in_map(other, "/spec/serviceSpec", "name").unwrap_or(text_at(other, "/metadata/name")),
+                );
             }
         }
         names.into_iter().find(|name| *name == "dfly" || name.starts_with("dfly-"))
@@ -138,7 +140,7 @@ impl<'a> Scene<'a> {
             internal_only_advice: "keep the port inside (a ClusterIP Service)",
             are_helm_values: false,
         };
-        let chart = field(self.object(), "/metadata/labels", "helm.sh/chart").unwrap_or_default();
+        let chart = string_in_map(self.object(), "/metadata/labels", "helm.sh/chart").unwrap_or_default();
         let field = self.component.and_then(|component| component.field_of(&container.at));
         if let Some(field) = field.as_ref().map(field_name) {
             DragonflySettingNames { args: format!("{field}.args"), resources: format!("{field}.resources"), ..plain }
@@ -176,7 +178,7 @@ impl DragonflyServer<'_> {
 
     /// Returns the major and minor version from an image tag such as `v1.38.1`.
     pub(crate) fn major_minor_version(&self) -> Option<(u16, u16)> {
-        let mut numbers = split_image(&self.container.image).1?.strip_prefix('v')?.split('.');
+        let mut numbers = split_repository_and_tag(&self.container.image).1?.strip_prefix('v')?.split('.');
         Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
     }
 
@@ -189,7 +191,7 @@ impl DragonflyServer<'_> {
     /// address as the main port.
     pub(crate) fn memcached_port(&self) -> Option<u16> {
         self.port_reachable_by_other_pods("")?;
-        self.flags.get("memcached_port").value()?.value.parse().ok().filter(|port| *port > 0)
+        self.flags.get_effective_value("memcached_port").value()?.value.parse().ok().filter(|port| *port > 0)
     }
 
     /// Returns the memcached port if any client can use it. The memcached protocol has no login, so only client
@@ -209,7 +211,7 @@ impl DragonflyServer<'_> {
 
     /// Returns the server's effective maxmemory; `None` if it is unknown or depends on the node's free memory.
     pub(crate) fn effective_maxmemory(&self) -> Option<EffectiveMaxmemory> {
-        match self.flags.get("maxmemory") {
+        match self.flags.get_effective_value("maxmemory") {
             Fact::Unknown(_) => return None,
             Fact::Set(flag) => match parse_size_in_bytes(&flag.value)? {
                 0 => {}
@@ -223,7 +225,7 @@ impl DragonflyServer<'_> {
 
     /// Returns the place of a `--maxmemory` flag whose value the server can't parse.
     pub(crate) fn find_unparsable_maxmemory(&self) -> Option<Place> {
-        let Fact::Set(flag) = self.flags.get("maxmemory") else { return None };
+        let Fact::Set(flag) = self.flags.get_effective_value("maxmemory") else { return None };
         let unit = flag.value.trim_start_matches(|letter: char| letter.is_ascii_digit() || "+. ".contains(letter));
         let has_unit =
             unit.is_empty() || unit.starts_with(|letter: char| "bkmgtpe".contains(letter.to_ascii_lowercase()));
@@ -232,7 +234,7 @@ impl DragonflyServer<'_> {
 
     /// Returns `Yes` if the flag is set to a value that is not empty.
     pub(crate) fn has_nonempty_flag(&self, flag_name: &str) -> Tristate {
-        match self.flags.get(flag_name) {
+        match self.flags.get_effective_value(flag_name) {
             Fact::Set(flag) if !flag.value.is_empty() => Tristate::Yes,
             Fact::Set(_) | Fact::Unset => Tristate::No,
             Fact::Unknown(_) => Tristate::Unknown,
@@ -240,7 +242,7 @@ impl DragonflyServer<'_> {
     }
 
     pub(crate) fn is_flag_enabled(&self, flag_name: &str) -> Tristate {
-        match self.flags.get(flag_name) {
+        match self.flags.get_effective_value(flag_name) {
             Fact::Set(flag) if flag.value.starts_with(['t', 'T', 'y', 'Y', '1']) => Tristate::Yes,
             Fact::Set(_) | Fact::Unset => Tristate::No,
             Fact::Unknown(_) => Tristate::Unknown,
@@ -249,7 +251,8 @@ impl DragonflyServer<'_> {
 
     /// Returns true if the server certainly has no password, from `requirepass` or from the variable of old releases.
     pub(crate) fn lacks_requirepass(&self) -> bool {
-        self.has_nonempty_flag("requirepass") == Tristate::No && self.flags.variable("PASSWORD").is_unset()
+        self.has_nonempty_flag("requirepass") == Tristate::No
+            && self.flags.get_env_value_for_flag("PASSWORD").is_unset()
     }
 
     /// Returns true if the main port certainly accepts clients without authentication. TLS rules this out, because
@@ -263,7 +266,7 @@ impl DragonflyServer<'_> {
     /// Returns the port that the server offers to other Pods. `flag_prefix` is `admin_` for the admin port, and empty
     /// for the main port.
     pub(crate) fn port_reachable_by_other_pods(&self, flag_prefix: &str) -> Option<u16> {
-        match self.flags.get(&format!("{flag_prefix}bind")) {
+        match self.flags.get_effective_value(&format!("{flag_prefix}bind")) {
             Fact::Set(bind)
                 if bind.value.starts_with("127.") || ["::1", "localhost"].contains(&bind.value.as_str()) =>
             {
@@ -271,7 +274,7 @@ impl DragonflyServer<'_> {
             }
             Fact::Set(_) | Fact::Unset | Fact::Unknown(_) => {}
         }
-        match self.flags.get(&format!("{flag_prefix}port")) {
+        match self.flags.get_effective_value(&format!("{flag_prefix}port")) {
             Fact::Set(port) => port.value.parse().ok().filter(|port| *port > 0),
             Fact::Unset | Fact::Unknown(_) => flag_prefix.is_empty().then_some(6379),
         }

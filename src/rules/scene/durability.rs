@@ -109,7 +109,7 @@ impl Scene<'_> {
         if self.workload().topology == Topology::Cluster {
             return Some(Precaution::AcceptClusterLoss);
         }
-        if self.workload().is_plain_replica(server) {
+        if self.workload().is_permanent_replica_of_other_workload(server) {
             return None;
         }
         match self.find_purpose_requiring_durability() {

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::lists::Scene;
 use super::services::is_headless;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::workload::{Container, Role, Topology};
 
 /// The maximum number of Pods of a Redis Cluster that are listed as seed addresses for a client.
@@ -65,10 +65,10 @@ impl Scene<'_> {
         services.sort_by_key(|service| is_headless(service));
         for service in services {
             if let Some(entry) =
-                list(service, "/spec/ports").iter().find(|entry| self.resolve_target_port(entry) == Some(target))
+                array_at(service, "/spec/ports").iter().find(|entry| self.resolve_target_port(entry) == Some(target))
             {
                 let port = if is_headless(service) { target.into() } else { entry["port"].as_u64()? };
-                return Some(format!("{}:{port}", self.qualify_with_namespace(text(service, "/metadata/name"))));
+                return Some(format!("{}:{port}", self.qualify_with_namespace(text_at(service, "/metadata/name"))));
             }
         }
         None
@@ -76,7 +76,7 @@ impl Scene<'_> {
 
     fn list_seed_pod_addresses(&self, server: &Container) -> Option<Vec<String>> {
         let (workload, port) = (self.workload(), self.client_port(server));
-        let domain = self.qualify_with_namespace(text(self.governing_service()?, "/metadata/name"));
+        let domain = self.qualify_with_namespace(text_at(self.governing_service()?, "/metadata/name"));
         let pods = 0..MAX_SEED_PODS.min(*workload.replicas.value()?);
         Some(pods.map(|index| format!("{}-{index}.{domain}:{port}", workload.object.name)).collect())
     }

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, json, service_selects, text};
+use crate::kubernetes::{Kind, json, service_selects_labels, text_at};
 
 /// A host name, resolved to the objects in the inventory that it may refer to.
 #[derive(Debug, Clone, Copy, Default)]
@@ -20,10 +20,10 @@ impl ResolvedHost<'_, '_> {
     /// Returns true if the host may resolve to a Pod of `workload`.
     pub(crate) fn may_refer_to_workload(&self, workload: &Value) -> bool {
         if let Some(service) = self.service {
-            return service_selects(service, pod_labels_of(workload));
+            return service_selects_labels(service, pod_labels_of(workload));
         }
-        self.statefulset_name == Some(text(workload, "/metadata/name"))
-            || self.service_name.is_some_and(|name| name == text(workload, "/spec/serviceName"))
+        self.statefulset_name == Some(text_at(workload, "/metadata/name"))
+            || self.service_name.is_some_and(|name| name == text_at(workload, "/spec/serviceName"))
     }
 }
 
@@ -62,7 +62,7 @@ impl<'a> Scene<'a> {
         if self.can_list_other_workloads() {
             return self.inventory().service(&self.workload().object.namespace, name).found();
         }
-        self.governing_service().filter(|service| text(service, "/metadata/name") == name)
+        self.governing_service().filter(|service| text_at(service, "/metadata/name") == name)
     }
 
     /// Finds a Service by its cluster IP, or by the kubelet's variable for that IP, such as `${CART_SERVICE_HOST}`.
@@ -72,7 +72,7 @@ impl<'a> Scene<'a> {
         }
         host.parse::<std::net::IpAddr>().ok()?;
         let mut services = self.list_in_own_namespace(&Kind::SERVICE)?.iter();
-        services.find(|service| text(service, "/spec/clusterIP") == host).map(|service| &**service)
+        services.find(|service| text_at(service, "/spec/clusterIP") == host).map(|service| &**service)
     }
 }
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{json, list};
+use crate::kubernetes::{array_at, json};
 use crate::rules::info::Door;
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
@@ -14,8 +14,8 @@ impl<'a> Scene<'a> {
     /// Returns true if any volume of the Pod may outlive the Pod, whether or not the server writes to that volume.
     pub(crate) fn may_have_durable_volume(&self) -> bool {
         let may_last = |volume: &Value| NON_DURABLE_VOLUME_SOURCES.iter().all(|kind| volume.get(kind).is_none());
-        list(self.pod_spec(), "/volumes").iter().any(may_last)
-            || !list(self.object(), "/spec/volumeClaimTemplates").is_empty()
+        array_at(self.pod_spec(), "/volumes").iter().any(may_last)
+            || !array_at(self.object(), "/spec/volumeClaimTemplates").is_empty()
     }
 
     /// Returns the stored version of `server`, from before the update.

@@ -10,8 +10,8 @@ use super::replication::StartupRole;
 use super::scripts::CommandScope;
 use super::services::is_headless;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::kubernetes::{Place, list};
-use crate::redis::{Applied, Job, Word, has_placeholder};
+use crate::kubernetes::{Place, array_at};
+use crate::redis::{Applied, RedisClientTask, Word, has_placeholder};
 use crate::workload::{Config, Container, Role, Topology};
 
 /// A Redis Cluster with at most this many nodes is assumed to have only masters.
@@ -52,8 +52,8 @@ impl<'a> Scene<'a> {
     /// server that starts as a master and always stays one has none.
     pub(crate) fn list_master_links(&self, redis: &'a Container) -> Vec<MasterLink<'a>> {
         let mut links = Vec::new();
-        for (variant, host) in
-            StartVariant::list_for_container(redis).zip(redis.config.iter().flat_map(Config::master_hosts))
+        for (variant, host) in StartVariant::list_for_container(redis)
+            .zip(redis.config.iter().flat_map(Config::master_host_per_start_command))
         {
             let variables = variant
                 .is_started_by_image_script(self.container_json(redis))
@@ -61,7 +61,7 @@ impl<'a> Scene<'a> {
             let port_of_image = variables.as_ref().and_then(ImageEnvironment::master_port);
             let mut lines = variant.known_config_lines().iter();
             if redis.role == Role::Sentinel {
-                if let Some(line) = lines.find(|line| line.is_sentinel("monitor")) {
+                if let Some(line) = lines.find(|line| line.is_sentinel_directive("monitor")) {
                     links.push(MasterLink {
                         host: directive_argument_at(line, 2),
                         port: parse_port_argument(line, 3),
@@ -138,7 +138,7 @@ impl<'a> Scene<'a> {
         let resolved = self.resolve_host(host);
         match resolved.service {
             Some(service) if !is_headless(service) => {
-                master.resolve_target_port(list(service, "/spec/ports").iter().find(|entry| entry["port"] == port)?)
+                master.resolve_target_port(array_at(service, "/spec/ports").iter().find(|entry| entry["port"] == port)?)
             }
             // The host may be a Service that is not in the inventory, and such a Service may forward to any port.
             None if resolved.statefulset_name.is_none() && self.classify_host(host) != HostKind::OwnPod => None,
@@ -188,7 +188,7 @@ impl<'a> Scene<'a> {
             Tristate::No => Some(DEFAULT_USER),
             Tristate::Unknown => user.filter(|user| *user == DEFAULT_USER),
         };
-        let job = if redis.role == Role::Sentinel { Job::Watch } else { Job::Replicate };
+        let job = if redis.role == Role::Sentinel { RedisClientTask::Monitor } else { RedisClientTask::Replicate };
         // A server presents its own TLS certificate to its master as the client certificate.
         LoginAttempt { job, port, uses_tls, has_certificate: Tristate::Yes, user }
     }
@@ -199,7 +199,7 @@ impl<'a> Scene<'a> {
         let line = if redis.role == Role::Server {
             variant.directive_lines("masteruser")?.last()
         } else if let Some(mut lines) = variant.directive_lines("sentinel") {
-            lines.find(|line| line.is_sentinel("auth-user"))
+            lines.find(|line| line.is_sentinel_directive("auth-user"))
         } else {
             return self.lacks_sentinel_line(redis, "auth-user").then_some(DEFAULT_USER);
         };

@@ -7,7 +7,7 @@ use super::auth_variables::ImageEnvironment;
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::redis::{Applied, Denial, Job, Product, find_denial, release_of};
+use crate::redis::{AclDenial, Applied, Product, RedisClientTask, find_acl_denial, parse_image_version};
 use crate::workload::{Config, Container, Role, is_known_image};
 
 /// The ACL user of a client that sends no user name.
@@ -16,7 +16,7 @@ pub(super) const DEFAULT_USER: &[u8] = b"default";
 /// The known properties of a client that connects to a server: its port, its use of TLS and its user.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct LoginAttempt<'a> {
-    pub(super) job: Job,
+    pub(super) job: RedisClientTask,
     /// The port on the server's Pod that the client connects to.
     pub(super) port: Option<u16>,
     pub(super) uses_tls: Tristate,
@@ -33,9 +33,9 @@ pub(crate) enum LoginRefusal {
     TlsToPlain,
     NoCertificate,
     /// The ACL user `default` lacks the access that the client needs.
-    DefaultUser(Denial),
+    DefaultUser(AclDenial),
     /// The ACL user that the client logs in as lacks the access that the client needs.
-    NamedUser(Denial),
+    NamedUser(AclDenial),
 }
 
 impl<'a> Scene<'a> {
@@ -52,8 +52,8 @@ impl<'a> Scene<'a> {
     pub(super) fn find_login_refusal_by_master(&self, attempt: LoginAttempt) -> Option<LoginRefusal> {
         let (mut masters, mut replicas) = (Vec::new(), Vec::new());
         for server in self.workload().servers() {
-            for (variant, host) in
-                StartVariant::list_for_container(server).zip(server.config.iter().flat_map(Config::master_hosts))
+            for (variant, host) in StartVariant::list_for_container(server)
+                .zip(server.config.iter().flat_map(Config::master_host_per_start_command))
             {
                 let refusals = if host.is_none() { &mut masters } else { &mut replicas };
                 refusals.push(self.find_login_refusal_in_variant(server, variant, attempt));
@@ -91,7 +91,7 @@ impl<'a> Scene<'a> {
             _ => {}
         }
         let user = attempt.user?;
-        let denial = find_denial(
+        let denial = find_acl_denial(
             &self.read_acl_user_lines(redis, variant)?,
             user,
             attempt.job,
@@ -141,9 +141,8 @@ impl<'a> Scene<'a> {
 /// Returns false if a declared ACL user is known to get no Pub/Sub channels by default, as in Redis 7.0 and later.
 fn may_grant_channels_by_default(redis: &Container, variant: StartVariant) -> bool {
     match variant.directive_value("acl-pubsub-default") {
-        ConfiguredValue::Unset => {
-            release_of(&redis.image).is_none_or(|(product, numbers)| product == Product::KeyDb || numbers.major < 7)
-        }
+        ConfiguredValue::Unset => parse_image_version(&redis.image)
+            .is_none_or(|(product, numbers)| product == Product::KeyDb || numbers.major < 7),
         written => !written.equals_ignoring_case("resetchannels"),
     }
 }

@@ -8,7 +8,8 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::services::is_headless;
 use crate::kubernetes::{
-    ClientRole, Kind, Mention, NamedClient, ObjectRef, is_same_namespace, list, service_key, service_selects, text,
+    ClientRole, HostMention, Kind, NamedClient, ObjectRef, array_at, format_service_key, may_be_same_namespace,
+    service_selects_labels, text_at,
 };
 
 /// A Service address that reached the workload before a change, and no longer does.
@@ -92,7 +93,7 @@ impl<'a> Scene<'a> {
         let Some(service) = self.find_own_version_of_object(&ObjectRef::of(old_service)) else {
             return Some(AddressLoss::Service);
         };
-        let selects_own = service_selects(service, self.pod_labels()) || self.selects_single_pod(service);
+        let selects_own = service_selects_labels(service, self.pod_labels()) || self.selects_single_pod(service);
         if selects_own && !self.is_removed_or_scaled_to_zero() {
             // Clients of a headless Service connect to the Pods' own ports.
             if is_headless(service) {
@@ -101,13 +102,13 @@ impl<'a> Scene<'a> {
                     old_scene.redis_ports().into_iter().find(|port| !ports.is_empty() && !ports.contains(port));
                 return closed.map(|port| AddressLoss::Port(port.into()));
             }
-            let is_gone = |port: &u64| list(service, "/spec/ports").iter().all(|entry| entry["port"] != *port);
+            let is_gone = |port: &u64| array_at(service, "/spec/ports").iter().all(|entry| entry["port"] != *port);
             return old_scene.list_service_ports_to_redis(old_service).into_iter().find(is_gone).map(AddressLoss::Port);
         }
         let is_redirected = service["spec"]["selector"] != old_service["spec"]["selector"];
         let mut others =
             self.redis_candidates_in_namespace().iter().filter(|other| ObjectRef::of(other) != self.workload().object);
-        if is_redirected || others.any(|other| service_selects(service, pod_labels_of(other))) {
+        if is_redirected || others.any(|other| service_selects_labels(service, pod_labels_of(other))) {
             return None;
         }
         Some(AddressLoss::Pods)
@@ -118,9 +119,9 @@ impl<'a> Scene<'a> {
     fn list_service_ports_to_redis(&self, service: &Value) -> Vec<u64> {
         let own_ports = self.redis_ports();
         let mut served = Vec::new();
-        for entry in list(service, "/spec/ports") {
+        for entry in array_at(service, "/spec/ports") {
             let is_served = match self.resolve_target_port(entry) {
-                _ if own_ports.is_empty() => !text(entry, "/name").contains("metrics"),
+                _ if own_ports.is_empty() => !text_at(entry, "/name").contains("metrics"),
                 target => target.is_some_and(|target| own_ports.contains(&target)),
             };
             if is_served {
@@ -139,18 +140,19 @@ impl<'a> Scene<'a> {
     ) -> Vec<ObjectRef> {
         let own_namespace = &self.workload().object.namespace;
         let namespace =
-            if is_same_namespace(&service.namespace, own_namespace) { own_namespace } else { &service.namespace };
-        let is_use = |mention: &Mention| {
+            if may_be_same_namespace(&service.namespace, own_namespace) { own_namespace } else { &service.namespace };
+        let is_use = |mention: &HostMention| {
             let has_port = match loss {
                 AddressLoss::Port(port) => mention.host.port.map(u64::from) == Some(port),
                 AddressLoss::Service | AddressLoss::Pods => true,
             };
             has_port && mention.host.service == service.name && mention.role != ClientRole::Exporter
         };
-        let own = self.list_in_namespace(&Kind::CLIENTS, &service_key(namespace, &service.name)).unwrap_or_default();
+        let own =
+            self.list_in_namespace(&Kind::CLIENTS, &format_service_key(namespace, &service.name)).unwrap_or_default();
         let mut clients = Vec::new();
         for summary in own.iter().chain(other_clients) {
-            let NamedClient { name, client } = NamedClient::read(summary);
+            let NamedClient { name, client } = NamedClient::from_workload_or_summary(summary);
             if client.mentions.iter().any(is_use) && name != self.workload().object && !clients.contains(&name) {
                 clients.push(name);
             }
@@ -167,7 +169,8 @@ impl<'a> Scene<'a> {
             else {
                 continue;
             };
-            let mut sources = connection.mentions.iter().map(|mention| connection.from.place_of(mention).object);
+            let mut sources =
+                connection.mentions.iter().map(|mention| connection.from.place_of_host_mention(mention).object);
             let is_changed = old["spec"] != new["spec"]
                 || sources.any(|source| {
                     old_scene.find_own_version_of_object(&source) != self.find_own_version_of_object(&source)

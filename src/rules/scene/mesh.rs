@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{ObjectRef, field, text};
+use crate::kubernetes::{ObjectRef, string_in_map, text_at};
 
 /// A service mesh that injects a proxy container into each Pod.
 pub(crate) struct ServiceMesh {
@@ -64,7 +64,7 @@ impl<'a> Scene<'a> {
         }
         let namespace = self.namespace_object_or_null();
         KNOWN_MESHES.iter().find(|mesh| {
-            if self.all_containers().any(|container| text(container, "/name") == mesh.proxy_container) {
+            if self.all_containers().any(|container| text_at(container, "/name") == mesh.proxy_container) {
                 return true;
             }
             let defaults = mesh.default_injection_keys.iter().filter_map(|key| {
@@ -100,7 +100,7 @@ impl<'a> Scene<'a> {
 
 /// Returns the value of the label `key`, or else of the annotation `key`.
 fn read_label_or_annotation<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
-    field(object, "/metadata/labels", key).or_else(|| field(object, "/metadata/annotations", key))
+    string_in_map(object, "/metadata/labels", key).or_else(|| string_in_map(object, "/metadata/annotations", key))
 }
 
 fn is_enabling_value(value: &str) -> bool {

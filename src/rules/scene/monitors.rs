@@ -5,7 +5,9 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, ObjectRef, Place, Pointer, field, json, list, selects, text};
+use crate::kubernetes::{
+    Kind, ObjectRef, Place, Pointer, array_at, json, selector_matches_labels, string_in_map, text_at,
+};
 use crate::workload::{Container, Role};
 
 /// The result of checking whether Prometheus scrapes an exporter.
@@ -32,15 +34,15 @@ impl<'a> Scene<'a> {
 
     /// Determines whether a PodMonitor, a ServiceMonitor or an annotation makes Prometheus scrape the exporter.
     pub(crate) fn find_scrape_status(&self, exporter: &Container) -> ScrapeStatus {
-        let ports = list(self.container_json(exporter), "/ports");
+        let ports = array_at(self.container_json(exporter), "/ports");
         let mut wrong = None;
         for monitor in self
             .list_monitors_watching_namespace(&Kind::POD_MONITOR)
-            .filter(|monitor| selects(json::at(monitor, "/spec/selector"), self.pod_labels()))
+            .filter(|monitor| selector_matches_labels(json::at(monitor, "/spec/selector"), self.pod_labels()))
         {
-            for (index, endpoint) in list(monitor, "/spec/podMetricsEndpoints").iter().enumerate() {
-                let name = text(endpoint, "/port");
-                if name.is_empty() || ports.iter().any(|port| text(port, "/name") == name) {
+            for (index, endpoint) in array_at(monitor, "/spec/podMetricsEndpoints").iter().enumerate() {
+                let name = text_at(endpoint, "/port");
+                if name.is_empty() || ports.iter().any(|port| text_at(port, "/name") == name) {
                     return ScrapeStatus::Monitored;
                 }
                 if self.find_container_port_by_name(name).is_none() {
@@ -53,7 +55,7 @@ impl<'a> Scene<'a> {
         for monitor in self.list_monitors_watching_namespace(&Kind::SERVICE_MONITOR) {
             let mut selected = self.selecting_services().to_vec();
             selected.retain(|service| {
-                selects(
+                selector_matches_labels(
                     json::at(monitor, "/spec/selector"),
                     json::at(service, "/metadata/labels").and_then(Value::as_object),
                 )
@@ -61,11 +63,11 @@ impl<'a> Scene<'a> {
             if selected.is_empty() {
                 continue;
             }
-            let offered: Vec<&Value> = selected.iter().flat_map(|service| list(service, "/spec/ports")).collect();
+            let offered: Vec<&Value> = selected.iter().flat_map(|service| array_at(service, "/spec/ports")).collect();
             let exported = offered.iter().copied().find(|port| targets_exporter_port(port, ports));
-            for (index, endpoint) in list(monitor, "/spec/endpoints").iter().enumerate() {
-                let name = text(endpoint, "/port");
-                match offered.iter().find(|port| text(port, "/name") == name) {
+            for (index, endpoint) in array_at(monitor, "/spec/endpoints").iter().enumerate() {
+                let name = text_at(endpoint, "/port");
+                match offered.iter().find(|port| text_at(port, "/name") == name) {
                     _ if name.is_empty() => return ScrapeStatus::Monitored,
                     Some(port) if targets_exporter_port(port, ports) => return ScrapeStatus::Monitored,
                     // A ServiceMonitor that selects many Services may refer to a port that only the other Services
@@ -83,7 +85,9 @@ impl<'a> Scene<'a> {
     fn scrape_status_without_monitor(&self) -> ScrapeStatus {
         let template = self.workload().template.find(self.object());
         let mut annotated = template.into_iter().chain(self.selecting_services().iter().copied());
-        if annotated.any(|object| field(object, "/metadata/annotations", "prometheus.io/scrape") == Some("true")) {
+        if annotated
+            .any(|object| string_in_map(object, "/metadata/annotations", "prometheus.io/scrape") == Some("true"))
+        {
             ScrapeStatus::Annotated
         } else if [&Kind::POD_MONITOR, &Kind::SERVICE_MONITOR]
             .iter()
@@ -99,9 +103,9 @@ impl<'a> Scene<'a> {
     fn list_monitors_watching_namespace(&self, kind: &'static Kind) -> impl Iterator<Item = &'a Arc<Value>> {
         let namespace = &self.workload().object.namespace;
         let known = self.list_in_all_namespaces(kind).or_else(|| self.list_in_own_namespace(kind)).unwrap_or_default();
-        known.iter().filter(move |monitor| match list(monitor, "/spec/namespaceSelector/matchNames") {
+        known.iter().filter(move |monitor| match array_at(monitor, "/spec/namespaceSelector/matchNames") {
             _ if json::at(monitor, "/spec/namespaceSelector/any") == Some(&Value::Bool(true)) => true,
-            [] => text(monitor, "/metadata/namespace") == namespace,
+            [] => text_at(monitor, "/metadata/namespace") == namespace,
             // A rendered chart may omit the namespace of its objects, which is then set at installation.
             names => namespace.is_empty() || names.iter().any(|name| name == namespace),
         })

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Keys, Lookup, ObjectRef, Place, Pointer, field, json, list, text};
+use crate::kubernetes::{DataKeys, Lookup, ObjectRef, Place, Pointer, array_at, json, string_in_map, text_at};
 use crate::rules::info::Door;
 
 /// A file that is mounted from a ConfigMap or a Secret.
@@ -22,7 +22,7 @@ impl<'a> MountedFile<'a> {
 
     pub(crate) fn contents(&self) -> Option<&'a str> {
         let (config_map, key) = self.source?;
-        field(config_map, "/data", key)
+        string_in_map(config_map, "/data", key)
     }
 
     /// Returns the place of the file's contents in its ConfigMap.
@@ -41,8 +41,8 @@ impl<'a> Scene<'a> {
 
     /// Returns the keys of a `ConfigMap` or `Secret` in the workload's namespace. Rules that run at admission must not
     /// call this method.
-    pub(crate) fn find_config_map_or_secret_keys(&self, kind: &str, name: &str) -> Option<Keys<'a>> {
-        Keys::find(self.inventory(), kind, &self.workload().object.namespace, name)
+    pub(crate) fn find_config_map_or_secret_keys(&self, kind: &str, name: &str) -> Option<DataKeys<'a>> {
+        DataKeys::look_up(self.inventory(), kind, &self.workload().object.namespace, name)
     }
 
     pub(super) fn find_config_map_in_namespace(&self, namespace: &str, name: &str) -> Option<&'a Value> {
@@ -60,12 +60,12 @@ impl<'a> Scene<'a> {
     /// `subPath`.
     pub(crate) fn list_mounted_files(&self, container: &'a Value) -> Vec<MountedFile<'a>> {
         let mut files = Vec::new();
-        for (index, mount) in list(container, "/volumeMounts").iter().enumerate() {
-            if !text(mount, "/subPathExpr").is_empty() {
+        for (index, mount) in array_at(container, "/volumeMounts").iter().enumerate() {
+            if !text_at(mount, "/subPathExpr").is_empty() {
                 continue;
             }
             let Some(volume) = self.find_volume_for_mount(mount) else { continue };
-            for volume_source in list(volume, "/projected/sources").iter().chain([volume]) {
+            for volume_source in array_at(volume, "/projected/sources").iter().chain([volume]) {
                 self.collect_files_of_volume_source(&mut files, volume_source, index, mount);
             }
         }
@@ -74,7 +74,7 @@ impl<'a> Scene<'a> {
 
     /// Returns the entry of the Pod's `volumes` that a volume mount refers to.
     pub(crate) fn find_volume_for_mount(&self, mount: &Value) -> Option<&'a Value> {
-        list(self.pod_spec(), "/volumes").iter().find(|volume| text(volume, "/name") == text(mount, "/name"))
+        array_at(self.pod_spec(), "/volumes").iter().find(|volume| text_at(volume, "/name") == text_at(mount, "/name"))
     }
 
     /// Appends to `files` the files of a volume, or of one source of a projected volume.
@@ -85,13 +85,13 @@ impl<'a> Scene<'a> {
         mount_index: usize,
         mount: &'a Value,
     ) {
-        let config_map = self.find_config_map(text(volume_source, "/configMap/name"));
+        let config_map = self.find_config_map(text_at(volume_source, "/configMap/name"));
         let Some(source) = json::at(volume_source, "/configMap").or_else(|| json::at(volume_source, "/secret")) else {
             return;
         };
-        let (folder, sub_path) = (text(mount, "/mountPath").trim_end_matches('/'), text(mount, "/subPath"));
-        let items = list(source, "/items").iter();
-        let mut keys: Vec<(&str, &str)> = items.map(|item| (text(item, "/key"), text(item, "/path"))).collect();
+        let (folder, sub_path) = (text_at(mount, "/mountPath").trim_end_matches('/'), text_at(mount, "/subPath"));
+        let items = array_at(source, "/items").iter();
+        let mut keys: Vec<(&str, &str)> = items.map(|item| (text_at(item, "/key"), text_at(item, "/path"))).collect();
         if keys.is_empty() {
             match config_map.and_then(|map| json::at(map, "/data")?.as_object()) {
                 Some(data) => keys.extend(data.keys().map(|key| (key.as_str(), key.as_str()))),
@@ -112,10 +112,10 @@ impl<'a> Scene<'a> {
 
 /// Returns the volume mount that contains `path`, with its index. Of nested mounts, the longest `mountPath` wins.
 pub(crate) fn find_mount_containing_path<'a>(container: &'a Value, path: &str) -> Option<(usize, &'a Value)> {
-    let mounts = list(container, "/volumeMounts").iter().enumerate();
+    let mounts = array_at(container, "/volumeMounts").iter().enumerate();
     let containing = mounts.filter(|(_, mount)| {
-        let folder = text(mount, "/mountPath").trim_end_matches('/');
+        let folder = text_at(mount, "/mountPath").trim_end_matches('/');
         !folder.is_empty() && path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     });
-    containing.max_by_key(|(_, mount)| text(mount, "/mountPath").trim_end_matches('/').len())
+    containing.max_by_key(|(_, mount)| text_at(mount, "/mountPath").trim_end_matches('/').len())
 }

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, field, is_same_namespace, json, list, selects, text};
+use crate::kubernetes::{Kind, array_at, json, may_be_same_namespace, selector_matches_labels, string_in_map, text_at};
 use crate::workload::Container;
 
 /// The direction of the traffic that a NetworkPolicy restricts.
@@ -27,17 +27,17 @@ impl TrafficDirection {
     fn policy_isolates_pods(self, policy: &Value, pod_labels: Option<&Map<String, Value>>) -> bool {
         // An omitted `podSelector` equals the empty selector, which selects all Pods.
         let selector = json::at(policy, "/spec/podSelector").filter(|selector| !selector.is_null());
-        (selector.is_none() || selects(selector, pod_labels)) && self.is_restricted_by(policy)
+        (selector.is_none() || selector_matches_labels(selector, pod_labels)) && self.is_restricted_by(policy)
     }
 
     pub(crate) fn rules_in_policy(self, policy: &Value) -> &[Value] {
-        list(policy, if self == Self::Ingress { "/spec/ingress" } else { "/spec/egress" })
+        array_at(policy, if self == Self::Ingress { "/spec/ingress" } else { "/spec/egress" })
     }
 
     /// Returns true if a NetworkPolicy applies to this direction. Without `policyTypes`, a policy always restricts
     /// ingress, and restricts egress only if it has egress rules.
     fn is_restricted_by(self, policy: &Value) -> bool {
-        match (list(policy, "/spec/policyTypes"), self) {
+        match (array_at(policy, "/spec/policyTypes"), self) {
             ([], Self::Ingress) => true,
             ([], Self::Egress) => !self.rules_in_policy(policy).is_empty(),
             (types, _) => types
@@ -93,13 +93,14 @@ impl<'a> Scene<'a> {
         let namespace = &self.workload().object.namespace;
         peers.is_empty()
             || peers.iter().any(|peer| {
-                let named = field(peer, "/namespaceSelector/matchLabels", "kubernetes.io/metadata.name");
+                let named = string_in_map(peer, "/namespaceSelector/matchLabels", "kubernetes.io/metadata.name");
                 let is_elsewhere = named.is_some_and(|named| named != namespace && !namespace.is_empty());
                 let pods = &peer["podSelector"];
                 // The controller adds labels such as `statefulset.kubernetes.io/pod-name`, which the Pod template
                 // lacks.
-                let may_select =
-                    pods.is_null() || selects(Some(pods), self.pod_labels()) || pods.to_string().contains("/pod-");
+                let may_select = pods.is_null()
+                    || selector_matches_labels(Some(pods), self.pod_labels())
+                    || pods.to_string().contains("/pod-");
                 may_select && !is_elsewhere
             })
     }
@@ -110,7 +111,7 @@ impl<'a> Scene<'a> {
         let policies = self.list_ingress_network_policies().unwrap_or_default();
         let ports = self.redis_ports();
         for rule in policies.iter().flat_map(|policy| TrafficDirection::Ingress.rules_in_policy(policy)) {
-            let peers = list(rule, "/from");
+            let peers = array_at(rule, "/from");
             let covers_port = ports.is_empty() || ports.iter().any(|port| self.network_rule_includes_port(rule, *port));
             let covers_client = peers.is_empty()
                 || client.is_none_or(|client| peers.iter().any(|peer| self.peer_may_select_client(peer, client)));
@@ -138,16 +139,17 @@ impl<'a> Scene<'a> {
     }
 
     fn peer_may_select_client(&self, peer: &Value, client: &Value) -> bool {
-        let namespace = text(client, "/metadata/namespace");
+        let namespace = text_at(client, "/metadata/namespace");
         let wanted_namespace = match &peer["namespaceSelector"] {
             Value::Null => &self.workload().object.namespace,
-            selector => field(selector, "/matchLabels", "kubernetes.io/metadata.name").unwrap_or_default(),
+            selector => string_in_map(selector, "/matchLabels", "kubernetes.io/metadata.name").unwrap_or_default(),
         };
         let job = json::at(client, "/spec/jobTemplate").unwrap_or(client);
         let labels = json::at(job, "/spec/template").unwrap_or(job)["metadata"]["labels"].as_object();
         let pods = &peer["podSelector"];
         !peer["ipBlock"].is_null()
-            || (is_same_namespace(wanted_namespace, namespace) && (pods.is_null() || selects(Some(pods), labels)))
+            || (may_be_same_namespace(wanted_namespace, namespace)
+                && (pods.is_null() || selector_matches_labels(Some(pods), labels)))
     }
 
     /// Returns true if the namespace has any NetworkPolicy.
@@ -158,8 +160,8 @@ impl<'a> Scene<'a> {
     /// Returns true if the `ports` of a NetworkPolicy rule include this TCP port. A rule without `ports` includes all
     /// ports.
     pub(crate) fn network_rule_includes_port(&self, rule: &Value, port: u16) -> bool {
-        let (entries, port) = (list(rule, "/ports"), u64::from(port));
-        for entry in entries.iter().filter(|entry| matches!(text(entry, "/protocol"), "" | "TCP")) {
+        let (entries, port) = (array_at(rule, "/ports"), u64::from(port));
+        for entry in entries.iter().filter(|entry| matches!(text_at(entry, "/protocol"), "" | "TCP")) {
             let is_covered = match &entry["port"] {
                 Value::Null => true,
                 Value::String(name) => self.find_container_port_by_name(name) == Some(port),

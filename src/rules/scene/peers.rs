@@ -10,10 +10,10 @@ use serde_json::Value;
 use super::hosts::{pod_labels_of, pod_template_of};
 use super::lists::Scene;
 use super::replication::StartupRole;
-use crate::kubernetes::{ObjectRef, controller, is_being_deleted, json, list, text};
+use crate::kubernetes::{ObjectRef, array_at, find_controller_owner, is_being_deleted, json, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::info::Door;
-use crate::workload::{Role, Topology, Workload, split_image};
+use crate::workload::{Role, Topology, Workload, split_repository_and_tag};
 
 /// The maximum number of candidate workloads in a search that runs for most workloads. In a larger namespace, only
 /// workloads with the same name prefix are candidates.
@@ -107,7 +107,7 @@ impl<'a> Scene<'a> {
         let own = strip_role_suffix(&self.workload().object.name);
         let named = host
             .statefulset_name
-            .or(host.service.map(|service| text(service, "/metadata/name")))
+            .or(host.service.map(|service| text_at(service, "/metadata/name")))
             .map(strip_role_suffix);
         let mut workloads: Vec<&Value> = Vec::new();
         for stem in [Some(own), named.filter(|named| *named != own)].into_iter().flatten() {
@@ -278,7 +278,7 @@ impl<'a> Scene<'a> {
     /// deleted, and for an object with the same name in another environment's folder.
     fn is_other_top_level_workload(&self, other: &Value) -> bool {
         let name = ObjectRef::of(other);
-        let is_child = matches!(name.kind.as_str(), "Pod" | "ReplicaSet") && controller(other).is_some();
+        let is_child = matches!(name.kind.as_str(), "Pod" | "ReplicaSet") && find_controller_owner(other).is_some();
         name != self.workload().object
             && !is_child
             && !is_being_deleted(other)
@@ -324,11 +324,13 @@ impl<'a> Scene<'a> {
 
     fn is_shard_of_same_cluster(&self, other: &Value, shared_name: &str) -> bool {
         let (Some(server), Some(labels)) = (self.workload().servers().next(), self.pod_labels()) else { return false };
-        let mut containers = list(pod_template_of(other), "/spec/containers").iter();
+        let mut containers = array_at(pod_template_of(other), "/spec/containers").iter();
         let is_related = name_of(other).starts_with(shared_name)
             || pod_labels_of(other).into_iter().flatten().any(|(key, value)| json::get(labels, key) == Some(value));
         is_related
-            && containers.any(|container| split_image(text(container, "/image")).0 == split_image(&server.image).0)
+            && containers.any(|container| {
+                split_repository_and_tag(text_at(container, "/image")).0 == split_repository_and_tag(&server.image).0
+            })
             && (server.image.contains("-cluster") || self.spec_or_config_maps_may_contain_any(other, &CLUSTER_KEYWORDS))
             && self.is_other_top_level_workload(other)
     }
@@ -336,7 +338,7 @@ impl<'a> Scene<'a> {
     /// Returns true if a workload's Pod spec, or a ConfigMap that the spec refers to, may contain one of `texts`.
     fn spec_or_config_maps_may_contain_any(&self, workload: &Value, texts: &[&str]) -> bool {
         let spec = &pod_template_of(workload)["spec"];
-        if json::mentions_any(spec, texts) {
+        if json::contains_any_substring(spec, texts) {
             return true;
         }
         let mut names = Vec::new();
@@ -357,18 +359,18 @@ fn config_map_contains_any(config_map: &Value, texts: &[&str]) -> bool {
 pub(crate) fn count_pods(workload: &Value) -> Option<u64> {
     match json::at(workload, "/spec/replicas").filter(|replicas| !replicas.is_null()) {
         Some(replicas) => replicas.as_u64(),
-        None => (text(workload, "/kind") != "DaemonSet").then_some(1),
+        None => (text_at(workload, "/kind") != "DaemonSet").then_some(1),
     }
 }
 
 /// Returns true if the name of a workload, or of its first container, contains `sentinel`.
 fn is_named_sentinel(workload: &Value) -> bool {
-    let first = text(pod_template_of(workload), "/spec/containers/0/name");
+    let first = text_at(pod_template_of(workload), "/spec/containers/0/name");
     name_of(workload).contains("sentinel") || first.contains("sentinel")
 }
 
 fn name_of(object: &Value) -> &str {
-    text(object, "/metadata/name")
+    text_at(object, "/metadata/name")
 }
 
 /// Returns the part of a name before its first role word: `cart` for `cart-replicas` and for `cart-shard2-a`.
@@ -398,7 +400,7 @@ fn collect_config_map_names<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
         Value::Object(fields) => {
             for (key, value) in fields {
                 if key.starts_with("configMap") {
-                    names.push(text(value, "/name"));
+                    names.push(text_at(value, "/name"));
                 } else {
                     collect_config_map_names(value, names);
                 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{ObjectRef, field, json, list, said, text};
+use crate::kubernetes::{ObjectRef, array_at, iter_strings_at, json, string_in_map, text_at};
 
 const BASELINE_CAPABILITIES: [&str; 13] = [
     "AUDIT_WRITE",
@@ -48,13 +48,13 @@ impl<'a> Scene<'a> {
 
     pub(crate) fn find_pod_security_refusal(&self) -> Option<PodSecurityRefusal<'a>> {
         let namespace = self.namespace_object()?;
-        let level = field(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce")?;
-        let is_admitted = !text(self.object(), "/status/phase").is_empty()
+        let level = string_in_map(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce")?;
+        let is_admitted = !text_at(self.object(), "/status/phase").is_empty()
             || self.object()["status"]["numberReady"].as_u64() > Some(0);
         if !matches!(level, "baseline" | "restricted") || is_admitted || self.is_on_openshift_or_already_running() {
             return None;
         }
-        let version = field(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce-version");
+        let version = string_in_map(namespace, "/metadata/labels", "pod-security.kubernetes.io/enforce-version");
         let minor = version.and_then(|version| version.strip_prefix("v1.")?.parse::<u32>().ok());
         let mut changes = self.list_changes_for_baseline_level();
         if level == "restricted" && minor.is_none_or(|minor| minor >= RESTRICTED_SINCE) {
@@ -76,12 +76,12 @@ impl<'a> Scene<'a> {
         if ["hostNetwork", "hostPID", "hostIPC"].iter().any(|name| pod[name] == true) {
             changes.push("remove hostNetwork, hostPID and hostIPC");
         }
-        if list(pod, "/volumes").iter().any(|volume| volume["hostPath"].is_object()) {
+        if array_at(pod, "/volumes").iter().any(|volume| volume["hostPath"].is_object()) {
             changes.push("replace the hostPath volume");
         }
         // Kubernetes keeps extending its list of safe sysctls, but the list has none under `net.core` or `vm`, which
         // Redis tuning guides recommend.
-        let mut sysctls = list(pod, "/securityContext/sysctls").iter().map(|sysctl| text(sysctl, "/name"));
+        let mut sysctls = array_at(pod, "/securityContext/sysctls").iter().map(|sysctl| text_at(sysctl, "/name"));
         if sysctls.any(|name| name.starts_with("net.core.") || name.starts_with("vm.")) {
             changes.push("remove the sysctls under net.core and vm");
         }
@@ -89,11 +89,12 @@ impl<'a> Scene<'a> {
             if container["securityContext"]["privileged"] == true {
                 changes.push("remove `privileged: true`");
             }
-            if said(container, "/securityContext/capabilities/add").any(|name| !BASELINE_CAPABILITIES.contains(&&*name))
+            if iter_strings_at(container, "/securityContext/capabilities/add")
+                .any(|name| !BASELINE_CAPABILITIES.contains(&&*name))
             {
                 changes.push("remove capabilities.add");
             }
-            if list(container, "/ports").iter().any(|port| port["hostPort"].as_u64() > Some(0)) {
+            if array_at(container, "/ports").iter().any(|port| port["hostPort"].as_u64() > Some(0)) {
                 changes.push("remove hostPort");
             }
             if self.effective_security_context_field(container, "seccompProfile")["type"] == "Unconfined" {
@@ -108,10 +109,10 @@ impl<'a> Scene<'a> {
         if matches!(container["securityContext"]["allowPrivilegeEscalation"], Value::Null | Value::Bool(true)) {
             changes.push("set allowPrivilegeEscalation: false in each container");
         }
-        if !said(container, "/securityContext/capabilities/drop").any(|name| name == "ALL") {
+        if !iter_strings_at(container, "/securityContext/capabilities/drop").any(|name| name == "ALL") {
             changes.push("set capabilities.drop: [ALL] in each container");
         }
-        if said(container, "/securityContext/capabilities/add").any(|name| name != "NET_BIND_SERVICE") {
+        if iter_strings_at(container, "/securityContext/capabilities/add").any(|name| name != "NET_BIND_SERVICE") {
             changes.push("remove capabilities.add");
         }
         if self.effective_security_context_field(container, "seccompProfile").is_null() {
@@ -125,7 +126,7 @@ impl<'a> Scene<'a> {
         if may_be_root && self.pod_spec()["hostUsers"] != false {
             changes.push("set runAsNonRoot: true, with a user other than 0");
         }
-        if list(self.pod_spec(), "/volumes").iter().any(|volume| volume["nfs"].is_object()) {
+        if array_at(self.pod_spec(), "/volumes").iter().any(|volume| volume["nfs"].is_object()) {
             changes.push("mount the NFS volume through a claim");
         }
         changes

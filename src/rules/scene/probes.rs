@@ -10,8 +10,8 @@ use super::answers::Tristate;
 use super::lists::Scene;
 use super::login::{DEFAULT_USER, LoginAttempt};
 use super::variables::EnvValue;
-use crate::kubernetes::{json, words};
-use crate::redis::Job;
+use crate::kubernetes::{json, strings_at};
+use crate::redis::RedisClientTask;
 use crate::shell::{CLIENT_OPTIONS_WITH_VALUE, Link, Stmt, base_name};
 use crate::workload::{Container, Probe};
 
@@ -63,7 +63,7 @@ pub(crate) enum HostKind {
 
 impl<'a> Scene<'a> {
     pub(crate) fn parse_probe_script(&self, container: &Container, probe: &Probe) -> ProbeScript {
-        let command = words(&probe.declared, "/exec/command");
+        let command = strings_at(&probe.declared, "/exec/command");
         let statements =
             if command.is_empty() { Vec::new() } else { self.expand_command_to_statements(container, command, "") };
         let mut script = ProbeScript { statements, calls: Vec::new() };
@@ -96,7 +96,7 @@ impl<'a> Scene<'a> {
     pub(crate) fn longest_pre_stop_sleep_seconds(&self, container: &Container) -> u64 {
         let Some(hook) = json::at(self.container_json(container), "/lifecycle/preStop") else { return 0 };
         let mut longest = json::at(hook, "/sleep/seconds").and_then(Value::as_u64).unwrap_or(0);
-        for statement in self.expand_command_to_statements(container, words(hook, "/exec/command"), "sleep") {
+        for statement in self.expand_command_to_statements(container, strings_at(hook, "/exec/command"), "sleep") {
             if let ("sleep", Some(duration)) = (program_name(&statement), statement.words.get(1)) {
                 longest = longest.max(duration.trim_end_matches('s').parse().unwrap_or(0));
             }
@@ -190,7 +190,13 @@ impl RedisCliCall {
         let uses_tls =
             self.uses_tls.map_or(Tristate::Unknown, |is_on| if is_on { Tristate::Yes } else { Tristate::No });
         let user = self.user.as_deref().filter(|user| !user.is_empty() && self.command == "ping").map(str::as_bytes);
-        LoginAttempt { job: Job::Ping, port: self.port, uses_tls, has_certificate: self.has_certificate, user }
+        LoginAttempt {
+            job: RedisClientTask::Ping,
+            port: self.port,
+            uses_tls,
+            has_certificate: self.has_certificate,
+            user,
+        }
     }
 }
 

@@ -2,7 +2,9 @@
 //! inferred purpose.
 
 use super::lists::Scene;
-use crate::kubernetes::{ClientRole, ObjectRef, Pointer, command_line, field, list, member, text};
+use crate::kubernetes::{
+    ClientRole, ObjectRef, Pointer, array_at, json_member, lowercase_command_line, string_in_map, text_at,
+};
 use crate::purpose::{
     ClientSigns, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingUse, find_label_sign,
 };
@@ -55,9 +57,10 @@ impl Scene<'_> {
     pub(crate) fn find_purpose_key_pointers(&self, metadata_field: &str) -> Vec<Pointer> {
         let mut places = Vec::new();
         for owner in [&Pointer::root(), &self.workload().template] {
-            let entries =
-                owner.find(self.object()).and_then(|owner| member(member(owner, "metadata")?, metadata_field));
-            if entries.is_some_and(|entries| member(entries, PURPOSE).is_some()) {
+            let entries = owner
+                .find(self.object())
+                .and_then(|owner| json_member(json_member(owner, "metadata")?, metadata_field));
+            if entries.is_some_and(|entries| json_member(entries, PURPOSE).is_some()) {
                 places.push(owner.key("metadata").key(metadata_field).key(PURPOSE));
             }
         }
@@ -97,7 +100,7 @@ impl Scene<'_> {
 
     fn infer_purpose_from_labels(&self) -> Option<KnownPurpose> {
         find_label_sign(&self.workload().object.name, |key| {
-            field(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
+            string_in_map(self.object(), "/metadata/labels", key).or_else(|| self.pod_labels()?.get(key)?.as_str())
         })
     }
 
@@ -162,7 +165,7 @@ impl Scene<'_> {
             if self.must_hide_name_in_report(&client.name) || self.must_hide_name_in_report(&client.proxy) {
                 purposes.push(client.sign.to_purpose(HIDDEN_CLIENT));
             } else {
-                purposes.push(client.to_purpose());
+                purposes.push(client.to_known_purpose());
             }
         }
         purposes
@@ -176,9 +179,9 @@ impl Scene<'_> {
     /// Infers the purpose from an application container that runs the server as its sidecar.
     fn infer_purpose_from_application_in_pod(&self) -> Option<KnownPurpose> {
         let mut heuristics = ClientSigns::default();
-        for container in list(self.pod_spec(), "/containers") {
-            if self.workload().redis_containers().all(|redis| redis.name != text(container, "/name")) {
-                heuristics.read_container(text(container, "/image"), &command_line(container));
+        for container in array_at(self.pod_spec(), "/containers") {
+            if self.workload().redis_containers().all(|redis| redis.name != text_at(container, "/name")) {
+                heuristics.read_container(text_at(container, "/image"), &lowercase_command_line(container));
             }
         }
         let heuristic = heuristics.sign_for(&SettingUse::General)?;

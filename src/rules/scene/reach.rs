@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::answers::{Port, Tristate};
 use super::lists::Scene;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::kubernetes::{Place, list, text};
-use crate::redis::{Product, release_of};
+use crate::kubernetes::{Place, array_at, text_at};
+use crate::redis::{Product, parse_image_version};
 use crate::workload::Container;
 
 /// The reason why a server accepts only connections from its own Pod.
@@ -32,8 +32,8 @@ pub(crate) enum IpFamily {
 impl IpFamily {
     /// Returns the IP family of a single-stack Service; `None` if the Service may be dual-stack or sets no family.
     pub(crate) fn from_single_stack_service(service: &Value) -> Option<Self> {
-        let [family] = list(service, "/spec/ipFamilies") else { return None };
-        let is_single = matches!(text(service, "/spec/ipFamilyPolicy"), "" | "SingleStack");
+        let [family] = array_at(service, "/spec/ipFamilies") else { return None };
+        let is_single = matches!(text_at(service, "/spec/ipFamilyPolicy"), "" | "SingleStack");
         [Self::V4, Self::V6].into_iter().find(|known| is_single && family == known.name())
     }
 
@@ -121,7 +121,7 @@ fn is_protected_mode_active(redis: &Container, variant: StartVariant) -> bool {
     if !variant.directive_value("protected-mode").equals_ignoring_case("yes") {
         return false;
     }
-    let ignores_bind =
-        release_of(&redis.image).is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7);
+    let ignores_bind = parse_image_version(&redis.image)
+        .is_some_and(|(product, numbers)| product != Product::KeyDb && numbers.major >= 7);
     ignores_bind || variant.directive_value("bind") == ConfiguredValue::Unset
 }

@@ -3,17 +3,17 @@
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::kubernetes::list;
-use crate::redis::{Numbers, Product, release_of};
+use crate::kubernetes::array_at;
+use crate::redis::{Product, TagVersion, parse_image_version};
 use crate::rules::info::Door;
-use crate::workload::{Container, Persistence, split_image};
+use crate::workload::{Container, Persistence, split_repository_and_tag};
 
 /// The first RDB format version that is specific to Valkey. Redis can't read this version or later ones.
 const FIRST_VALKEY_RDB_FORMAT: u16 = 80;
 /// The last RDB format version that both Redis and Valkey can read.
 const LAST_SHARED_RDB_FORMAT: u16 = 11;
 
-type Release = (Product, Numbers);
+type Release = (Product, TagVersion);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DataCompatibility {
@@ -98,8 +98,8 @@ impl Scene<'_> {
 
     /// Returns the bundle of modules that a server's image loads, such as Redis Stack.
     fn find_module_bundle(&self, server: &Container) -> Option<ModuleBundle> {
-        let has = |field: &str| !list(self.container_json(server), field).is_empty();
-        let (bundle, has_own_start) = match split_image(&server.image).0.rsplit('/').next()? {
+        let has = |field: &str| !array_at(self.container_json(server), field).is_empty();
+        let (bundle, has_own_start) = match split_repository_and_tag(&server.image).0.rsplit('/').next()? {
             "redis-stack" | "redis-stack-server" => (ModuleBundle::Stack, has("/command") || has("/args")),
             "valkey-bundle" => (ModuleBundle::Valkey, has("/command")),
             _ => return None,
@@ -109,7 +109,7 @@ impl Scene<'_> {
 
     /// Returns false if the container's own command certainly starts the server without modules.
     pub(crate) fn may_load_modules(&self, server: &Container) -> bool {
-        let names_program = !list(self.container_json(server), "/command").is_empty();
+        let names_program = !array_at(self.container_json(server), "/command").is_empty();
         let own_starts = ["entrypoint.sh", "redis-stack-server", "loadmodule", "module load"];
         self.custom_resource_kind().is_some()
             || StartVariant::list_for_container(server)
@@ -135,8 +135,8 @@ fn count_loadmodule_lines(server: &Container) -> Option<usize> {
 /// with a digest is trusted only in files, and never causes a denial.
 fn release_from_trusted_tag(scene: &Scene, server: &Container) -> Option<Release> {
     match server.image.split_once('@') {
-        None => release_of(&server.image),
-        Some((tagged, _)) if scene.context().door == Door::Files => release_of(tagged),
+        None => parse_image_version(&server.image),
+        Some((tagged, _)) if scene.context().door == Door::Files => parse_image_version(tagged),
         Some(_) => None,
     }
 }

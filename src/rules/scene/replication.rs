@@ -32,7 +32,7 @@ impl<'a> Scene<'a> {
             return None;
         }
         let configs = workload.servers().filter_map(|server| server.config.as_ref());
-        let hosts: Vec<Option<&str>> = configs.flat_map(Config::master_hosts).collect();
+        let hosts: Vec<Option<&str>> = configs.flat_map(Config::master_host_per_start_command).collect();
         let has_several = self.count_own_servers().is_some_and(|count| count > 1);
         let Some(host) = hosts.iter().flatten().next().copied() else {
             // A script or an operator may later make replicas of servers that start without `replicaof`.
@@ -75,7 +75,7 @@ impl<'a> Scene<'a> {
     pub(crate) fn model_with_external_replicas(&self) -> Option<Workload> {
         let mut workload = self.is_standalone_with_external_replicas().then(|| self.workload().clone())?;
         for config in workload.containers.iter_mut().filter_map(|container| container.config.as_mut()) {
-            config.is_followed = true;
+            config.has_replicas_elsewhere = true;
         }
         Some(workload)
     }

@@ -10,7 +10,7 @@ use super::lists::Scene;
 use super::network_policies::TrafficDirection;
 use super::probes::HostKind;
 use super::scripts::CommandScope;
-use crate::kubernetes::{Seen, field, json, list, service_selects, text};
+use crate::kubernetes::{Seen, array_at, json, service_selects_labels, string_in_map, text_at};
 use crate::redis::has_placeholder;
 use crate::workload::Topology;
 
@@ -141,7 +141,7 @@ impl<'a> Scene<'a> {
     fn find_listening_port_if_given_is_closed(&self, port: u16) -> Option<u16> {
         let has_host_port = self
             .all_containers()
-            .any(|container| list(container, "/ports").iter().any(|entry| entry["hostPort"] == port));
+            .any(|container| array_at(container, "/ports").iter().any(|entry| entry["hostPort"] == port));
         if self.may_have_proxy_sidecar() || has_host_port || self.custom_resource_kind().is_some() {
             return None;
         }
@@ -169,7 +169,7 @@ impl<'a> Scene<'a> {
         }
         let Some(namesake) = self.inventory().service(own, service).found() else { return false };
         let is_of_redis =
-            service_selects(namesake, self.pod_labels()) || self.find_master_workload_at_host(service).is_some();
+            service_selects_labels(namesake, self.pod_labels()) || self.find_master_workload_at_host(service).is_some();
         is_of_redis && self.inventory().service(namespace, service) == Seen::Absent
     }
 
@@ -179,14 +179,14 @@ impl<'a> Scene<'a> {
         let pod = self.pod_spec();
         is_name
             && self.classify_host(host) != HostKind::OwnPod
-            && list(pod, "/hostAliases").is_empty()
-            && matches!(text(pod, "/dnsPolicy"), "" | "ClusterFirst")
+            && array_at(pod, "/hostAliases").is_empty()
+            && matches!(text_at(pod, "/dnsPolicy"), "" | "ClusterFirst")
             && !json::mentions(&pod["dnsConfig"], "use-vc")
     }
 
     /// Returns true if an egress rule may let UDP reach the cluster's DNS Pods, which run in a system namespace.
     fn egress_rule_may_allow_dns(&self, rule: &Value) -> bool {
-        let (ports, peers) = (list(rule, "/ports"), list(rule, "/to"));
+        let (ports, peers) = (array_at(rule, "/ports"), array_at(rule, "/to"));
         let own = self.workload().object.namespace.as_str();
         (ports.is_empty() || ports.iter().any(may_be_dns_port))
             && (peers.is_empty() || peers.iter().any(|peer| may_be_dns_peer(peer, own)))
@@ -204,21 +204,21 @@ fn egress_rule_may_allow_master(rule: &Value, master: Option<&Scene>, port: Opti
 }
 
 fn rule_allows_only_dns_port(rule: &Value) -> bool {
-    let ports = list(rule, "/ports");
+    let ports = array_at(rule, "/ports");
     !ports.is_empty() && ports.iter().all(|entry| entry["port"] == 53 && entry["endPort"].is_null())
 }
 
 fn may_be_dns_port(rule_port: &Value) -> bool {
-    let Some(first) = rule_port["port"].as_u64() else { return text(rule_port, "/protocol") == "UDP" };
+    let Some(first) = rule_port["port"].as_u64() else { return text_at(rule_port, "/protocol") == "UDP" };
     let range = first..=rule_port["endPort"].as_u64().unwrap_or(first);
-    text(rule_port, "/protocol") == "UDP" && DNS_PORTS.iter().any(|port| range.contains(port))
+    text_at(rule_port, "/protocol") == "UDP" && DNS_PORTS.iter().any(|port| range.contains(port))
 }
 
 fn may_be_dns_peer(peer: &Value, own_namespace: &str) -> bool {
     if !peer["ipBlock"].is_null() {
         return true;
     }
-    let namespace = match field(peer, "/namespaceSelector/matchLabels", "kubernetes.io/metadata.name") {
+    let namespace = match string_in_map(peer, "/namespaceSelector/matchLabels", "kubernetes.io/metadata.name") {
         Some(named) => named,
         None if peer["namespaceSelector"].is_null() => own_namespace,
         None => return true,

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use super::script_text::ScriptText;
-use crate::kubernetes::{list, said, text};
+use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::shell::base_name;
 use crate::workload::Role;
 
@@ -86,12 +86,12 @@ impl Scene<'_> {
     fn list_container_commands(&self, container: &Value, scope: CommandScope) -> Vec<String> {
         let mut commands: Vec<String> =
             scope.hook_and_probe_pointers().iter().map(|at| join_command_words(container, &[at])).collect();
-        let name = text(container, "/name");
+        let name = text_at(container, "/name");
         let is_beside = self.workload().containers.iter().any(|other| other.name == name && other.role != Role::Server);
         if scope == CommandScope::All || (scope == CommandScope::Start && !is_beside) {
             commands.push(join_command_words(container, &["/command", "/args"]));
-            let variables = list(container, "/env").iter();
-            commands.extend(variables.map(|entry| format!("{}={}", text(entry, "/name"), text(entry, "/value"))));
+            let variables = array_at(container, "/env").iter();
+            commands.extend(variables.map(|entry| format!("{}={}", text_at(entry, "/name"), text_at(entry, "/value"))));
         }
         commands
     }
@@ -108,7 +108,7 @@ impl Scene<'_> {
 
 fn join_command_words(container: &Value, pointers: &[&str]) -> String {
     let mut command = String::new();
-    for word in pointers.iter().flat_map(|pointer| said(container, pointer)) {
+    for word in pointers.iter().flat_map(|pointer| iter_strings_at(container, pointer)) {
         // An inline script that begins with a comment needs its own line, so that the comment is recognised.
         command.push(if word.starts_with('#') { '\n' } else { ' ' });
         command.push_str(&word);

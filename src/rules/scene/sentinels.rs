@@ -8,7 +8,7 @@ use super::peers::PeerWorkload;
 use super::replication::StartupRole;
 use super::script_text::ScriptText;
 use super::scripts::CommandScope;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::workload::Topology;
 
 impl<'a> Scene<'a> {
@@ -58,7 +58,7 @@ impl<'a> Scene<'a> {
     /// Returns the Pod's scripts and mounted files as one text, because the model can't read a configuration file that
     /// contains a command's output. Returns `None` if the Sentinel's configuration may have another source.
     fn read_sentinel_config_sources(&self) -> Option<ScriptText> {
-        if !list(self.pod_spec(), "/volumes").iter().all(|volume| self.are_volume_contents_known(volume)) {
+        if !array_at(self.pod_spec(), "/volumes").iter().all(|volume| self.are_volume_contents_known(volume)) {
             return None;
         }
         let scripts = self.script_text(CommandScope::All);
@@ -71,7 +71,7 @@ impl<'a> Scene<'a> {
 
     fn are_volume_contents_known(&self, volume: &Value) -> bool {
         if volume["configMap"].is_object() {
-            return self.find_config_map(text(volume, "/configMap/name")).is_some();
+            return self.find_config_map(text_at(volume, "/configMap/name")).is_some();
         }
         ["secret", "projected", "csi"].iter().all(|source| volume[source].is_null())
     }
@@ -101,7 +101,7 @@ impl<'a> Scene<'a> {
     fn scripts_mention_host_of_workload(&self, other: &PeerWorkload) -> bool {
         let scene = self.scene_for_peer_workload(other);
         let mut names: Vec<&str> =
-            scene.selecting_services().iter().map(|service| text(service, "/metadata/name")).collect();
+            scene.selecting_services().iter().map(|service| text_at(service, "/metadata/name")).collect();
         names.push(&other.workload.object.name);
         let mut words = self.script_text(CommandScope::All).lines().flat_map(|line| line.split([' ', '=', ',', ';']));
         words.any(|word| names.iter().any(|name| is_host_name_of_service_or_pod(word, name)))

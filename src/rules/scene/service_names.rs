@@ -1,7 +1,7 @@
 //! The naming conventions that charts and users follow for the Services of one Redis.
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, ObjectRef, text};
+use crate::kubernetes::{Kind, ObjectRef, text_at};
 
 const PRODUCTS: [&str; 3] = ["", "redis", "valkey"];
 const ENDINGS: [&str; 6] = ["", "master", "primary", "headless", "service", "svc"];
@@ -41,7 +41,7 @@ impl Scene<'_> {
     pub(crate) fn operator_or_flux_may_create_service(&self, service_name: &str) -> bool {
         let kinds = Kind::all().iter().filter(|kind| kind.is_operator_resource());
         let mut resources = kinds.flat_map(|kind| self.list_in_own_namespace(kind).unwrap_or_default());
-        if resources.any(|resource| service_name.contains(text(resource, "/metadata/name"))) {
+        if resources.any(|resource| service_name.contains(text_at(resource, "/metadata/name"))) {
             return true;
         }
         let beginnings = service_name.match_indices('-').filter_map(|(end, _)| service_name.get(..end));

@@ -5,7 +5,9 @@ use serde_json::Value;
 use super::answers::Tristate;
 use super::dragonfly::DragonflyServer;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, ObjectRef, is_external, json, list, service_selects, text};
+use crate::kubernetes::{
+    Kind, Lookup, ObjectRef, array_at, is_exposed_outside_cluster, json, service_selects_labels, text_at,
+};
 use crate::rules::info::Door;
 
 /// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
@@ -22,11 +24,11 @@ impl<'a> Scene<'a> {
             let Some(listed) = self.list_in_own_namespace(&Kind::SERVICE).filter(|listed| !listed.is_empty()) else {
                 return self
                     .governing_service()
-                    .filter(|service| service_selects(service, labels))
+                    .filter(|service| service_selects_labels(service, labels))
                     .into_iter()
                     .collect();
             };
-            listed.iter().map(|service| &**service).filter(|service| service_selects(service, labels)).collect()
+            listed.iter().map(|service| &**service).filter(|service| service_selects_labels(service, labels)).collect()
         })
     }
 
@@ -41,8 +43,8 @@ impl<'a> Scene<'a> {
         }
         services.retain(|service| {
             let selects_one = self.workload().governing.is_some() && self.selects_single_pod(service);
-            is_external(service)
-                && (selects_one || service_selects(service, self.pod_labels()))
+            is_exposed_outside_cluster(service)
+                && (selects_one || service_selects_labels(service, self.pod_labels()))
                 && !self.is_nearest_service_definition_internal(service)
         });
         services
@@ -52,7 +54,11 @@ impl<'a> Scene<'a> {
     /// cluster-internal.
     fn is_nearest_service_definition_internal(&self, service: &Value) -> bool {
         self.context().door == Door::Files
-            && self.inventory().object(&ObjectRef::of(service)).found().is_some_and(|nearest| !is_external(nearest))
+            && self
+                .inventory()
+                .object(&ObjectRef::of(service))
+                .found()
+                .is_some_and(|nearest| !is_exposed_outside_cluster(nearest))
     }
 
     /// Returns true if a server or Sentinel is known to require no password.
@@ -103,20 +109,20 @@ impl<'a> Scene<'a> {
             Value::String(name) if !name.is_empty() => self.find_container_port_by_name(name),
             target => target.as_u64().filter(|number| *number != 0).or_else(|| service_port["port"].as_u64()),
         };
-        let is_tcp = matches!(text(service_port, "/protocol"), "" | "TCP");
+        let is_tcp = matches!(text_at(service_port, "/protocol"), "" | "TCP");
         if is_tcp { u16::try_from(number?).ok() } else { None }
     }
 
     /// Returns true if any port of `service` forwards to `pod_port`.
     pub(crate) fn service_forwards_to_port(&self, service: &Value, pod_port: u16) -> bool {
-        list(service, "/spec/ports").iter().any(|entry| self.resolve_target_port(entry) == Some(pod_port))
+        array_at(service, "/spec/ports").iter().any(|entry| self.resolve_target_port(entry) == Some(pod_port))
     }
 
     /// Returns the name of the governing Service if that Service removes a Pod from DNS as soon as the Pod starts
     /// terminating.
     pub(crate) fn governing_service_hiding_terminating_pods(&self) -> Option<&'a str> {
         let service = self.governing_service().filter(|service| service["spec"]["publishNotReadyAddresses"] != true)?;
-        Some(text(service, "/metadata/name"))
+        Some(text_at(service, "/metadata/name"))
     }
 
     /// Returns the Service that a StatefulSet names in `serviceName`.
@@ -130,17 +136,17 @@ impl<'a> Scene<'a> {
 pub(crate) fn may_expose_workload_externally(service: &Value, workload: &Value) -> bool {
     let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
     let labels = json::at(workload, "/spec/template/metadata/labels").and_then(Value::as_object);
-    is_external(service)
+    is_exposed_outside_cluster(service)
         && !selector.is_empty()
         && selector.iter().all(|(key, value)| match key.as_str() {
-            POD_NAME => value.as_str().is_some_and(|pod| pod.starts_with(text(workload, "/metadata/name"))),
+            POD_NAME => value.as_str().is_some_and(|pod| pod.starts_with(text_at(workload, "/metadata/name"))),
             POD_INDEX => true,
             _ => labels.and_then(|labels| json::get(labels, key)) == Some(value),
         })
 }
 
 pub(crate) fn is_headless(service: &Value) -> bool {
-    text(service, "/spec/clusterIP") == "None"
+    text_at(service, "/spec/clusterIP") == "None"
 }
 
 /// Returns true if an annotation asks the cloud for a load balancer in the private network.
@@ -151,5 +157,5 @@ pub(crate) fn is_internal_load_balancer(service: &Value) -> bool {
         let is_switch = key.contains("internal") && !key.contains("external-dns");
         (is_switch && value != "false") || value.eq_ignore_ascii_case("internal") || value == "intranet"
     });
-    is_internal && text(service, "/spec/type") == "LoadBalancer"
+    is_internal && text_at(service, "/spec/type") == "LoadBalancer"
 }

@@ -8,7 +8,7 @@ use super::script_text::ScriptText;
 use super::scripts::CommandScope;
 use super::variables::EnvValue;
 use super::ways::{ConfiguredValue, StartVariant};
-use crate::kubernetes::{json, list, text};
+use crate::kubernetes::{array_at, json, text_at};
 use crate::workload::{Container, Topology};
 
 /// The commands that join a node to a Redis Cluster.
@@ -68,8 +68,8 @@ impl Scene<'_> {
     /// Returns true if a container's file is lost with the Pod, because it is on no volume or on an ephemeral volume.
     pub(crate) fn is_path_lost_with_pod(&self, container: &Container, path: &str) -> bool {
         let Some((_, mount)) = find_mount_containing_path(self.container_json(container), path) else { return true };
-        let mut templates = list(self.object(), "/spec/volumeClaimTemplates").iter();
-        !templates.any(|template| text(template, "/metadata/name") == text(mount, "/name"))
+        let mut templates = array_at(self.object(), "/spec/volumeClaimTemplates").iter();
+        !templates.any(|template| text_at(template, "/metadata/name") == text_at(mount, "/name"))
             && self.find_volume_for_mount(mount).is_some_and(is_ephemeral_volume)
     }
 
@@ -81,7 +81,7 @@ impl Scene<'_> {
         let container = self.container_json(sentinel);
         let mut may_be_incomplete = false;
         for variant in StartVariant::list_for_container(sentinel) {
-            let has_line = variant.known_config_lines().iter().any(|line| line.is_sentinel(directive));
+            let has_line = variant.known_config_lines().iter().any(|line| line.is_sentinel_directive(directive));
             if has_line || variant.config_file_paths().is_none() || variant.is_started_by_image_script(container) {
                 return false;
             }
@@ -112,7 +112,7 @@ impl Scene<'_> {
             return scripts.lines().any(|line| line.contains("announce-ip") && line.contains("hostname -i"));
         }
         let mut containers =
-            [self.container_json(container)].into_iter().chain(list(self.pod_spec(), "/initContainers"));
+            [self.container_json(container)].into_iter().chain(array_at(self.pod_spec(), "/initContainers"));
         containers.any(|container| self.read_env_variable(container, name) == EnvValue::Field("status.podIP"))
     }
 }

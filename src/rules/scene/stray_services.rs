@@ -6,7 +6,7 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::service_names::strip_product_and_role_suffixes;
-use crate::kubernetes::{Kind, ObjectRef, list, plain, text};
+use crate::kubernetes::{Kind, ObjectRef, array_at, scalar_to_string, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::info::Door;
 
@@ -54,7 +54,7 @@ impl<'a> Scene<'a> {
     }
 
     fn is_service_intended_for_workload(&self, service: &Value) -> bool {
-        let name = text(service, "/metadata/name");
+        let name = text_at(service, "/metadata/name");
         let own = self.workload().object.name.as_str();
         let shares_label = || {
             let mut selector = service["spec"]["selector"].as_object().into_iter().flatten();
@@ -63,7 +63,7 @@ impl<'a> Scene<'a> {
         let is_related = if self.selecting_services().is_empty() {
             strip_product_and_role_suffixes(name) == strip_product_and_role_suffixes(own)
                 || (self.redis_candidates_in_namespace().len() == 1 && shares_label())
-        } else if name == text(self.object(), "/spec/serviceName") {
+        } else if name == text_at(self.object(), "/spec/serviceName") {
             false // Clients use another Service, and a separate rule checks the governing Service.
         } else if self.context().door == Door::Cluster {
             name == own // The cluster audit does not store the labels of other workloads.
@@ -71,8 +71,8 @@ impl<'a> Scene<'a> {
             name == own || (name.strip_prefix(own).is_some_and(|rest| rest.starts_with('-')) && shares_label())
         };
         is_related
-            && text(service, "/spec/type") != "ExternalName"
-            && list(service, "/metadata/ownerReferences").is_empty()
+            && text_at(service, "/spec/type") != "ExternalName"
+            && array_at(service, "/metadata/ownerReferences").is_empty()
             && self.redis_ports().iter().any(|port| self.service_forwards_to_port(service, *port))
     }
 }
@@ -84,9 +84,9 @@ fn find_selector_label_missing_from_pods<'a>(service: &'a Value, workload: &Valu
         if written == Some(wanted) || wanted.is_null() {
             continue;
         }
-        let wanted = plain(wanted);
+        let wanted = scalar_to_string(wanted);
         let is_unresolved =
-            has_placeholder(format!("{key} {wanted} {}", written.map(plain).unwrap_or_default()).as_bytes());
+            has_placeholder(format!("{key} {wanted} {}", written.map(scalar_to_string).unwrap_or_default()).as_bytes());
         let is_role = ROLE_WORDS
             .iter()
             .any(|word| key.to_ascii_lowercase().contains(word) || (written.is_none() && wanted == *word));

@@ -2,7 +2,7 @@
 
 use super::lists::Scene;
 use super::variables::EnvValue;
-use crate::kubernetes::{Place, list};
+use crate::kubernetes::{Place, array_at};
 use crate::workload::{Container, Fact};
 
 /// A directive that sets a number of threads, such as `io-threads`.
@@ -36,7 +36,7 @@ impl Scene<'_> {
     /// Reads the variable that the entrypoint of Bitnami's images turns into `io-threads`.
     fn read_bitnami_io_threads(&self, server: &Container) -> Option<u64> {
         let container = self.container_json(server);
-        if !server.image.contains("bitnami") || !list(container, "/command").is_empty() {
+        if !server.image.contains("bitnami") || !array_at(container, "/command").is_empty() {
             return None;
         }
         let name = if server.image.contains("valkey") { "VALKEY_IO_THREADS" } else { "REDIS_IO_THREADS" };

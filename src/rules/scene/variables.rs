@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{field, json, list, text};
+use crate::kubernetes::{array_at, json, string_in_map, text_at};
 
 /// The value of one environment variable of a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,16 +39,16 @@ impl<'a> Scene<'a> {
         container: &'a Value,
         name: &str,
     ) -> EnvValue<'a> {
-        if let Some(entry) = list(container, "/env").iter().rfind(|entry| text(entry, "/name") == name) {
+        if let Some(entry) = array_at(container, "/env").iter().rfind(|entry| text_at(entry, "/name") == name) {
             return self.resolve_env_entry(namespace, entry);
         }
-        for source in list(container, "/envFrom").iter().rev() {
-            let Some(key) = name.strip_prefix(text(source, "/prefix")) else { continue };
-            let Some(config_map) = self.find_config_map_in_namespace(namespace, text(source, "/configMapRef/name"))
+        for source in array_at(container, "/envFrom").iter().rev() {
+            let Some(key) = name.strip_prefix(text_at(source, "/prefix")) else { continue };
+            let Some(config_map) = self.find_config_map_in_namespace(namespace, text_at(source, "/configMapRef/name"))
             else {
                 return EnvValue::Unknown;
             };
-            if let Some(value) = field(config_map, "/data", key) {
+            if let Some(value) = string_in_map(config_map, "/data", key) {
                 return EnvValue::from_text(value);
             }
         }
@@ -58,21 +58,21 @@ impl<'a> Scene<'a> {
     /// Returns true if a variable or a volume of the Pod refers to a Secret that is not optional.
     pub(crate) fn uses_required_secret(&self) -> bool {
         for container in self.all_containers() {
-            let keys = list(container, "/env").iter().map(|entry| json::at(entry, "/valueFrom/secretKeyRef"));
-            let whole = list(container, "/envFrom").iter().map(|source| json::at(source, "/secretRef"));
+            let keys = array_at(container, "/env").iter().map(|entry| json::at(entry, "/valueFrom/secretKeyRef"));
+            let whole = array_at(container, "/envFrom").iter().map(|source| json::at(source, "/secretRef"));
             if keys.chain(whole).any(is_non_optional_reference) {
                 return true;
             }
         }
-        list(self.pod_spec(), "/volumes").iter().any(|volume| {
-            let mut sources = list(volume, "/projected/sources").iter().chain([volume]);
+        array_at(self.pod_spec(), "/volumes").iter().any(|volume| {
+            let mut sources = array_at(volume, "/projected/sources").iter().chain([volume]);
             sources.any(|source| is_non_optional_reference(json::at(source, "/secret")))
         })
     }
 
     /// Lists the JSON of all containers and init containers in the Pod template.
     pub(crate) fn all_containers(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
-        list(self.pod_spec(), "/containers").iter().chain(list(self.pod_spec(), "/initContainers"))
+        array_at(self.pod_spec(), "/containers").iter().chain(array_at(self.pod_spec(), "/initContainers"))
     }
 
     fn resolve_env_entry(&self, namespace: &str, entry: &'a Value) -> EnvValue<'a> {
@@ -89,8 +89,8 @@ impl<'a> Scene<'a> {
         if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
             return EnvValue::Field(path);
         }
-        let config_map = self.find_config_map_in_namespace(namespace, text(from, "/configMapKeyRef/name"));
-        let value = config_map.and_then(|map| field(map, "/data", text(from, "/configMapKeyRef/key")));
+        let config_map = self.find_config_map_in_namespace(namespace, text_at(from, "/configMapKeyRef/name"));
+        let value = config_map.and_then(|map| string_in_map(map, "/data", text_at(from, "/configMapKeyRef/key")));
         value.map_or(EnvValue::Unknown, EnvValue::from_text)
     }
 }

@@ -3,15 +3,17 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Place, list, said, text};
-use crate::redis::{Applied, Conflict, Stage, directive_name, find_conflict, has_placeholder, is_official_image};
-use crate::workload::{Config, Container, LoadedWay};
+use crate::kubernetes::{Place, array_at, iter_strings_at, text_at};
+use crate::redis::{
+    Applied, DirectiveConflict, Stage, directive_name, find_directive_conflict, has_placeholder, is_official_image,
+};
+use crate::workload::{Config, Container, ExecutionPathConfig};
 
 /// One execution path by which a container starts its server or Sentinel, with the resulting configuration.
 #[derive(Clone, Copy)]
 pub(crate) struct StartVariant<'a> {
     config: &'a Config,
-    loaded_path: &'a LoadedWay,
+    loaded_path: &'a ExecutionPathConfig,
 }
 
 /// The value of a directive: the first argument of the directive's last line, which overrides earlier lines.
@@ -34,10 +36,9 @@ impl<'a> StartVariant<'a> {
     /// Lists the execution paths by which a container starts. A server or Sentinel has at least one; other containers
     /// have none.
     pub(crate) fn list_for_container(container: &'a Container) -> impl Iterator<Item = Self> {
-        container
-            .config
-            .iter()
-            .flat_map(|config| config.directives.ways.iter().map(move |path| Self { config, loaded_path: path }))
+        container.config.iter().flat_map(|config| {
+            config.directives.path_configs.iter().map(move |path| Self { config, loaded_path: path })
+        })
     }
 
     /// Returns the configuration lines of the directive `name` in order; `None` if an unreadable source may add more.
@@ -47,9 +48,10 @@ impl<'a> StartVariant<'a> {
             problem.stage == Stage::Config && problem.directive.as_deref().map(directive_name) == Some(name)
         });
         // The model may take a directive's value from an operator or from the mark, without any configuration line.
-        let is_set_elsewhere = self.config.directives.assumed.iter().any(|(assumed, _)| assumed == name);
-        let is_hidden =
-            self.is_command_line_unknown() || is_set_elsewhere || self.loaded_path.needs_file(name).is_some();
+        let is_set_elsewhere = self.config.directives.overrides.iter().any(|(assumed, _)| assumed == name);
+        let is_hidden = self.is_command_line_unknown()
+            || is_set_elsewhere
+            || self.loaded_path.find_unreadable_file_affecting_directive(name).is_some();
         (!is_hidden && !is_refused).then(|| loaded.all(name))
     }
 
@@ -71,18 +73,18 @@ impl<'a> StartVariant<'a> {
 
     /// Returns a conflict between directives that makes the server exit; `None` unless all lines were read and
     /// accepted.
-    pub(crate) fn find_fatal_directive_conflict(self) -> Option<Conflict<'a>> {
+    pub(crate) fn find_fatal_directive_conflict(self) -> Option<DirectiveConflict<'a>> {
         let loaded = &*self.loaded_path.loaded;
         let is_accepted = loaded.problems.iter().all(|problem| problem.stage == Stage::Start);
         if self.is_command_line_unknown() || !loaded.unseen.is_empty() || !is_accepted {
             return None;
         }
-        find_conflict(loaded)
+        find_directive_conflict(loaded)
     }
 
     /// Returns the place in the manifests where a configuration line is written.
     pub(crate) fn place_of_line(self, line: &Applied) -> Place {
-        self.loaded_path.places.of_origin(&line.origin)
+        self.loaded_path.places.place_of_directive(&line.origin)
     }
 
     /// Returns the place of the last line that sets the directive `name`, or else the place of the container.
@@ -90,7 +92,7 @@ impl<'a> StartVariant<'a> {
         self.loaded_path
             .loaded
             .last(name)
-            .map_or_else(|| self.loaded_path.places.container(), |line| self.place_of_line(line))
+            .map_or_else(|| self.loaded_path.places.place_of_container(), |line| self.place_of_line(line))
     }
 
     /// Returns the paths of the configuration files in the order of reading; `None` if the command line is unknown.
@@ -100,25 +102,27 @@ impl<'a> StartVariant<'a> {
 
     /// Returns true if the server is the container's main process.
     pub(crate) fn is_main_process(self) -> bool {
-        self.loaded_path.is_main_process()
+        self.loaded_path.is_server_main_process()
     }
 
     /// Returns true if a script runs the server in the foreground, and has no fallback if the server fails.
     pub(crate) fn runs_in_script_foreground(self) -> bool {
-        self.loaded_path.is_awaited()
+        self.loaded_path.runs_server_in_script_foreground()
     }
 
     /// Returns true if a script in the image builds the server's command line, and so may add directives that the model
     /// lacks.
     pub(crate) fn is_started_by_image_script(self, container: &Value) -> bool {
-        let image = text(container, "/image");
+        let image = text_at(container, "/image");
         let is_plain = is_official_image(image) && !image.contains("redis-stack") && !image.contains("keydb");
-        let names_program = !list(container, "/command").is_empty()
-            || said(container, "/args").next().is_some_and(|word| !word.starts_with('-') && !word.ends_with(".conf"));
-        !is_plain && (self.loaded_path.is_of_image || !names_program)
+        let names_program = !array_at(container, "/command").is_empty()
+            || iter_strings_at(container, "/args")
+                .next()
+                .is_some_and(|word| !word.starts_with('-') && !word.ends_with(".conf"));
+        !is_plain && (self.loaded_path.starts_with_image_arguments || !names_program)
     }
 
     fn is_command_line_unknown(self) -> bool {
-        self.config.directives.hidden.is_some() || self.loaded_path.hidden.is_some()
+        self.config.directives.missing_input.is_some() || self.loaded_path.missing_input.is_some()
     }
 }

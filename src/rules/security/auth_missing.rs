@@ -91,7 +91,7 @@ impl SceneRule for AuthMissing {
             let Some(variant) = StartVariant::list_for_container(server).next() else { continue };
             let MissingPasswordCause { directive, detail, fix } = diagnose_missing_password(scene, server, variant);
             let has_values = scene.rendering_facts().is_some_and(|facts| facts.values.is_some())
-                && ChartRelease::of(scene.object(), &server.name).is_some();
+                && ChartRelease::recognise_from_workload(scene.object(), &server.name).is_some();
             let has_sentinels = scene.may_be_watched_by_sentinels();
             let has_lines = !has_sentinels && (fix.is_none() || has_values);
             let lines = if has_lines { lines::build_password_snippets(scene, server) } else { Vec::new() };

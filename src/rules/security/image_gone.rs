@@ -1,6 +1,6 @@
 //! The rule `image-gone`: the registry no longer serves an image.
 
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::finding::{Fix, Severity};
@@ -12,7 +12,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
-use crate::workload::split_image;
+use crate::workload::split_repository_and_tag;
 
 rule! {
     /// The registry no longer serves the image
@@ -67,12 +67,12 @@ impl SceneRule for ImageGone {
         let workload = scene.workload();
         let mut finding: Option<Violation> = None;
         for field in ["containers", "initContainers"] {
-            for (index, container) in list(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
-                let image = text(container, "/image");
+            for (index, container) in array_at(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
+                let image = text_at(container, "/image");
                 let Some(GoneFolder { registry, when, since, .. }) = find_discontinued_registry_folder(image) else {
                     continue;
                 };
-                if text(container, "/imagePullPolicy") == "Never" {
+                if text_at(container, "/imagePullPolicy") == "Never" {
                     continue;
                 }
                 let place = workload.place(scene.pointer_in_pod_template("spec").key(field).key(index).key("image"));
@@ -98,7 +98,7 @@ pub(super) fn find_discontinued_registry_folder(image: &str) -> Option<&'static 
     if has_placeholder(image.as_bytes()) {
         return None;
     }
-    let (repository, tag) = split_image(image);
+    let (repository, tag) = split_repository_and_tag(image);
     let repository = DOCKER_HUB_PREFIXES.iter().find_map(|host| repository.strip_prefix(host)).unwrap_or(repository);
     let is_versioned = tag.is_some_and(|tag| tag.starts_with(|first: char| first.is_ascii_digit()));
     let folder = DATED_FACTS.gone.iter().find(|folder| repository.starts_with(&folder.prefix))?;
@@ -114,7 +114,7 @@ fn advise_as_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
     let mut values = Vec::new();
     for place in [&chart.finding.at].into_iter().chain(chart.finding.related.iter().map(|other| &other.place)) {
         let container = place.at.parent()?.find(chart.object)?;
-        let (name, image) = (text(container, "/name"), text(container, "/image"));
+        let (name, image) = (text_at(container, "/name"), text_at(container, "/image"));
         let own = chart.keys.chart.images.iter().find(|(container, _)| *container == name);
         let key = match own {
             Some((_, key)) => key,
@@ -127,7 +127,7 @@ fn advise_as_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
                 return Some(HelmAdvice::Note(chart.append_chart_name(&format!("see each {keys}"))));
             }
         };
-        let (registry, product) = split_image(image).0.rsplit_once("bitnami/")?;
+        let (registry, product) = split_repository_and_tag(image).0.rsplit_once("bitnami/")?;
         if !registry.is_empty() && !DOCKER_HUB_PREFIXES.contains(&registry) {
             values.push((format!("{key}.registry"), "docker.io".to_owned()));
         }

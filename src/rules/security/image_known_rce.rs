@@ -1,8 +1,8 @@
 //! The rule `image-known-rce`: the server's release has a published vulnerability that allows remote code execution.
 
 use super::image_gone::find_discontinued_registry_folder;
-use crate::kubernetes::list;
-use crate::redis::{DATED_FACTS, Numbers, Product, official_release, release_of};
+use crate::kubernetes::array_at;
+use crate::redis::{DATED_FACTS, Product, TagVersion, parse_image_version, parse_official_image_version};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -11,7 +11,7 @@ use crate::rules::rule::SceneRule;
 use crate::rules::ruleset::Ruleset;
 use crate::rules::scene::{Scene, Tristate};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Topology, split_image};
+use crate::workload::{Container, Topology, split_repository_and_tag};
 
 rule! {
     /// The release has a known flaw that allows remote code execution
@@ -118,7 +118,7 @@ const MOVE_TO_MAINTAINED_IMAGE: &str =
     "move to a maintained image (it starts empty if it keeps its data in another folder)";
 
 fn find_image_vulnerabilities(image: &str, topology: Topology) -> Option<ImageVulnerabilities> {
-    match official_release(image) {
+    match parse_official_image_version(image) {
         Some((product, numbers)) => find_release_vulnerabilities(image, product, numbers, topology),
         None => {
             find_archived_image_vulnerabilities(image).or_else(|| find_bitnami_image_vulnerabilities(image, topology))
@@ -127,10 +127,10 @@ fn find_image_vulnerabilities(image: &str, topology: Topology) -> Option<ImageVu
 }
 
 fn find_bitnami_image_vulnerabilities(image: &str, topology: Topology) -> Option<ImageVulnerabilities> {
-    if image.contains('@') || !split_image(image).0.split('/').any(|folder| folder == "bitnami") {
+    if image.contains('@') || !split_repository_and_tag(image).0.split('/').any(|folder| folder == "bitnami") {
         return None;
     }
-    let (product, numbers) = release_of(image)?;
+    let (product, numbers) = parse_image_version(image)?;
     let exposure = if numbers.patch.is_none()
         && find_discontinued_registry_folder(image).is_some_and(|folder| folder.keeps_latest)
     {
@@ -149,29 +149,29 @@ fn find_bitnami_image_vulnerabilities(image: &str, topology: Topology) -> Option
 fn find_release_vulnerabilities(
     image: &str,
     product: Product,
-    numbers: Numbers,
+    numbers: TagVersion,
     topology: Topology,
 ) -> Option<ImageVulnerabilities> {
     let mut unfixed = Vec::new();
     let mut first_safe = None;
     for flaw in DATED_FACTS.flaws.iter().filter(|flaw| !flaw.cluster_only || topology == Topology::Cluster) {
-        if let Some(fixed_in) = flaw.fix_for(product, numbers) {
+        if let Some(fixed_in) = flaw.find_fixed_release(product, numbers) {
             unfixed.push(flaw);
             first_safe = first_safe.max(Some(fixed_in));
         }
     }
-    let [major, minor, patch] = DATED_FACTS.advise(product, first_safe?);
+    let [major, minor, patch] = DATED_FACTS.recommended_patch_release(product, first_safe?);
     let flaws = unfixed.iter().map(|flaw| flaw.name.as_str()).collect();
     let mut since = unfixed.iter().map(|flaw| flaw.since.as_deref().map(Ruleset::parse_or_default_to_current)).min()?;
     let release = [numbers.major, numbers.minor.unwrap_or(0), numbers.patch.unwrap_or(0)];
     let remark = if release < [major, minor, 0] {
         "; its release line gets no more fixes"
-    } else if DATED_FACTS.is_withdrawn(product, release) {
+    } else if DATED_FACTS.is_release_withdrawn(product, release) {
         "; the release was withdrawn"
     } else {
         ""
     };
-    let is_candidate = split_image(image).1.is_some_and(|tag| tag.contains("-rc"));
+    let is_candidate = split_repository_and_tag(image).1.is_some_and(|tag| tag.contains("-rc"));
     if is_candidate || numbers.patch.is_none() {
         since = since.max(Some(Ruleset::V0_3));
     }
@@ -187,8 +187,8 @@ fn find_release_vulnerabilities(
 }
 
 fn find_archived_image_vulnerabilities(image: &str) -> Option<ImageVulnerabilities> {
-    let archive = DATED_FACTS.archive_of(image)?;
-    let product = match split_image(image).0.rsplit('/').next()? {
+    let archive = DATED_FACTS.find_archive_of_image(image)?;
+    let product = match split_repository_and_tag(image).0.rsplit('/').next()? {
         "redis" | "redis-cluster" => Product::Redis,
         "valkey" | "valkey-cluster" => Product::Valkey,
         _ => return None,
@@ -196,7 +196,7 @@ fn find_archived_image_vulnerabilities(image: &str) -> Option<ImageVulnerabiliti
     let flaws = DATED_FACTS
         .flaws
         .iter()
-        .filter(|flaw| !flaw.fixes.of(product).is_empty() && flaw.first.is_none() && !flaw.cluster_only);
+        .filter(|flaw| !flaw.fixes.versions_for(product).is_empty() && flaw.first.is_none() && !flaw.cluster_only);
     Some(ImageVulnerabilities {
         affected_releases: format!("every {} in {}", product.display_name(), archive.folder),
         flaws: flaws.map(|flaw| flaw.name.as_str()).collect(),
@@ -214,10 +214,11 @@ fn has_password_and_restricted_ingress(scene: &Scene, server: &Container) -> boo
         return false;
     }
     let policies = scene.list_ingress_network_policies().unwrap_or_default();
-    let mut rules = policies.iter().flat_map(|policy| list(policy, "/spec/ingress"));
+    let mut rules = policies.iter().flat_map(|policy| array_at(policy, "/spec/ingress"));
     !policies.is_empty()
         && !rules.any(|rule| {
-            list(rule, "/from").is_empty() && auth.open_ports().any(|port| scene.network_rule_includes_port(rule, port))
+            array_at(rule, "/from").is_empty()
+                && auth.open_ports().any(|port| scene.network_rule_includes_port(rule, port))
         })
 }
 
@@ -295,7 +296,7 @@ mod tests {
         for flaw in &DATED_FACTS.flaws {
             let mut row = format!("| {} | {} |", flaw.name, flaw.since.as_deref().unwrap_or("0.2"));
             for product in [Product::Redis, Product::Valkey] {
-                let fixes = flaw.fixes.of(product).iter();
+                let fixes = flaw.fixes.versions_for(product).iter();
                 let fixes: Vec<String> =
                     fixes.map(|[major, minor, patch]| format!(" {major}.{minor}.{patch}")).collect();
                 row.extend([fixes.join(",").as_str(), " |"]);

@@ -8,7 +8,7 @@ use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Workload, split_image};
+use crate::workload::{Workload, split_repository_and_tag};
 
 rule! {
     /// The image's tag names no single release
@@ -55,10 +55,11 @@ impl ModelRule for ImageTagMutable {
         let mut reported = Vec::new();
         for redis in workload.redis_containers() {
             let image = redis.image.as_str();
-            let (_, tag) = split_image(image);
+            let (_, tag) = split_repository_and_tag(image);
             let is_unresolved = image.is_empty() || has_placeholder(image.as_bytes());
-            let is_fixed =
-                image.contains('@') || tag.is_some_and(tag_identifies_one_release) || DATED_FACTS.is_frozen(image);
+            let is_fixed = image.contains('@')
+                || tag.is_some_and(tag_identifies_one_release)
+                || DATED_FACTS.is_image_unmaintained(image);
             if is_fixed || is_unresolved || reported.contains(&image) {
                 continue;
             }

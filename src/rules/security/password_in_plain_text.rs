@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, said, text};
-use crate::redis::{Applied, Origin, Password, directive_name, is_password_placeholder, split_line};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, iter_strings_at, json, text_at};
+use crate::redis::{Applied, Origin, PasswordForm, directive_name, is_password_placeholder, split_line};
 use crate::rules::finding::{ALSO_HERE, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -106,8 +106,8 @@ impl SceneRule for PasswordInPlainText {
 
 fn collect_passwords_in_variables(places: &mut Vec<Place>, scene: &Scene, container: &Container) {
     let written = scene.container_json(container);
-    for (index, entry) in list(written, "/env").iter().enumerate() {
-        let name = text(entry, "/name");
+    for (index, entry) in array_at(written, "/env").iter().enumerate() {
+        let name = text_at(entry, "/name");
         let is_address = name == "REDIS_ADDR" && container.role == Role::Exporter;
         if !is_address && !is_redis_password_variable(container, name) {
             continue;
@@ -116,15 +116,15 @@ fn collect_passwords_in_variables(places: &mut Vec<Place>, scene: &Scene, contai
         if !looks_like_literal_password(if is_address { password_in_url(value) } else { value }) {
             continue;
         }
-        places.push(match scene.find_config_map(text(entry, "/valueFrom/configMapKeyRef/name")) {
-            Some(config_map) => place_of_config_map_key(config_map, text(entry, "/valueFrom/configMapKeyRef/key")),
+        places.push(match scene.find_config_map(text_at(entry, "/valueFrom/configMapKeyRef/name")) {
+            Some(config_map) => place_of_config_map_key(config_map, text_at(entry, "/valueFrom/configMapKeyRef/key")),
             None => scene.workload().place(container.at.join("env").key(index)),
         });
     }
-    for source in list(written, "/envFrom") {
-        let Some(config_map) = scene.find_config_map(text(source, "/configMapRef/name")) else { continue };
+    for source in array_at(written, "/envFrom") {
+        let Some(config_map) = scene.find_config_map(text_at(source, "/configMapRef/name")) else { continue };
         for (key, value) in json::at(config_map, "/data").and_then(Value::as_object).into_iter().flatten() {
-            let name = format!("{}{key}", text(source, "/prefix"));
+            let name = format!("{}{key}", text_at(source, "/prefix"));
             if is_redis_password_variable(container, &name) && value.as_str().is_some_and(looks_like_literal_password) {
                 places.push(place_of_config_map_key(config_map, key));
             }
@@ -234,7 +234,7 @@ fn collect_passwords_in_client_options(places: &mut Vec<Place>, scene: &Scene, c
     ];
     let commands: &[&str] = if container.role.is_redis() { &OF_REDIS } else { &["/command", "/args"] };
     for pointer in commands {
-        let command = said(scene.container_json(container), pointer).collect::<Vec<_>>().join(" ");
+        let command = iter_strings_at(scene.container_json(container), pointer).collect::<Vec<_>>().join(" ");
         if passes_literal_password_option(&command) {
             places.push(scene.workload().place(container.at.join(pointer.trim_start_matches('/'))));
         }
@@ -282,7 +282,7 @@ fn password_in_url(url: &str) -> &str {
 }
 
 fn has_literal_password(line: &Applied) -> bool {
-    line.password() == Some(Password::Literal)
+    line.password_form() == Some(PasswordForm::Literal)
 }
 
 fn place_of_config_map_key(config_map: &Value, key: &str) -> Place {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Client, Kind, NamedClient, json, list, text};
+use crate::kubernetes::{ClientFacts, Kind, NamedClient, array_at, json, text_at};
 use crate::rules::finding::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
@@ -111,13 +111,13 @@ fn may_script_or_cron_job_rewrite_aof(scene: &Scene) -> bool {
 
 fn may_cron_job_rewrite_aof(scene: &Scene, cron_job: &Value) -> bool {
     // An audit keeps only a summary of each CronJob, with the hosts that it connects to but without its commands.
-    if Client::is_summary(cron_job) {
-        let client = NamedClient::read(cron_job).client;
+    if ClientFacts::is_summary_object(cron_job) {
+        let client = NamedClient::from_workload_or_summary(cron_job).client;
         return !client.is_backup && !client.mentions.is_empty();
     }
-    let volumes = list(cron_job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
+    let volumes = array_at(cron_job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
     let mut objects =
-        volumes.filter_map(|volume| scene.find_config_map(text(volume, "/configMap/name"))).chain([cron_job]);
+        volumes.filter_map(|volume| scene.find_config_map(text_at(volume, "/configMap/name"))).chain([cron_job]);
     objects.any(|object| json::mentions(object, "bgrewriteaof") || json::mentions(object, "BGREWRITEAOF"))
 }
 

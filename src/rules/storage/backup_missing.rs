@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::storage_ephemeral::StorageEphemeral;
-use crate::kubernetes::{ClientRole, Kind, NamedClient, find_client_role, list, text};
+use crate::kubernetes::{ClientRole, Kind, NamedClient, array_at, guess_client_role, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
@@ -109,8 +109,8 @@ impl SceneRule for BackupMissing {
             return;
         }
         let mut sidecars = workload.containers.iter().filter(|container| !container.role.is_redis());
-        let mut jobs = jobs.iter().map(|job| NamedClient::read(job).client);
-        if sidecars.any(|sidecar| find_client_role(scene.container_json(sidecar)) == ClientRole::Backup)
+        let mut jobs = jobs.iter().map(|job| NamedClient::from_workload_or_summary(job).client);
+        if sidecars.any(|sidecar| guess_client_role(scene.container_json(sidecar)) == ClientRole::Backup)
             // A backup job that names no host may get the host from a Secret, or copy the files through kubectl.
             || jobs.any(|job| job.claims.iter().any(|name| name.starts_with(&claim_prefix)) || (job.is_backup && job.mentions.is_empty()))
             || has_volume_snapshot_or_velero_schedule(scene, &claim_prefix)
@@ -159,13 +159,16 @@ fn find_data_claim_name_prefix(scene: &Scene, server: &Container) -> Option<Stri
 fn has_volume_snapshot_or_velero_schedule(scene: &Scene, claim_prefix: &str) -> bool {
     let snapshots = scene.list_in_own_namespace(&Kind::VOLUME_SNAPSHOT).unwrap_or_default();
     let schedules = scene.list_in_all_namespaces(&Kind::VELERO_SCHEDULE).unwrap_or_default();
-    snapshots.iter().any(|snapshot| text(snapshot, "/spec/source/persistentVolumeClaimName").starts_with(claim_prefix))
+    snapshots
+        .iter()
+        .any(|snapshot| text_at(snapshot, "/spec/source/persistentVolumeClaimName").starts_with(claim_prefix))
         || schedules.iter().any(|schedule| schedule_includes_namespace(schedule, &scene.workload().object.namespace))
 }
 
 fn schedule_includes_namespace(velero_schedule: &Value, namespace: &str) -> bool {
-    let included = list(velero_schedule, "/spec/template/includedNamespaces");
-    let is_excluded = list(velero_schedule, "/spec/template/excludedNamespaces").iter().any(|name| name == namespace);
+    let included = array_at(velero_schedule, "/spec/template/includedNamespaces");
+    let is_excluded =
+        array_at(velero_schedule, "/spec/template/excludedNamespaces").iter().any(|name| name == namespace);
     !is_excluded && (included.is_empty() || included.iter().any(|name| name == "*" || name == namespace))
 }
 

@@ -69,7 +69,10 @@ impl SceneRule for ClaimNotWritten {
             scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Cache || purpose.is_declared_queue());
         for server in workload.servers() {
             let has_claim = server.storage.as_ref().is_some_and(|storage| storage.claimed().is_some());
-            if !has_claim || !has_persistence_disabled(server) || workload.is_plain_replica(server) {
+            if !has_claim
+                || !has_persistence_disabled(server)
+                || workload.is_permanent_replica_of_other_workload(server)
+            {
                 continue;
             }
             let message = ViolationMessage::with_container_label(

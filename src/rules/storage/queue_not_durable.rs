@@ -70,7 +70,7 @@ impl SceneRule for QueueNotDurable {
         let Some(purpose) = &scene.find_purpose_requiring_durability() else { return };
         let workload = scene.workload();
 
-        for server in workload.servers().filter(|server| !workload.is_plain_replica(server)) {
+        for server in workload.servers().filter(|server| !workload.is_permanent_replica_of_other_workload(server)) {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let ends_with_pod = scene.loses_files_with_pod(server);
             if !ends_with_pod && !matches!(persistence, Some(Persistence::None | Persistence::Rdb)) {

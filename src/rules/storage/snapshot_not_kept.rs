@@ -119,8 +119,9 @@ fn suggest_turning_snapshots_off(scene: &Scene, server: &Container) -> ProposedF
         return advise_adding_volume_or_disabling_saves(scene, server);
     }
     let is_delivered_by_env = matches!(server.delivery, Delivery::Env(_));
-    let can_deliver_empty_value = !is_delivered_by_env || Server::of_image(&server.image).reads_quoted_argument();
-    let is_proven = scene.workload().assumed_facts().next().is_none();
+    let can_deliver_empty_value =
+        !is_delivered_by_env || Server::of_image(&server.image).parses_quotes_inside_argument();
+    let is_proven = scene.workload().list_assumed_facts().next().is_none();
     // Only a standalone server gets the fix. With replication the master forks in any case, and another rule reports a
     // master without save points.
     let is_standalone = scene.workload().topology == Topology::Standalone && !scene.has_replicas_in_other_workloads();

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::kubernetes::{Pointer, field};
+use crate::kubernetes::{Pointer, string_in_map};
 use crate::operators::Feature;
 use crate::purpose::KnownPurpose;
 use crate::rules::context::Context;
@@ -117,7 +117,7 @@ impl ModelRule for StorageEphemeral {
     fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         // The label `helm.sh/chart` proves nothing on an operator's workload, since operators copy it from their own
         // chart.
-        let has_chart_label = field(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
+        let has_chart_label = string_in_map(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
         let mut violations = Vec::new();
         self.report_servers_on_ephemeral_storage(
             &mut violations,
@@ -157,7 +157,7 @@ impl StorageEphemeral {
             let Some(storage) = &server.storage else { continue };
             let Some(EphemeralStorage { mount, problem }) = find_ephemeral_storage(storage) else { continue };
             let at = mount.cloned().unwrap_or_else(|| server.at.join("volumeMounts"));
-            let (severity, note) = if workload.is_plain_replica(server) {
+            let (severity, note) = if workload.is_permanent_replica_of_other_workload(server) {
                 (Severity::Low, "; as a replica it loses nothing unless it is promoted")
             } else if self.even_by_default {
                 (Severity::High, "")

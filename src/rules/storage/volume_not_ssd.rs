@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::storage_ephemeral::StorageEphemeral;
-use crate::kubernetes::{Kind, field, json, text};
+use crate::kubernetes::{Kind, json, string_in_map, text_at};
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
@@ -105,7 +105,8 @@ impl SceneRule for VolumeNotSsd {
                 continue;
             }
             let class = find_named_or_default_storage_class(scene, claim.storage_class.as_deref());
-            let Some(name) = claim.storage_class.as_deref().or(class.map(|class| text(class, "/metadata/name"))) else {
+            let Some(name) = claim.storage_class.as_deref().or(class.map(|class| text_at(class, "/metadata/name")))
+            else {
                 continue;
             };
             let medium = match class.and_then(describe_storage_type_if_slow) {
@@ -132,19 +133,19 @@ impl SceneRule for VolumeNotSsd {
 fn find_named_or_default_storage_class<'a>(scene: &Scene<'a>, name: Option<&str>) -> Option<&'a Value> {
     let mut classes = scene.list_in_all_namespaces(&Kind::STORAGE_CLASS)?.iter().map(|class| &**class);
     if let Some(name) = name {
-        return classes.find(|class| text(class, "/metadata/name") == name);
+        return classes.find(|class| text_at(class, "/metadata/name") == name);
     }
     // If several StorageClasses are the default, Kubernetes takes the newest, then the first by name. A class without a
     // `creationTimestamp` is yet to be created, so it counts as the newest.
     classes.filter(|class| is_default_storage_class(class)).max_by_key(|class| {
-        let created = text(class, "/metadata/creationTimestamp");
-        (created.is_empty(), created, Reverse(text(class, "/metadata/name")))
+        let created = text_at(class, "/metadata/creationTimestamp");
+        (created.is_empty(), created, Reverse(text_at(class, "/metadata/name")))
     })
 }
 
 fn is_default_storage_class(storage_class: &Value) -> bool {
     let keys = ["storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"];
-    keys.iter().any(|key| field(storage_class, "/metadata/annotations", key) == Some("true"))
+    keys.iter().any(|key| string_in_map(storage_class, "/metadata/annotations", key) == Some("true"))
 }
 
 fn describe_storage_type_if_slow(storage_class: &Value) -> Option<&'static str> {
@@ -153,7 +154,7 @@ fn describe_storage_type_if_slow(storage_class: &Value) -> Option<&'static str> 
     let mut types = parameters
         .filter(|(name, _)| ["type", "skuname", "storageaccounttype"].contains(&name.to_ascii_lowercase().as_str()));
     let disk_type = types.next().and_then(|(_, disk_type)| disk_type.as_str()).unwrap_or_default().to_ascii_lowercase();
-    let is_magnetic = match text(storage_class, "/provisioner") {
+    let is_magnetic = match text_at(storage_class, "/provisioner") {
         "ebs.csi.aws.com" | "ebs.csi.eks.amazonaws.com" | "kubernetes.io/aws-ebs" => {
             matches!(disk_type.as_str(), "st1" | "sc1" | "standard")
         }

@@ -144,8 +144,8 @@ impl SceneRule for NoHandoverOnStop {
             }
             let at = workload.place(server.at.join("lifecycle"));
             let lines = lines::build_pre_stop_failover_snippets(scene, server).unwrap_or_default();
-            let lacks_hooks =
-                ChartRelease::of(scene.object(), &server.name).is_some_and(|release| release.chart.lacks_hooks);
+            let lacks_hooks = ChartRelease::recognise_from_workload(scene.object(), &server.name)
+                .is_some_and(|release| release.chart.lacks_hooks);
             let severity = if lacks_hooks { Severity::Info } else { Severity::Low };
             Self::finding(workload, &server.name, at, message)
                 .with_severity(severity)

@@ -1,6 +1,6 @@
 //! Reports a StatefulSet with `OrderedReady` whose first Pod can become ready only after the later Pods have started.
 
-use crate::kubernetes::{Pointer, text};
+use crate::kubernetes::{Pointer, text_at};
 use crate::rules::finding::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -69,7 +69,7 @@ const MIN_PODS_FOR_QUORUM: u64 = 3;
 impl SceneRule for OrderedStartDeadlocks {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let policy = text(scene.object(), "/spec/podManagementPolicy");
+        let policy = text_at(scene.object(), "/spec/podManagementPolicy");
         let is_ordered = workload.object.kind == "StatefulSet" && matches!(policy, "" | "OrderedReady");
         let pod_count = workload.replicas.value().copied().unwrap_or(0);
         if !is_ordered || pod_count < MIN_PODS_FOR_QUORUM || scene.custom_resource_kind().is_some() {
@@ -110,7 +110,9 @@ fn find_probe_condition_that_needs_other_pods(
     if redis.role == Role::Sentinel {
         let master = scene.workload().sentinels.as_ref()?.masters.first()?;
         let script = scene.parse_probe_script(redis, probe);
-        let needs_others = master.quorum.value > 1 && master.named == 0 && master.fellows == Some(0);
+        let needs_others = master.quorum.value > 1
+            && master.other_sentinels_in_config == 0
+            && master.sentinels_in_other_workloads == Some(0);
         return (needs_others
             && script.contains_text_outside_echo("ckquorum")
             && script.requires_text_without_alternative("ok"))

@@ -1,6 +1,6 @@
 //! Reports a StatefulSet whose Pods start in parallel, so that each may find no master and become one itself.
 
-use crate::kubernetes::{Pointer, text};
+use crate::kubernetes::{Pointer, text_at};
 use crate::rules::finding::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -71,7 +71,7 @@ const ORDINAL_CHECK_MARKERS: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "
 impl SceneRule for ParallelStart {
     fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
         let workload = scene.workload();
-        let is_parallel = text(scene.object(), "/spec/podManagementPolicy") == "Parallel";
+        let is_parallel = text_at(scene.object(), "/spec/podManagementPolicy") == "Parallel";
         let Some(pods) = workload.replicas.value().filter(|pods| is_parallel && **pods > 1) else { return };
         let Some(server) = workload.servers().next() else { return };
         if scene.custom_resource_kind().is_some()

@@ -110,7 +110,7 @@ fn describe_outage_from_evictions(workload: &Workload, evicted_pods: u64, total_
     match workload.topology {
         Topology::Cluster => Some("two masters, or a master and its replica, may be down together"),
         Topology::Replication | Topology::Sentinel
-            if evicted_pods == total_pods && !workload.is_plain_replica(server) =>
+            if evicted_pods == total_pods && !workload.is_permanent_replica_of_other_workload(server) =>
         {
             Some("the master and all its replicas may be down together")
         }

@@ -156,7 +156,7 @@ fn is_new_name_unknown_to_sentinels_in_workload(scene: &Scene, renamed: &Renamed
     }
     for variant in sentinels.flat_map(StartVariant::list_for_container) {
         let Some(lines) = variant.directive_lines("sentinel") else { return false };
-        for line in lines.filter(|line| line.is_sentinel("rename-command")) {
+        for line in lines.filter(|line| line.is_sentinel_directive("rename-command")) {
             let [Some(old_name), Some(new_name)] = [2, 3].map(|index| line.words.get(index)?.text()) else {
                 return false;
             };

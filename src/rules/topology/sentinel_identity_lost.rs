@@ -8,7 +8,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartVariant};
 use crate::rules::violation::{Violation, ViolationMessage};
-use crate::workload::{Container, Role, split_image};
+use crate::workload::{Container, Role, split_repository_and_tag};
 
 rule! {
     /// Each new Pod is a new Sentinel to the others
@@ -112,13 +112,13 @@ fn is_config_file_deleted_with_pod(scene: &Scene, sentinel: &Container, variant:
 }
 
 fn read_sentinel_announce_ip(variant: StartVariant<'_>) -> Option<&str> {
-    variant.known_config_lines().iter().rfind(|line| line.is_sentinel("announce-ip"))?.words.get(1)?.text()
+    variant.known_config_lines().iter().rfind(|line| line.is_sentinel_directive("announce-ip"))?.words.get(1)?.text()
 }
 
 /// Returns true for an image of Redis 5 or 6. Their Sentinels keep the old entry of a peer that returns at the same
 /// address with a new id.
 fn is_image_older_than_redis_7(image: &str) -> bool {
-    let (name, tag) = split_image(image);
+    let (name, tag) = split_repository_and_tag(image);
     let is_redis = name.ends_with("redis") || name.ends_with("redis-sentinel");
     is_redis && tag.is_some_and(|tag| matches!(tag.split(['.', '-']).next(), Some("5" | "6")))
 }

@@ -1,6 +1,6 @@
 //! Reports Sentinels that monitor a Service which balances connections over several Pods.
 
-use crate::kubernetes::text;
+use crate::kubernetes::text_at;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -112,7 +112,7 @@ impl SceneRule for SentinelMonitorsService {
             let workloads = scene.list_workloads_behind_host(&master.host).into_iter().chain(own_workload);
             let pods = workloads.filter_map(count_pods).fold(0, u64::saturating_add);
             if pods > 1 {
-                let name = text(service, "/metadata/name");
+                let name = text_at(service, "/metadata/name");
                 let message = ViolationMessage::with_container_label(
                     &sentinel.name,
                     format!(

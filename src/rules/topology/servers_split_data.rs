@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Pointer, text};
+use crate::kubernetes::{Pointer, text_at};
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -98,7 +98,7 @@ impl SceneRule for ServersSplitData {
         }
         let message = format!(
             "Service {} spreads connections over {pods} servers that don't replicate: each has other keys",
-            text(service, "/metadata/name")
+            text_at(service, "/metadata/name")
         );
         let fix = ProposedFix::manual_from_options(vec![
             AdviceStep::set_replicas(1).suggest_with_condition("the other Pods' keys may go").into(),
@@ -122,7 +122,7 @@ fn may_set_up_replication(script_line: &str) -> bool {
 
 /// Returns true if the Service load-balances connections over the workload's Pods on one of `ports`.
 fn is_service_load_balancing_ports(scene: &Scene, service: &Value, ports: &[u16]) -> bool {
-    if is_headless(service) || text(service, "/spec/internalTrafficPolicy") == "Local" {
+    if is_headless(service) || text_at(service, "/spec/internalTrafficPolicy") == "Local" {
         return false;
     }
     ports.iter().any(|port| scene.service_forwards_to_port(service, *port))

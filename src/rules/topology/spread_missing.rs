@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{list, selects, text};
+use crate::kubernetes::{array_at, selector_matches_labels, text_at};
 use crate::operators::Feature;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::finding::{Fix, Severity};
@@ -85,7 +85,7 @@ impl SceneRule for SpreadMissing {
         let selectors = list_anti_affinity_and_spread_selectors(pod_spec);
         if pods == 0
             || uses_host_port_or_network(pod_spec)
-            || selectors.iter().any(|selector| selects(*selector, scene.pod_labels()))
+            || selectors.iter().any(|selector| selector_matches_labels(*selector, scene.pod_labels()))
         {
             return;
         }
@@ -125,14 +125,14 @@ impl SceneRule for SpreadMissing {
 
 /// Lists the label selectors of all anti-affinity terms and spread constraints.
 fn list_anti_affinity_and_spread_selectors(pod_spec: &Value) -> Vec<Option<&Value>> {
-    let preferred = list(pod_spec, PREFERRED).iter().map(|weighted| &weighted["podAffinityTerm"]);
-    let terms = preferred.chain(list(pod_spec, REQUIRED)).chain(list(pod_spec, "/topologySpreadConstraints"));
+    let preferred = array_at(pod_spec, PREFERRED).iter().map(|weighted| &weighted["podAffinityTerm"]);
+    let terms = preferred.chain(array_at(pod_spec, REQUIRED)).chain(array_at(pod_spec, "/topologySpreadConstraints"));
     terms.map(|term| term.get("labelSelector")).collect()
 }
 
 /// Returns true if the Pod uses `hostNetwork` or a `hostPort`, which keeps two such Pods off the same node.
 fn uses_host_port_or_network(pod_spec: &Value) -> bool {
-    let mut ports = list(pod_spec, "/containers").iter().flat_map(|container| list(container, "/ports"));
+    let mut ports = array_at(pod_spec, "/containers").iter().flat_map(|container| array_at(container, "/ports"));
     pod_spec["hostNetwork"] == true || ports.any(|port| port["hostPort"].as_u64().is_some_and(|number| number > 0))
 }
 
@@ -140,9 +140,10 @@ fn uses_host_port_or_network(pod_spec: &Value) -> bool {
 /// workloads.
 fn find_master_workload<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     let workload = scene.workload();
-    let host = workload.servers().next()?.config.as_ref()?.master_hosts().next()??.split('.').next()?;
+    let host =
+        workload.servers().next()?.config.as_ref()?.master_host_per_start_command().next()??.split('.').next()?;
     let name = Some(host.strip_suffix("-0").unwrap_or(host)).filter(|name| *name != workload.object.name)?;
-    let master = scene.redis_candidates_in_namespace().iter().find(|other| text(other, "/metadata/name") == name)?;
+    let master = scene.redis_candidates_in_namespace().iter().find(|other| text_at(other, "/metadata/name") == name)?;
     Some(master)
 }
 
@@ -156,7 +157,7 @@ fn suggest_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> ProposedFi
     let at = scene.pointer_in_pod_template(&format!("spec{PREFERRED}"));
     // `Step::Spread` may become a Helm value, which would replace existing terms. So if there are any, the new term is
     // appended as a plain field.
-    let step = match list(scene.pod_spec(), PREFERRED) {
+    let step = match array_at(scene.pod_spec(), PREFERRED) {
         [] => AdviceStep::Spread { at, selector },
         _ => AdviceStep::set_workload_field(at.key("-"), preferred_anti_affinity_term(&selector)),
     };

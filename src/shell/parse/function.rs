@@ -1,6 +1,6 @@
 //! Parses the definitions of shell functions.
 
-use super::name::is_name;
+use super::name::is_variable_name;
 use super::{Parser, Result};
 use crate::shell::syntax::{Command, CommandKind, Word};
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl Parser<'_> {
         let Some(name) = name.bare() else {
             return Err(self.unread("a function's name with quotes or expansions"));
         };
-        if !is_name(name) || SPECIAL.contains(&name) {
+        if !is_variable_name(name) || SPECIAL.contains(&name) {
             self.bash_only();
         }
         Ok(name.to_owned())

@@ -1,7 +1,7 @@
 //! Parses the loops `while`, `until` and `for`.
 
 use super::compound::Opening;
-use super::name::is_name;
+use super::name::is_variable_name;
 use super::{Parser, Result};
 use crate::shell::syntax::{CommandKind, List, Word};
 
@@ -44,7 +44,7 @@ impl Parser<'_> {
         }
         let word = self.word()?;
         match word.bare() {
-            Some(name) if is_name(name) => Ok(name.to_owned()),
+            Some(name) if is_variable_name(name) => Ok(name.to_owned()),
             _ => Err(self.unread("`for` without the name of a variable")),
         }
     }

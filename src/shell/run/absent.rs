@@ -42,13 +42,13 @@ impl Interpreter<'_> {
     /// Returns true if the command has a long option and the image lacks bash. The program is then assumed to be
     /// busybox, which accepts few long options.
     pub(super) fn may_refuse_options(&self, call: &Call, state: &State) -> bool {
-        call.arguments().iter().any(is_long_option) && self.lacks_program("bash", state)
+        call.arguments().iter().any(is_long_option) && self.image_lacks_program("bash", state)
     }
 
     /// Returns true if the image is known to lack a program, and no command has installed the program.
-    pub(super) fn lacks_program(&self, name: &str, state: &State) -> bool {
+    pub(super) fn image_lacks_program(&self, name: &str, state: &State) -> bool {
         OFTEN_MISSING.contains(&name)
-            && matches!(state.files.look(&format!("/usr/bin/{name}"), self.world), AtPath::Missing)
+            && matches!(state.files.look_up_path(&format!("/usr/bin/{name}"), self.world), AtPath::Missing)
     }
 
     /// Runs a command that may be missing, and joins the result with the state in which the command fails and the

@@ -145,7 +145,7 @@ impl Interpreter<'_> {
         let Some(Path::Known(path)) = path else { return State { directory: None, status: Status::Unknown, ..state } };
         // `cd` into an unknown folder is assumed to succeed only if the script checks the status or has `set -e`.
         let is_status_checked = self.conditions > 0 || state.options.ends_on_failure == Some(true);
-        let is_known_folder = matches!(state.files.look(&path, self.world), AtPath::Folder);
+        let is_known_folder = matches!(state.files.look_up_path(&path, self.world), AtPath::Folder);
         match state.files.is_folder(&path, self.world) {
             Some(false) => state.status = Status::Failure,
             Some(true) if is_status_checked || is_known_folder => {

@@ -197,9 +197,9 @@ pub(super) struct StateFiles<'w, 's> {
 }
 
 impl StateFiles<'_, '_> {
-    fn look(&self, path: &str) -> Option<AtPath> {
+    fn look_up_path(&self, path: &str) -> Option<AtPath> {
         match absolute(&Text::from(path), self.state) {
-            Path::Known(path) => Some(self.state.files.look(&path, self.world)),
+            Path::Known(path) => Some(self.state.files.look_up_path(&path, self.world)),
             Path::Unknown(_) => None,
         }
     }
@@ -207,7 +207,7 @@ impl StateFiles<'_, '_> {
 
 impl FileTests for StateFiles<'_, '_> {
     fn exists(&self, path: &str) -> Option<bool> {
-        match self.look(path)? {
+        match self.look_up_path(path)? {
             AtPath::File(_) | AtPath::Folder => Some(true),
             AtPath::Missing => Some(false),
             AtPath::Unknown(_) => None,
@@ -215,7 +215,7 @@ impl FileTests for StateFiles<'_, '_> {
     }
 
     fn is_file(&self, path: &str) -> Option<bool> {
-        match self.look(path)? {
+        match self.look_up_path(path)? {
             AtPath::File(_) => Some(true),
             AtPath::Folder | AtPath::Missing => Some(false),
             AtPath::Unknown(_) => None,
@@ -223,7 +223,7 @@ impl FileTests for StateFiles<'_, '_> {
     }
 
     fn is_folder(&self, path: &str) -> Option<bool> {
-        match self.look(path)? {
+        match self.look_up_path(path)? {
             AtPath::Folder => Some(true),
             AtPath::File(_) | AtPath::Missing => Some(false),
             AtPath::Unknown(_) => None,
@@ -231,7 +231,7 @@ impl FileTests for StateFiles<'_, '_> {
     }
 
     fn is_filled(&self, path: &str) -> Option<bool> {
-        match self.look(path)? {
+        match self.look_up_path(path)? {
             AtPath::File(content) => match content.text() {
                 Some(text) if text.is_empty() => Some(false),
                 Some(text) if text.is_filled() => Some(true),

@@ -58,7 +58,7 @@ impl Interpreter<'_> {
         let Some(Path::Known(folder)) = folder.map(|folder| absolute(&Text::from(folder), state)) else { return copy };
         let Some(names) = self.world.list(&folder).filter(|_| self.world.is_given(&folder)) else { return copy };
         let is_folder = matches!(absolute(&copy.target, state), Path::Known(target) if
-            matches!(state.files.look(&target, self.world), AtPath::Folder));
+            matches!(state.files.look_up_path(&target, self.world), AtPath::Folder));
         if !is_folder || names.is_empty() || names.iter().any(|name| name.contains('/')) {
             return copy;
         }
@@ -74,7 +74,7 @@ impl Interpreter<'_> {
             return None;
         }
         match absolute(&copy.target, state) {
-            Path::Known(target) => Some(state.files.look(&target, self.world)),
+            Path::Known(target) => Some(state.files.look_up_path(&target, self.world)),
             Path::Unknown(needs) => Some(AtPath::Unknown(needs)),
         }
     }
@@ -106,7 +106,7 @@ impl Interpreter<'_> {
                 word.ends_with('/') || word == "." || word.ends_with("/.") || word.ends_with("/..")
             })
             || copy.sources.len() > 1
-            || match state.files.look(&target, self.world) {
+            || match state.files.look_up_path(&target, self.world) {
                 AtPath::Folder => true,
                 AtPath::File(_) | AtPath::Missing => false,
                 AtPath::Unknown(_) => is_folder(&target)?,
@@ -189,7 +189,7 @@ impl Interpreter<'_> {
     /// becomes unknown.
     fn keep_existing(&mut self, target: &str, copy: &Copy, state: &mut State) -> bool {
         self.note_made(target);
-        match state.files.look(target, self.world) {
+        match state.files.look_up_path(target, self.world) {
             AtPath::Missing => false,
             AtPath::File(_) if copy.if_there == IfThere::Kept => true,
             AtPath::File(_) | AtPath::Folder | AtPath::Unknown(_) => {
@@ -216,7 +216,7 @@ impl Interpreter<'_> {
             && is_folder(&to) == Some(false)
             && has_option(call, 's')
         {
-            match state.files.look(&to, self.world) {
+            match state.files.look_up_path(&to, self.world) {
                 AtPath::File(_) | AtPath::Folder if !has_option(call, 'f') => {
                     return State { status: Status::Failure, ..state };
                 }
@@ -245,7 +245,7 @@ impl Interpreter<'_> {
             return None;
         }
         let Path::Known(to) = absolute(target, state) else { return None };
-        let is_free = has_option(call, 'f') || matches!(state.files.look(&to, self.world), AtPath::Missing);
+        let is_free = has_option(call, 'f') || matches!(state.files.look_up_path(&to, self.world), AtPath::Missing);
         if !is_free || is_folder(&to) != Some(false) {
             return None;
         }
@@ -273,7 +273,7 @@ impl Interpreter<'_> {
                 state.status = Status::Unknown;
                 continue;
             };
-            let entry = state.files.look(path, self.world);
+            let entry = state.files.look_up_path(path, self.world);
             if !matches!(entry, AtPath::Missing) && self.world.is_writable(path) != Some(true) {
                 state.status = Status::Unknown;
             }
@@ -308,7 +308,7 @@ impl Interpreter<'_> {
                 state.status = if is_writable.is_some() { Status::Failure } else { Status::Unknown };
             }
             self.note_made(&path);
-            if matches!(state.files.look(&path, self.world), AtPath::Missing) {
+            if matches!(state.files.look_up_path(&path, self.world), AtPath::Missing) {
                 self.write(&path, Content::default(), &mut state);
             }
         }
@@ -339,7 +339,7 @@ impl Interpreter<'_> {
                     if state.files.has_folder(&path, self.world) == Some(true) {
                         state.files.make_folder(&path, self.world);
                     }
-                    if !matches!(state.files.look(&path, self.world), AtPath::Folder) {
+                    if !matches!(state.files.look_up_path(&path, self.world), AtPath::Folder) {
                         state.status = Status::Unknown;
                     }
                 }
@@ -356,7 +356,7 @@ impl Interpreter<'_> {
     fn make_parents(&mut self, path: &str, state: &mut State) {
         for (index, _) in path.match_indices('/').skip(1) {
             let folder = path.get(..index).unwrap_or_default();
-            if matches!(state.files.look(folder, self.world), AtPath::Missing | AtPath::Unknown(_)) {
+            if matches!(state.files.look_up_path(folder, self.world), AtPath::Missing | AtPath::Unknown(_)) {
                 state.files.make_folder(folder, self.world);
             }
         }

@@ -37,7 +37,7 @@ impl Change {
 
 impl Files {
     /// Returns the file or folder that is currently at `path`.
-    pub(crate) fn look(&self, path: &str, world: &dyn World) -> AtPath {
+    pub(crate) fn look_up_path(&self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get(&world.locate(path)) {
             Some(Change::Written(content)) => return AtPath::File(content.clone()),
             Some(Change::Removed) => return AtPath::Missing,
@@ -45,7 +45,7 @@ impl Files {
             Some(Change::Unknown(needs)) => return AtPath::Unknown(needs.clone()),
             None => {}
         }
-        match (&self.clobbered, world.look(path)) {
+        match (&self.clobbered, world.look_up_path(path)) {
             (None, seen) | (Some(_), seen @ AtPath::Folder) => seen,
             (Some(needs), _) if world.is_writable(path) != Some(false) => {
                 AtPath::Unknown(Needs::thing("the text of {} after {}").with(path).with(needs))
@@ -59,7 +59,7 @@ impl Files {
     pub(crate) fn take(&mut self, path: &str, world: &dyn World) -> AtPath {
         match self.changed.get_mut(&world.locate(path)) {
             Some(Change::Written(content)) => AtPath::File(std::mem::take(content)),
-            _ => self.look(path, world),
+            _ => self.look_up_path(path, world),
         }
     }
 
@@ -88,7 +88,7 @@ impl Files {
     /// mount, which cannot be removed, so that folder becomes unknown.
     pub(crate) fn remove(&mut self, path: &str, world: &dyn World) {
         self.unlink(path, world);
-        let change = match world.look(path) {
+        let change = match world.look_up_path(path) {
             AtPath::Folder => Change::Unknown(Needs::answer("whether {} can be removed").with(path)),
             _ => Change::Removed,
         };
@@ -152,10 +152,10 @@ impl Files {
     /// Returns `Some(true)` if `path` is a folder. An unknown path is assumed to be a folder, because a server could
     /// not otherwise read the files that a script writes there.
     pub(crate) fn is_folder(&self, path: &str, world: &dyn World) -> Option<bool> {
-        match self.look(path, world) {
+        match self.look_up_path(path, world) {
             AtPath::Missing | AtPath::File(_) => Some(false),
             // The path was missing at the container's start, but a command may have created it since.
-            AtPath::Unknown(_) if matches!(world.look(path), AtPath::Missing) => None,
+            AtPath::Unknown(_) if matches!(world.look_up_path(path), AtPath::Missing) => None,
             AtPath::Folder | AtPath::Unknown(_) => Some(true),
         }
     }
@@ -163,7 +163,7 @@ impl Files {
     /// Marks a writable file as unknown. A folder stays a folder.
     pub(crate) fn forget(&mut self, path: &str, needs: &Needs, world: &dyn World) {
         self.unlink(path, world);
-        if world.is_writable(path) != Some(false) && !matches!(self.look(path, world), AtPath::Folder) {
+        if world.is_writable(path) != Some(false) && !matches!(self.look_up_path(path, world), AtPath::Folder) {
             self.changed.insert(world.locate(path), Change::Unknown(needs.clone()));
         }
     }

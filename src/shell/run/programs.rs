@@ -26,7 +26,7 @@ impl Interpreter<'_> {
             };
         }
         // A missing program after `exec` would stop the container, so in that case the program is assumed to exist.
-        if !call.is_exec && self.lacks_program(base_name(name), &state) {
+        if !call.is_exec && self.image_lacks_program(base_name(name), &state) {
             return self.run_or_fail(state, |runner, state| runner.run_plain_program(name, call, state));
         }
         self.run_plain_program(name, call, state)
@@ -89,7 +89,7 @@ impl Interpreter<'_> {
         let start = path.known_start().to_owned();
         for folder in start.split(':').filter(|folder| folder.starts_with('/')) {
             let candidate = format!("{folder}/{name}");
-            match state.files.look(&candidate, self.world) {
+            match state.files.look_up_path(&candidate, self.world) {
                 AtPath::File(_) if !self.world.is_executable(&candidate) => {}
                 AtPath::File(_) => return Some(Ok(candidate)),
                 AtPath::Unknown(needs) if self.world.locate(&candidate) != candidate => return Some(Err(needs)),
@@ -100,7 +100,7 @@ impl Interpreter<'_> {
     }
 
     fn is_object_file(&self, path: &str, state: &State) -> bool {
-        matches!(state.files.look(path, self.world), AtPath::File(_))
+        matches!(state.files.look_up_path(path, self.world), AtPath::File(_))
     }
 
     /// Runs a program whose name contains a slash.
@@ -108,14 +108,14 @@ impl Interpreter<'_> {
         match absolute(&Text::from(program_path), &state) {
             Path::Known(path) if self.is_object_file(&path, &state) => self.run_file(&path, &call, state),
             Path::Known(path) => {
-                if matches!(state.files.look(&path, self.world), AtPath::Missing) {
+                if matches!(state.files.look_up_path(&path, self.world), AtPath::Missing) {
                     self.outcome.missing_script = Some(path);
                     return Some(State { status: Status::Failure, ..state });
                 }
                 if let Some(known) = self.world.known_command(&path, call.arguments()) {
                     return self.run_known(&known, call, state);
                 }
-                if let AtPath::Unknown(needs) = state.files.look(&path, self.world) {
+                if let AtPath::Unknown(needs) = state.files.look_up_path(&path, self.world) {
                     self.note_unread(&path, &needs);
                 }
                 self.run_unknown_program(&call, &Needs::thing("{}").with(path), state)
@@ -150,7 +150,7 @@ impl Interpreter<'_> {
         self.outcome.scripts.push(path.to_owned());
         let parameters =
             Parameters { zero: Text::from(path), list: call.arguments().to_vec(), rest: call.rest.clone() };
-        let is_missing = dialect == Dialect::Bash && !call.is_exec && self.lacks_program("bash", &state);
+        let is_missing = dialect == Dialect::Bash && !call.is_exec && self.image_lacks_program("bash", &state);
         let before = std::mem::replace(&mut self.dialect, dialect);
         let options = std::mem::replace(&mut state.options, options);
         let run = |runner: &mut Self, state| runner.run_inner_shell(&text, parameters, call.is_exec, state);

@@ -153,7 +153,7 @@ impl Interpreter<'_> {
     }
 
     fn is_missing(&self, path: &Path, state: &State) -> bool {
-        matches!(path, Path::Known(path) if matches!(state.files.look(path, self.world), AtPath::Missing))
+        matches!(path, Path::Known(path) if matches!(state.files.look_up_path(path, self.world), AtPath::Missing))
     }
 
     fn opens_for_reading(&mut self, path: &Path, state: &State) -> Option<bool> {
@@ -173,7 +173,7 @@ impl Interpreter<'_> {
     pub(super) fn opens_for_writing(&self, path: &Path, state: &State) -> Option<bool> {
         match path {
             Path::Known(path) if path.starts_with("/dev/") || path.starts_with("/proc/") => Some(true),
-            Path::Known(path) if matches!(state.files.look(path, self.world), AtPath::Folder) => Some(false),
+            Path::Known(path) if matches!(state.files.look_up_path(path, self.world), AtPath::Folder) => Some(false),
             Path::Known(path) => state.files.can_write(path, self.world),
             Path::Unknown(_) => None,
         }
@@ -246,7 +246,7 @@ impl Interpreter<'_> {
                     self.forget_file(&Path::Known(path), &TWICE, state);
                     return Stream::Unknown(TWICE);
                 }
-                if truncates || matches!(state.files.look(&path, self.world), AtPath::Missing) {
+                if truncates || matches!(state.files.look_up_path(&path, self.world), AtPath::Missing) {
                     self.put(&path, Content::default(), state);
                 }
                 Stream::File(path)
@@ -263,7 +263,7 @@ impl Interpreter<'_> {
     pub(super) fn look(&mut self, path: &str, state: &State) -> AtPath {
         self.note(path);
         self.touched.read.insert(path.to_owned());
-        state.files.look(path, self.world)
+        state.files.look_up_path(path, self.world)
     }
 
     /// Returns the text on the current command's standard input.

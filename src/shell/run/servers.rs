@@ -64,7 +64,7 @@ impl Interpreter<'_> {
         }
         let Some(file) = call.words.get(1) else { return false };
         let Path::Known(path) = absolute(file, state) else { return false };
-        let AtPath::File(content) = state.files.look(&path, self.world) else { return false };
+        let AtPath::File(content) = state.files.look_up_path(&path, self.world) else { return false };
         self.world.meter().work(content.size());
         content.parts().iter().any(|part| part.text.known().is_some_and(sets_daemonize))
     }

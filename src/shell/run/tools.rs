@@ -26,7 +26,7 @@ const READ_ALL: [&str; 7] = ["cat", "cut", "envsubst", "sort", "tee", "tr", "wc"
 /// Returns true if the file that `operand` names certainly exists. `-` is the standard input, which always exists.
 fn is_there(operand: &Text, state: &State, world: &dyn World) -> bool {
     operand.known() == Some("-")
-        || matches!(absolute(operand, state), Path::Known(path) if matches!(state.files.look(&path, world), AtPath::File(_)))
+        || matches!(absolute(operand, state), Path::Known(path) if matches!(state.files.look_up_path(&path, world), AtPath::File(_)))
 }
 
 /// Returns true if this argument of `find` neither runs a command nor changes a file.
@@ -200,7 +200,7 @@ impl Interpreter<'_> {
         let super::streams::Stream::File(target) = state.streams.get(1) else { return false };
         let Path::Known(source) = absolute(file, state) else { return false };
         let (AtPath::File(content), AtPath::File(target_content)) =
-            (self.look(&source, state), state.files.look(&target, self.world))
+            (self.look(&source, state), state.files.look_up_path(&target, self.world))
         else {
             return false;
         };

@@ -21,7 +21,7 @@ pub(crate) trait World {
     fn meter(&self) -> &Meter;
 
     /// Looks up an absolute path in the container's file system.
-    fn look(&self, path: &str) -> AtPath;
+    fn look_up_path(&self, path: &str) -> AtPath;
 
     /// Returns the names in `folder`; `None` unless all of them are known and no script can change them.
     fn list(&self, folder: &str) -> Option<Vec<String>>;

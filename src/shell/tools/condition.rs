@@ -147,7 +147,7 @@ impl Reader<'_> {
         if operator != "-v" {
             return unary(operator, &text, self.files).unwrap_or(Truth::Unknown);
         }
-        match text.known().filter(|name| is_name(name)).map(|name| self.variables.get(name)) {
+        match text.known().filter(|name| is_variable_name(name)).map(|name| self.variables.get(name)) {
             Some(Value::Set(_)) => Truth::True,
             Some(Value::Unset) => Truth::False,
             _ => Truth::Unknown,
@@ -184,7 +184,7 @@ impl Reader<'_> {
     }
 }
 
-fn is_name(name: &str) -> bool {
+fn is_variable_name(name: &str) -> bool {
     name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
 }
 

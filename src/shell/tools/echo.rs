@@ -11,7 +11,7 @@ use crate::shell::tools::unseen::{bounded, needs_of, unseen};
 /// Returns the output of `echo` with these arguments.
 pub(crate) fn echo(arguments: &[Text], dialect: Dialect) -> Text {
     let needs = needs_of(arguments, &Needs::answer("which `echo` the shell has"));
-    let Some(options) = Options::read(arguments, dialect) else {
+    let Some(options) = Options::parse(arguments, dialect) else {
         // A single unknown argument is either printed as one line, or is an option and prints no line.
         let is_one_line = matches!(arguments, [word] if word.unknown().is_some() && word.shape() <= Shape::Line);
         return unseen(if is_one_line { Shape::Ended } else { Shape::Any }, &needs);
@@ -50,7 +50,7 @@ struct Options {
 
 impl Options {
     /// Parses the leading options of `echo`; `None` if it is uncertain which arguments are options.
-    fn read(arguments: &[Text], dialect: Dialect) -> Option<Self> {
+    fn parse(arguments: &[Text], dialect: Dialect) -> Option<Self> {
         let mut options = Self { newline: Some(true), ..Self::default() };
         for word in arguments {
             let Some(known) = word.known() else {

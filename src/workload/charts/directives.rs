@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::redis::to_arguments;
+use crate::redis::directive_to_arguments;
 
 const MAXMEMORY: &str = "maxmemory";
 const POLICY: &str = "maxmemory-policy";
@@ -49,7 +49,7 @@ pub(crate) enum DirectiveForm {
 
 impl Directives {
     /// Returns the dotted Helm values key under which `directive` is set.
-    pub(crate) fn key(self, directive: &str) -> String {
+    pub(crate) fn values_key_for_directive(self, directive: &str) -> String {
         match self {
             Self::Map(key) => format!("{key}.{directive}"),
             Self::Named { maxmemory, .. } if directive == MAXMEMORY => maxmemory.to_owned(),
@@ -63,13 +63,13 @@ impl Directives {
 
     /// Returns the Helm values key that contains `directive`. For a map, this is the map's key, since the user may
     /// spell the entry differently.
-    pub(crate) fn holder(self, directive: &str) -> String {
-        if let Self::Map(key) = self { key.to_owned() } else { self.key(directive) }
+    pub(crate) fn values_key_containing_directive(self, directive: &str) -> String {
+        if let Self::Map(key) = self { key.to_owned() } else { self.values_key_for_directive(directive) }
     }
 
     /// Returns the key of the list of lines that can also set a directive with a dedicated key; `None` for any other
     /// directive.
-    pub(crate) fn other_key(self, directive: &str) -> Option<&'static str> {
+    pub(crate) fn find_alternative_list_key(self, directive: &str) -> Option<&'static str> {
         match self {
             Self::Named { others, .. } if directive == MAXMEMORY => Some(others),
             _ => None,
@@ -78,12 +78,12 @@ impl Directives {
 
     /// Replaces a dedicated maxmemory key, which would also turn eviction on, with the chart's list of redis.conf
     /// lines.
-    pub(crate) fn without_eviction(self) -> Self {
-        self.other_key(MAXMEMORY).map_or(self, Self::LineList)
+    pub(crate) fn avoid_key_that_enables_eviction(self) -> Self {
+        self.find_alternative_list_key(MAXMEMORY).map_or(self, Self::LineList)
     }
 
     /// Returns the edit of the Helm values that sets one directive. `key_prefix` is prepended to the values key.
-    pub(crate) fn to_edit(
+    pub(crate) fn build_directive_edit(
         self,
         key_prefix: &str,
         name: &str,
@@ -96,10 +96,12 @@ impl Directives {
             Self::Map(_) => DirectiveForm::Whole,
             Self::LineList(_) | Self::Named { .. } => DirectiveForm::Items(vec![format!("{name} {value}").into()]),
             Self::MapList(_) => DirectiveForm::Items(vec![json!({name: value})]),
-            Self::Options(_) => DirectiveForm::Items(to_arguments(name, value).into_iter().map(Value::from).collect()),
+            Self::Options(_) => {
+                DirectiveForm::Items(directive_to_arguments(name, value).into_iter().map(Value::from).collect())
+            }
         };
         DirectiveEdit {
-            key: format!("{key_prefix}{}", self.key(name)),
+            key: format!("{key_prefix}{}", self.values_key_for_directive(name)),
             name: name.to_owned(),
             value: value.to_owned(),
             form,
@@ -109,7 +111,7 @@ impl Directives {
     /// Returns the Helm keys and values that set a directive in a chart with a dedicated maxmemory key. They preserve
     /// the server's eviction policy, since the chart's default would evict keys. `merged_values` includes the chart's
     /// defaults, and `user_values` does not.
-    pub(crate) fn set_named<'v>(
+    pub(crate) fn list_dedicated_key_values<'v>(
         self,
         name: &str,
         value: &'v str,
@@ -117,8 +119,10 @@ impl Directives {
         user_values: &Value,
     ) -> Vec<(&'static str, &'v str)> {
         let Self::Named { maxmemory, policy, .. } = self else { return Vec::new() };
-        let is_in_force = find(merged_values, maxmemory).is_some_and(|size| !size.is_null() && size != "");
-        let keeps_choice = find(user_values, policy).is_none_or(|chosen| chosen.is_null() || chosen == DEFAULT_POLICY);
+        let is_in_force =
+            find_by_dotted_key(merged_values, maxmemory).is_some_and(|size| !size.is_null() && size != "");
+        let keeps_choice =
+            find_by_dotted_key(user_values, policy).is_none_or(|chosen| chosen.is_null() || chosen == DEFAULT_POLICY);
         match name {
             MAXMEMORY if is_in_force => vec![(maxmemory, value)],
             MAXMEMORY if keeps_choice => vec![(maxmemory, value), (policy, DEFAULT_POLICY)],
@@ -128,7 +132,11 @@ impl Directives {
     }
 
     /// Returns the Helm keys and values that set all of `directives` in a new release.
-    pub(crate) fn set_all(self, directives: &[(&str, String)], default_lines: &[&str]) -> Vec<(&'static str, Value)> {
+    pub(crate) fn list_values_for_new_release(
+        self,
+        directives: &[(&str, String)],
+        default_lines: &[&str],
+    ) -> Vec<(&'static str, Value)> {
         let mut lines: Vec<String> = directives.iter().map(|(name, value)| format!("{name} {value}")).collect();
         let value_of = |wanted: &str| directives.iter().find(|(name, _)| *name == wanted).map(|(_, value)| value);
         let all = directives.iter();
@@ -141,7 +149,9 @@ impl Directives {
             }
             Self::LineList(key) => vec![(key, lines.into())],
             Self::Map(key) => vec![(key, all.cloned().collect())],
-            Self::MapList(key) => vec![(key, all.map(|(name, value)| json!({*name: split_words(value)})).collect())],
+            Self::MapList(key) => {
+                vec![(key, all.map(|(name, value)| json!({*name: to_list_if_several_words(value)})).collect())]
+            }
             Self::Options(key) => {
                 let words = all.flat_map(|(name, value)| [format!("--{name}"), value.trim_matches('"').to_owned()]);
                 vec![(key, words.collect())]
@@ -155,8 +165,8 @@ impl Directives {
 
     /// Formats a directive's Helm key and value as the text that follows "set" in advice. `key_prefix` is prepended to
     /// each key.
-    pub(crate) fn assignment(self, key_prefix: &str, name: &str, value: &str) -> String {
-        let key = format!("{key_prefix}{}", self.key(name));
+    pub(crate) fn format_assignment_for_advice(self, key_prefix: &str, name: &str, value: &str) -> String {
+        let key = format!("{key_prefix}{}", self.values_key_for_directive(name));
         match self {
             Self::Lines(_) => format!("`{name} {value}` in {key}"),
             // Without quotes, YAML would read the value as a boolean or as an empty string.
@@ -176,7 +186,7 @@ impl Directives {
             Self::Options(_)
                 if value.contains([' ', '"']) || value.parse::<u64>().is_ok() || matches!(value, "yes" | "no") =>
             {
-                format!("`{:?}` in {key}", to_arguments(name, value))
+                format!("`{:?}` in {key}", directive_to_arguments(name, value))
             }
             Self::Options(_) => format!("`[--{name}, {value}]` in {key}"),
         }
@@ -184,12 +194,12 @@ impl Directives {
 }
 
 /// Returns a list if the value has several words, since the chart passes a string as a single argument.
-fn split_words(value: &str) -> Value {
+fn to_list_if_several_words(value: &str) -> Value {
     if value.contains(' ') { value.split(' ').collect() } else { value.trim_matches('"').into() }
 }
 
 /// Returns the Helm value at a dotted key such as `master.resources`.
-pub(super) fn find<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
+pub(super) fn find_by_dotted_key<'a>(values: &'a Value, key: &str) -> Option<&'a Value> {
     key.split('.').try_fold(values, |value, name| value.get(name))
 }
 
@@ -203,17 +213,18 @@ mod tests {
 
     #[test]
     fn setting_the_maxmemory_key_does_not_enable_eviction() {
-        let set = |merged, given| NAMED.set_named("maxmemory", "1gb", &merged, &given);
+        let set = |merged, given| NAMED.list_dedicated_key_values("maxmemory", "1gb", &merged, &given);
         let defaults = json!({"size": "", "policy": "allkeys-lru"});
         assert_eq!(set(defaults.clone(), json!({})), [("size", "1gb"), ("policy", "noeviction")]);
         assert_eq!(set(defaults, json!({"policy": "volatile-lru"})), []);
         assert_eq!(set(json!({"size": "2gb"}), json!({"size": "2gb"})), [("size", "1gb")]);
-        assert_eq!(NAMED.without_eviction().key("maxmemory"), "lines");
+        assert_eq!(NAMED.avoid_key_that_enables_eviction().values_key_for_directive("maxmemory"), "lines");
     }
 
     #[test]
     fn a_new_release_keeps_the_default_lines_that_it_does_not_set() {
-        let set = Directives::Lines("conf").set_all(&[("save", "60 1".to_owned())], &["save \"\"", "loglevel notice"]);
+        let set = Directives::Lines("conf")
+            .list_values_for_new_release(&[("save", "60 1".to_owned())], &["save \"\"", "loglevel notice"]);
         assert_eq!(set, [("conf", json!("loglevel notice\nsave 60 1\n"))]);
     }
 }

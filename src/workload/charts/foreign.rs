@@ -4,8 +4,11 @@
 use serde_json::Value;
 
 use super::ChartRelease;
-use super::directives::find;
-use super::ignored::{DIRECTIVE_KEYS, SECTIONS, find_directive, has_memory, has_preset, takes_directives};
+use super::directives::find_by_dotted_key;
+use super::ignored::{
+    DIRECTIVE_KEYS, SECTION_PREFIXES, find_directive_argument, reads_directives_from_key, sets_memory_limit_or_request,
+    sets_non_default_preset,
+};
 use super::keys::{SectionSelector, ValueSetting};
 
 /// The Helm values keys under which various charts configure the PersistentVolumeClaim.
@@ -22,7 +25,7 @@ const DIRECTIVES: [&str; 7] =
 
 /// The Helm values that the user gave a release, with the key prefix that applies to one of its workloads.
 #[derive(Debug, Clone)]
-pub(crate) struct ReleaseValues {
+pub(crate) struct UserReleaseValues {
     pub(crate) values: Value,
     /// The key prefix of the workload's chart, such as `valkey.`; empty unless the chart is a subchart.
     pub(crate) prefix: String,
@@ -32,29 +35,33 @@ pub(crate) struct ReleaseValues {
     pub(crate) makes_secret: bool,
 }
 
-impl ReleaseValues {
+impl UserReleaseValues {
     /// Recognises the Helm chart that rendered a workload, even if the chart is a dependency with an alias.
-    pub(crate) fn find_chart(&self, object: &Value, server_container: &str) -> Option<ChartRelease> {
-        ChartRelease::of(object, server_container).or_else(|| {
-            ChartRelease::of_alias(object, server_container, self.prefix.split_terminator('.').next_back()?)
+    pub(crate) fn recognise_chart(&self, object: &Value, server_container: &str) -> Option<ChartRelease> {
+        ChartRelease::recognise_from_workload(object, server_container).or_else(|| {
+            ChartRelease::recognise_from_aliased_workload(
+                object,
+                server_container,
+                self.prefix.split_terminator('.').next_back()?,
+            )
         })
     }
 }
 
 /// A Helm value under a key that the chart does not read. Both keys are full paths from the root of the release's
 /// values.
-pub(crate) struct ForeignValue {
+pub(crate) struct MisplacedValue {
     pub(crate) key: String,
     /// The key under which the chart reads this setting, if known.
-    pub(crate) home: Option<String>,
-    pub(crate) intent: Intent,
+    pub(crate) correct_key: Option<String>,
+    pub(crate) intent: IntendedEffect,
     /// True if the key is outside the chart's prefix in the release's values.
-    pub(crate) is_stray: bool,
+    pub(crate) is_outside_chart_prefix: bool,
 }
 
 /// The effect that a misplaced Helm value has in the charts that do read its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Intent {
+pub(crate) enum IntendedEffect {
     Claim(bool),
     ClaimSize(String),
     StorageClass(String),
@@ -77,57 +84,60 @@ pub(crate) enum Intent {
 impl ChartRelease {
     /// Lists the Helm values meant for this workload that its chart ignores. A value is omitted if the user also set
     /// the correct key.
-    pub(crate) fn list_foreign_values(self, release: &ReleaseValues) -> Vec<ForeignValue> {
-        if !self.installs_only_servers() {
+    pub(crate) fn list_misplaced_values(self, release: &UserReleaseValues) -> Vec<MisplacedValue> {
+        if !self.is_dedicated_redis_chart() {
             return Vec::new();
         }
-        let mut search = Search { chart: self, release, start: "", foreign: Vec::new() };
+        let mut search = MisplacedValueSearch { chart: self, release, searched_prefix: "", misplaced: Vec::new() };
         for start in std::iter::once(&release.prefix).chain(&release.stray_prefixes) {
-            search.start = start;
-            for section in SECTIONS.into_iter().filter(|section| self.is_meant_by(section)) {
+            search.searched_prefix = start;
+            for section in SECTION_PREFIXES.into_iter().filter(|section| self.is_targeted_by_section(section)) {
                 // Outside the chart's prefix, `redis.` and `valkey.` are searched as prefixes, so skip them as
                 // sections.
-                if search.is_stray() && start.is_empty() && ["redis.", "valkey."].contains(&section) {
+                if search.is_searching_outside_chart_prefix()
+                    && start.is_empty()
+                    && ["redis.", "valkey."].contains(&section)
+                {
                     continue;
                 }
-                search.add_claim(section);
-                search.add_resources(section);
-                search.add_directives(section);
+                search.add_misplaced_claim_values(section);
+                search.add_misplaced_resources(section);
+                search.add_misplaced_directives(section);
             }
-            if self.is_meant_by("") {
-                search.add_password();
-                search.add_topology();
+            if self.is_targeted_by_section("") {
+                search.add_misplaced_password_values();
+                search.add_misplaced_topology_values();
             }
         }
-        search.foreign
+        search.misplaced
     }
 
     /// Returns the Helm values key that enables the server's PersistentVolumeClaim.
-    pub(crate) fn claim_switch(self) -> Option<&'static str> {
+    pub(crate) fn persistence_enabled_key(self) -> Option<&'static str> {
         self.server.persistence?.first().copied()
     }
 
     /// Returns true if the Helm values under a prefix such as `replica.` are meant for this workload. Values for all
     /// servers count only for the master.
-    fn is_meant_by(self, section_prefix: &str) -> bool {
+    fn is_targeted_by_section(self, section_prefix: &str) -> bool {
         let is_of_replicas = |key: &str| key.starts_with("replica.") || key.starts_with("slave.");
         matches!(self.server.selector, SectionSelector::Component("node"))
             || is_of_replicas(section_prefix) == is_of_replicas(self.server.resources)
     }
 }
 
-struct Search<'a> {
+struct MisplacedValueSearch<'a> {
     chart: ChartRelease,
-    release: &'a ReleaseValues,
+    release: &'a UserReleaseValues,
     /// The prefix of Helm values keys that is currently being searched.
-    start: &'a str,
-    foreign: Vec<ForeignValue>,
+    searched_prefix: &'a str,
+    misplaced: Vec<MisplacedValue>,
 }
 
-impl<'a> Search<'a> {
-    fn add_claim(&mut self, section_prefix: &str) {
+impl<'a> MisplacedValueSearch<'a> {
+    fn add_misplaced_claim_values(&mut self, section_prefix: &str) {
         let server = self.chart.server;
-        let switch = self.chart.claim_switch();
+        let switch = self.chart.persistence_enabled_key();
         let Some((own_map, own_size)) = server.claim_size.and_then(|key| key.rsplit_once('.')) else { return };
         let (class, existing) = match (own_size, server.selector) {
             ("requestedSize", _) => (Some("className"), Some("persistentVolumeClaimName")),
@@ -140,99 +150,124 @@ impl<'a> Search<'a> {
         };
         let class = class.map(|name| format!("{own_map}.{name}"));
         let existing = existing.map(|name| format!("{own_map}.{name}"));
-        if self.is_off(switch) || self.own(existing.as_deref()).is_some() {
+        if self.is_set_to_false(switch) || self.get_value_under_chart_prefix(existing.as_deref()).is_some() {
             return;
         }
         for map in CLAIM_MAPS {
             let key = |name: &str| format!("{section_prefix}{map}.{name}");
-            if let Some(is_on) = self.written(&key("enabled")).and_then(Value::as_bool) {
-                self.add(&key("enabled"), switch.or(server.claim_size), Intent::Claim(is_on));
+            if let Some(is_on) = self.get_value_under_searched_prefix(&key("enabled")).and_then(Value::as_bool) {
+                self.add_unless_correct_key_is_set(
+                    &key("enabled"),
+                    switch.or(server.claim_size),
+                    IntendedEffect::Claim(is_on),
+                );
                 if !is_on {
                     continue;
                 }
             }
-            self.add_texts(&["size", "requestedSize"].map(key), server.claim_size, Intent::ClaimSize);
-            self.add_texts(
+            self.add_misplaced_strings(
+                &["size", "requestedSize"].map(key),
+                server.claim_size,
+                IntendedEffect::ClaimSize,
+            );
+            self.add_misplaced_strings(
                 &["storageClass", "storageClassName", "className"].map(key),
                 class.as_deref(),
-                Intent::StorageClass,
+                IntendedEffect::StorageClass,
             );
-            self.add_texts(
+            self.add_misplaced_strings(
                 &["existingClaim", "persistentVolumeClaimName"].map(key),
                 existing.as_deref(),
-                Intent::ExistingClaim,
+                IntendedEffect::ExistingClaim,
             );
         }
     }
 
-    fn add_password(&mut self) {
+    fn add_misplaced_password_values(&mut self) {
         let password_keys = &self.chart.chart.password_keys;
-        if self.is_off(password_keys.switch) {
+        if self.is_set_to_false(password_keys.switch) {
             return;
         }
-        if self.own(password_keys.secret).is_some() {
-            return self.add_texts(&SECRET_KEYS, password_keys.secret_key, Intent::SecretKey);
+        if self.get_value_under_chart_prefix(password_keys.secret).is_some() {
+            return self.add_misplaced_strings(&SECRET_KEYS, password_keys.secret_key, IntendedEffect::SecretKey);
         }
         let product = self.chart.chart.name.split('-').next().unwrap_or_default();
         let global = format!("global.{product}.password");
-        let has_global = self.get("", &global).is_some() || self.own(Some(&global)).is_some();
-        if self.own(password_keys.literal).is_some() || (has_global && self.chart.chart.publisher == Some("bitnami")) {
+        let has_global = self.get_non_empty_value("", &global).is_some()
+            || self.get_value_under_chart_prefix(Some(&global)).is_some();
+        if self.get_value_under_chart_prefix(password_keys.literal).is_some()
+            || (has_global && self.chart.chart.publisher == Some("bitnami"))
+        {
             return;
         }
         for key in PASSWORD_SWITCHES {
-            if let Some(is_on) = self.written(key).and_then(Value::as_bool) {
-                self.add(key, password_keys.switch.or(password_keys.secret), Intent::Login(is_on));
+            if let Some(is_on) = self.get_value_under_searched_prefix(key).and_then(Value::as_bool) {
+                self.add_unless_correct_key_is_set(
+                    key,
+                    password_keys.switch.or(password_keys.secret),
+                    IntendedEffect::Login(is_on),
+                );
                 if !is_on {
                     return;
                 }
             }
         }
-        self.add_texts(&SECRETS, password_keys.secret, Intent::Secret);
+        self.add_misplaced_strings(&SECRETS, password_keys.secret, IntendedEffect::Secret);
         for keys in [PASSWORDS.as_slice(), &["global.redis.password", "global.valkey.password"]] {
-            self.add_texts(keys, password_keys.literal.or(password_keys.secret), |_| Intent::Password);
+            self.add_misplaced_strings(keys, password_keys.literal.or(password_keys.secret), |_| {
+                IntendedEffect::Password
+            });
         }
     }
 
-    fn add_resources(&mut self, section_prefix: &str) {
-        let ReleaseValues { values, prefix, .. } = self.release;
+    fn add_misplaced_resources(&mut self, section_prefix: &str) {
+        let UserReleaseValues { values, prefix, .. } = self.release;
         let correct_key = self.chart.server.resources;
         let key = format!("{section_prefix}resources");
-        let full_key = format!("{}{key}", self.start);
+        let full_key = format!("{}{key}", self.searched_prefix);
         let has_presets = self.chart.chart.has_presets;
-        if has_presets && has_preset(values, &format!("{prefix}{correct_key}")) {
+        if has_presets && sets_non_default_preset(values, &format!("{prefix}{correct_key}")) {
             return;
         }
-        if let Some(resources) = self.written(&key)
-            && has_memory(values, &full_key)
+        if let Some(resources) = self.get_value_under_searched_prefix(&key)
+            && sets_memory_limit_or_request(values, &full_key)
         {
-            self.add(&key, Some(correct_key), Intent::Resources(resources.clone()));
-        } else if has_preset(values, &full_key) && self.own(Some(correct_key)).is_none() {
+            self.add_unless_correct_key_is_set(&key, Some(correct_key), IntendedEffect::Resources(resources.clone()));
+        } else if sets_non_default_preset(values, &full_key)
+            && self.get_value_under_chart_prefix(Some(correct_key)).is_none()
+        {
             let correct_key = if has_presets { format!("{correct_key}Preset") } else { correct_key.to_owned() };
-            self.add(&format!("{key}Preset"), Some(&correct_key), Intent::Preset);
+            self.add_unless_correct_key_is_set(&format!("{key}Preset"), Some(&correct_key), IntendedEffect::Preset);
         }
     }
 
-    fn add_directives(&mut self, section_prefix: &str) {
+    fn add_misplaced_directives(&mut self, section_prefix: &str) {
         let server = self.chart.server;
         for key in DIRECTIVE_KEYS.map(|ending| format!("{section_prefix}{ending}")) {
-            let Some(lines) = self.written(&key) else { continue };
-            if !self.is_stray() && self.chart.list_sections().iter().any(|section| takes_directives(section, &key)) {
+            let Some(lines) = self.get_value_under_searched_prefix(&key) else { continue };
+            if !self.is_searching_outside_chart_prefix()
+                && self.chart.list_effective_sections().iter().any(|section| reads_directives_from_key(section, &key))
+            {
                 continue;
             }
             for name in DIRECTIVES {
-                let Some(argument) = find_directive(lines, name) else { continue };
-                let correct_key = server.directives.map(|directives| directives.key(name));
+                let Some(argument) = find_directive_argument(lines, name) else { continue };
+                let correct_key = server.directives.map(|directives| directives.values_key_for_directive(name));
                 let mut effective_values = [correct_key.as_deref(), server.shared_lines, server.options]
                     .into_iter()
-                    .filter_map(|key| self.own(key));
-                if !effective_values.any(|lines| find_directive(lines, name).is_some()) {
-                    self.push(&key, correct_key.as_deref(), Intent::Directive { name, argument });
+                    .filter_map(|key| self.get_value_under_chart_prefix(key));
+                if !effective_values.any(|lines| find_directive_argument(lines, name).is_some()) {
+                    self.add_misplaced_value(
+                        &key,
+                        correct_key.as_deref(),
+                        IntendedEffect::Directive { name, argument },
+                    );
                 }
             }
         }
     }
 
-    fn add_topology(&mut self) {
+    fn add_misplaced_topology_values(&mut self) {
         let switches = self.chart.chart.failover.unwrap_or_default();
         let find_switch = |wanted: &str| {
             switches.iter().find_map(|setting| match setting {
@@ -244,66 +279,81 @@ impl<'a> Search<'a> {
             SectionSelector::Kind(_) => Some("replica.enabled"),
             _ => find_switch("replication").or_else(|| find_switch("true")),
         };
-        match self.written("architecture").and_then(Value::as_str) {
-            Some("standalone") => return self.add("architecture", correct_key, Intent::Replication(false)),
-            Some("replication") => self.add("architecture", correct_key, Intent::Replication(true)),
+        match self.get_value_under_searched_prefix("architecture").and_then(Value::as_str) {
+            Some("standalone") => {
+                return self.add_unless_correct_key_is_set(
+                    "architecture",
+                    correct_key,
+                    IntendedEffect::Replication(false),
+                );
+            }
+            Some("replication") => {
+                self.add_unless_correct_key_is_set("architecture", correct_key, IntendedEffect::Replication(true))
+            }
             _ => {}
         }
         // Before version 14, Bitnami's chart enabled replicas with `cluster.enabled`.
-        if correct_key == Some("architecture") && self.written("cluster.enabled") == Some(&Value::Bool(false)) {
-            self.add("cluster.enabled", correct_key, Intent::Replication(false));
+        if correct_key == Some("architecture")
+            && self.get_value_under_searched_prefix("cluster.enabled") == Some(&Value::Bool(false))
+        {
+            self.add_unless_correct_key_is_set("cluster.enabled", correct_key, IntendedEffect::Replication(false));
         }
-        if self.written("sentinel.enabled") == Some(&Value::Bool(true)) {
-            self.add("sentinel.enabled", find_switch("true"), Intent::Sentinels);
+        if self.get_value_under_searched_prefix("sentinel.enabled") == Some(&Value::Bool(true)) {
+            self.add_unless_correct_key_is_set("sentinel.enabled", find_switch("true"), IntendedEffect::Sentinels);
         }
     }
 
-    fn add_texts(&mut self, keys: &[impl AsRef<str>], correct_key: Option<&str>, intent: fn(String) -> Intent) {
+    fn add_misplaced_strings(
+        &mut self,
+        keys: &[impl AsRef<str>],
+        correct_key: Option<&str>,
+        intent: fn(String) -> IntendedEffect,
+    ) {
         for key in keys.iter().map(AsRef::as_ref) {
             // A value that contains a Helm template can't be compared with the rendered manifest.
-            if let Some(text) = self.written(key).and_then(Value::as_str)
+            if let Some(text) = self.get_value_under_searched_prefix(key).and_then(Value::as_str)
                 && !text.contains("{{")
             {
-                self.add(key, correct_key, intent(text.to_owned()));
+                self.add_unless_correct_key_is_set(key, correct_key, intent(text.to_owned()));
             }
         }
     }
 
     /// Records `key` as misplaced unless `correct_key` has a value, which includes the case that both are the same key.
-    fn add(&mut self, key: &str, correct_key: Option<&str>, intent: Intent) {
-        if self.own(correct_key).is_none() {
-            self.push(key, correct_key, intent);
+    fn add_unless_correct_key_is_set(&mut self, key: &str, correct_key: Option<&str>, intent: IntendedEffect) {
+        if self.get_value_under_chart_prefix(correct_key).is_none() {
+            self.add_misplaced_value(key, correct_key, intent);
         }
     }
 
-    fn push(&mut self, key: &str, correct_key: Option<&str>, intent: Intent) {
-        self.foreign.push(ForeignValue {
-            key: format!("{}{key}", self.start),
-            home: correct_key.map(|correct_key| format!("{}{correct_key}", self.release.prefix)),
+    fn add_misplaced_value(&mut self, key: &str, correct_key: Option<&str>, intent: IntendedEffect) {
+        self.misplaced.push(MisplacedValue {
+            key: format!("{}{key}", self.searched_prefix),
+            correct_key: correct_key.map(|correct_key| format!("{}{correct_key}", self.release.prefix)),
             intent,
-            is_stray: self.is_stray(),
+            is_outside_chart_prefix: self.is_searching_outside_chart_prefix(),
         });
     }
 
-    fn is_stray(&self) -> bool {
-        self.start != self.release.prefix
+    fn is_searching_outside_chart_prefix(&self) -> bool {
+        self.searched_prefix != self.release.prefix
     }
 
-    fn is_off(&self, switch_key: Option<&str>) -> bool {
-        self.own(switch_key) == Some(&Value::Bool(false))
+    fn is_set_to_false(&self, switch_key: Option<&str>) -> bool {
+        self.get_value_under_chart_prefix(switch_key) == Some(&Value::Bool(false))
     }
 
     /// Returns the user's non-empty Helm value at `key` under the chart's prefix.
-    fn own(&self, key: Option<&str>) -> Option<&'a Value> {
-        self.get(&self.release.prefix, key?)
+    fn get_value_under_chart_prefix(&self, key: Option<&str>) -> Option<&'a Value> {
+        self.get_non_empty_value(&self.release.prefix, key?)
     }
 
-    fn written(&self, key: &str) -> Option<&'a Value> {
-        self.get(self.start, key)
+    fn get_value_under_searched_prefix(&self, key: &str) -> Option<&'a Value> {
+        self.get_non_empty_value(self.searched_prefix, key)
     }
 
-    fn get(&self, prefix: &str, key: &str) -> Option<&'a Value> {
-        let value = find(&self.release.values, &format!("{prefix}{key}"))?;
+    fn get_non_empty_value(&self, prefix: &str, key: &str) -> Option<&'a Value> {
+        let value = find_by_dotted_key(&self.release.values, &format!("{prefix}{key}"))?;
         let is_empty = value.is_null() || value == "" || value.as_object().is_some_and(serde_json::Map::is_empty);
         if is_empty { None } else { Some(value) }
     }

@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use super::ChartRelease;
-use super::directives::find;
-use super::keys::{Section, SectionSelector};
-use crate::kubernetes::plain;
+use super::directives::find_by_dotted_key;
+use super::keys::{ChartSection, SectionSelector};
+use crate::kubernetes::scalar_to_string;
 
 /// The prefixes under which various charts keep the Helm values of a server.
-pub(super) const SECTIONS: [&str; 7] = ["", "master.", "primary.", "replica.", "slave.", "redis.", "valkey."];
+pub(super) const SECTION_PREFIXES: [&str; 7] = ["", "master.", "primary.", "replica.", "slave.", "redis.", "valkey."];
 /// The Helm values keys, relative to a server's prefix, that accept directives in some chart.
 pub(super) const DIRECTIVE_KEYS: [&str; 9] = [
     "configuration",
@@ -24,71 +24,82 @@ pub(super) const DIRECTIVE_KEYS: [&str; 9] = [
 
 /// Container resources or a preset under a Helm values key that the chart ignores. Both keys are full paths from the
 /// root of the release's values.
-pub(crate) struct IgnoredSize {
+pub(crate) struct IgnoredResources {
     pub(crate) key: String,
     /// The key under which the chart reads the resources or the preset.
-    pub(crate) home: String,
+    pub(crate) correct_key: String,
     /// True if `key` is outside the chart's prefix, so that its sibling keys are ignored too.
-    pub(crate) is_stray: bool,
+    pub(crate) is_outside_chart_prefix: bool,
 }
 
 impl ChartRelease {
     /// Finds resources or a preset that the user set under an ignored key, while the server has the chart's default
     /// size. `chart_prefix` is the key prefix of the chart, such as `valkey.`. `unused_top_keys` are the top-level keys
     /// from which no workload is rendered.
-    pub(crate) fn find_ignored_size(
+    pub(crate) fn find_ignored_resources(
         self,
         values: &Value,
         chart_prefix: &str,
         unused_top_keys: &[&str],
-    ) -> Option<IgnoredSize> {
-        if !self.installs_only_servers() || has_memory(values, &format!("{chart_prefix}{}", self.server.resources)) {
+    ) -> Option<IgnoredResources> {
+        if !self.is_dedicated_redis_chart()
+            || sets_memory_limit_or_request(values, &format!("{chart_prefix}{}", self.server.resources))
+        {
             return None;
         }
-        let has_default_preset =
-            self.chart.has_presets && !has_preset(values, &format!("{chart_prefix}{}", self.server.resources));
+        let has_default_preset = self.chart.has_presets
+            && !sets_non_default_preset(values, &format!("{chart_prefix}{}", self.server.resources));
         let enabled = unused_top_keys.iter().filter(|top| values[**top]["enabled"] != false);
         for start in std::iter::once(chart_prefix.to_owned()).chain(enabled.map(|top| format!("{top}."))) {
-            for section in SECTIONS {
+            for section in SECTION_PREFIXES {
                 let ending = format!("{section}resources");
                 let key = format!("{start}{ending}");
                 if self
-                    .list_sections()
+                    .list_effective_sections()
                     .iter()
                     .any(|section_keys| key.strip_prefix(chart_prefix) == Some(section_keys.resources))
                 {
                     continue;
                 }
-                let suffix = if has_memory(values, &key) {
+                let suffix = if sets_memory_limit_or_request(values, &key) {
                     ""
-                } else if has_default_preset && has_preset(values, &key) {
+                } else if has_default_preset && sets_non_default_preset(values, &key) {
                     "Preset"
                 } else {
                     continue;
                 };
                 let meant = self
-                    .list_sections()
+                    .list_effective_sections()
                     .iter()
                     .find(|section_keys| section_keys.resources == ending)
                     .unwrap_or(self.server);
                 let home = format!("{chart_prefix}{}{suffix}", meant.resources);
-                return Some(IgnoredSize { key: key + suffix, home, is_stray: start != chart_prefix });
+                return Some(IgnoredResources {
+                    key: key + suffix,
+                    correct_key: home,
+                    is_outside_chart_prefix: start != chart_prefix,
+                });
             }
         }
         None
     }
 
     /// Returns a Helm values key that sets the directive but that the chart ignores.
-    pub(crate) fn find_ignored_directive(self, values: &Value, directive: &str) -> Option<String> {
-        if !self.installs_only_servers() {
+    pub(crate) fn find_ignored_key_setting_directive(self, values: &Value, directive: &str) -> Option<String> {
+        if !self.is_dedicated_redis_chart() {
             return None;
         }
-        for section in SECTIONS {
+        for section in SECTION_PREFIXES {
             for ending in DIRECTIVE_KEYS.into_iter().chain([directive]) {
                 let key = format!("{section}{ending}");
-                let is_set = find(values, &key)
-                    .is_some_and(|value| ending == directive || find_directive(value, directive).is_some());
-                if is_set && !self.list_sections().iter().any(|section_keys| takes_directives(section_keys, &key)) {
+                let is_set = find_by_dotted_key(values, &key)
+                    .is_some_and(|value| ending == directive || find_directive_argument(value, directive).is_some());
+                if is_set
+                    && !self
+                        .list_effective_sections()
+                        .iter()
+                        .any(|section_keys| reads_directives_from_key(section_keys, &key))
+                {
                     return Some(key);
                 }
             }
@@ -98,13 +109,13 @@ impl ChartRelease {
 
     /// Returns true if the chart installs only Redis, Valkey or `KeyDB`. In an application's chart, keys such as
     /// `resources` configure the application.
-    pub(crate) fn installs_only_servers(self) -> bool {
+    pub(crate) fn is_dedicated_redis_chart(self) -> bool {
         ["redis", "valkey", "keydb"].iter().any(|product| self.chart.name.starts_with(product))
     }
 
     /// Lists the sections of the Helm values that the release may read. With Sentinel, Bitnami's charts read only one
     /// section.
-    pub(super) fn list_sections(self) -> &'static [Section] {
+    pub(super) fn list_effective_sections(self) -> &'static [ChartSection] {
         match self.server.selector {
             SectionSelector::Component("node") => std::slice::from_ref(self.server),
             _ => self.chart.servers,
@@ -112,34 +123,36 @@ impl ChartRelease {
     }
 }
 
-pub(super) fn has_memory(values: &Value, resources_key: &str) -> bool {
-    ["limits", "requests"].iter().any(|kind| find(values, &format!("{resources_key}.{kind}.memory")).is_some())
+pub(super) fn sets_memory_limit_or_request(values: &Value, resources_key: &str) -> bool {
+    ["limits", "requests"]
+        .iter()
+        .any(|kind| find_by_dotted_key(values, &format!("{resources_key}.{kind}.memory")).is_some())
 }
 
 /// Returns true if the user chose a `resourcesPreset` next to `resources_key`. `nano` is the charts' default, so it
 /// does not count.
-pub(super) fn has_preset(values: &Value, resources_key: &str) -> bool {
-    find(values, &format!("{resources_key}Preset"))
+pub(super) fn sets_non_default_preset(values: &Value, resources_key: &str) -> bool {
+    find_by_dotted_key(values, &format!("{resources_key}Preset"))
         .and_then(Value::as_str)
         .is_some_and(|name| !["", "none", "nano"].contains(&name))
 }
 
 /// Returns the first argument of a directive in a Helm value, which may be a map, redis.conf lines or command-line
 /// options.
-pub(super) fn find_directive(helm_value: &Value, directive: &str) -> Option<String> {
+pub(super) fn find_directive_argument(helm_value: &Value, directive: &str) -> Option<String> {
     match helm_value {
-        Value::Object(map) => map.get(directive).map(|argument| plain(argument).trim().to_owned()),
-        Value::Array(items) => items.iter().rev().find_map(|item| find_directive(item, directive)),
-        _ => plain(helm_value).lines().rev().find_map(|line| {
+        Value::Object(map) => map.get(directive).map(|argument| scalar_to_string(argument).trim().to_owned()),
+        Value::Array(items) => items.iter().rev().find_map(|item| find_directive_argument(item, directive)),
+        _ => scalar_to_string(helm_value).lines().rev().find_map(|line| {
             let mut words = line.trim().trim_start_matches("--").split_whitespace();
             if words.next() == Some(directive) { Some(words.next().unwrap_or_default().to_owned()) } else { None }
         }),
     }
 }
 
-pub(super) fn takes_directives(section: &Section, key: &str) -> bool {
+pub(super) fn reads_directives_from_key(section: &ChartSection, key: &str) -> bool {
     [section.shared_lines, section.later_lines, section.options].contains(&Some(key))
-        || section
-            .directives
-            .is_some_and(|keys| keys.key("").split('.').take(key.split('.').count()).eq(key.split('.')))
+        || section.directives.is_some_and(|keys| {
+            keys.values_key_for_directive("").split('.').take(key.split('.').count()).eq(key.split('.'))
+        })
 }

@@ -8,7 +8,7 @@ use crate::workload::topology::Topology;
 /// A known Helm chart, for one range of versions that have the same values keys.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "the traits are independent")]
-pub(crate) struct Chart {
+pub(crate) struct KnownChart {
     /// The name that `size --chart` accepts. All versions of a chart have the same id.
     pub(crate) id: &'static str,
     /// A substring of the URLs in the chart's Chart.yaml, which identifies a copy in the user's repository as
@@ -18,17 +18,17 @@ pub(crate) struct Chart {
     pub(super) repository: (&'static str, &'static str),
     /// Space-separated keys that distinguish this chart's values from other charts'. `init` offers only charts that
     /// have such keys.
-    pub(super) telling_keys: &'static str,
+    pub(super) distinguishing_keys: &'static str,
     /// Sets of space-separated keys that no application's values contain. A values file with all keys of a set is for a
     /// Redis chart.
-    pub(super) sure_keys: &'static [&'static str],
+    pub(super) conclusive_key_sets: &'static [&'static str],
     /// The chart's name in the label `helm.sh/chart` or `chart`.
     pub(crate) name: &'static str,
     /// The first chart version that has these keys, as major and minor.
     pub(super) since: (u32, u32),
     /// Strings that all occur in the spec of the chart's workloads. They distinguish the many charts that are called
     /// `redis`.
-    pub(super) signs: &'static [&'static str],
+    pub(super) spec_substrings: &'static [&'static str],
     /// The suffix of the name of the chart's own ConfigMap, if the user may replace that ConfigMap with another.
     pub(super) config_map: Option<&'static str>,
     /// True if the chart keeps the Redis configuration in a place that Plimsoll can't read.
@@ -49,11 +49,11 @@ pub(crate) struct Chart {
     /// True if the chart has neither a preStop hook nor a Helm value that adds one.
     pub(crate) lacks_hooks: bool,
     /// The topologies that the chart can install, each with the Helm values that select it.
-    pub(crate) modes: &'static [Mode],
+    pub(crate) modes: &'static [ChartMode],
     /// The Helm values keys of the chart's servers. A workload uses the first section whose selector matches.
-    pub(super) servers: &'static [Section],
+    pub(super) servers: &'static [ChartSection],
     /// The Helm values keys of the chart's Sentinel containers.
-    pub(crate) sentinel: Option<Section>,
+    pub(crate) sentinel: Option<ChartSection>,
     /// The Helm values that enable a password, if `password_keys.switch` alone is not enough.
     pub(super) password: Option<&'static [ValueSetting]>,
     pub(crate) password_keys: PasswordKeys,
@@ -81,16 +81,16 @@ pub(crate) struct Chart {
     pub(crate) images: &'static [(&'static str, &'static str)],
 }
 
-impl Chart {
+impl KnownChart {
     /// Lists the Helm values that enable a password; `None` if the chart has no such values.
-    pub(crate) fn list_password_settings(&self) -> Option<Vec<ValueSetting>> {
+    pub(crate) fn list_values_that_enable_password(&self) -> Option<Vec<ValueSetting>> {
         self.password.map(Vec::from).or_else(|| Some(vec![ValueSetting::To(self.password_keys.switch?, "true")]))
     }
 }
 
 /// The Helm values that install a new release of a chart in one topology.
 #[derive(Debug)]
-pub(crate) struct Mode {
+pub(crate) struct ChartMode {
     pub(crate) topology: Topology,
     /// The Helm values that select the topology.
     pub(crate) values: &'static [ValueSetting],
@@ -122,7 +122,7 @@ pub(crate) struct PasswordKeys {
 
 /// The Helm values keys that configure one container. `None` means that the chart has no such key.
 #[derive(Debug)]
-pub(crate) struct Section {
+pub(crate) struct ChartSection {
     pub(super) selector: SectionSelector,
     /// The Helm values key under which a new directive is added.
     pub(crate) directives: Option<Directives>,
@@ -162,37 +162,37 @@ pub(crate) struct Section {
     pub(crate) network_policy: Option<&'static str>,
 }
 
-impl Section {
+impl ChartSection {
     pub(crate) fn affinity_key(&self) -> String {
-        self.affinity.map_or_else(|| self.beside_resources("affinity"), str::to_owned)
+        self.affinity.map_or_else(|| self.key_next_to_resources("affinity"), str::to_owned)
     }
 
     pub(crate) fn pod_annotations_key(&self) -> String {
-        self.pod_annotations.map_or_else(|| self.beside_resources("podAnnotations"), str::to_owned)
+        self.pod_annotations.map_or_else(|| self.key_next_to_resources("podAnnotations"), str::to_owned)
     }
 
-    fn beside_resources(&self, name: &str) -> String {
+    fn key_next_to_resources(&self, name: &str) -> String {
         format!("{}{name}", self.resources.strip_suffix("resources").unwrap_or_default())
     }
 
     /// Returns the default redis.conf lines that the chart drops once the user sets `key`.
-    pub(crate) fn lines_replaced_by(&self, key: &str) -> &'static [&'static str] {
+    pub(crate) fn list_default_lines_replaced_by_key(&self, key: &str) -> &'static [&'static str] {
         if self.shared_lines == Some(key) { self.default_lines } else { &[] }
     }
 
     /// Returns the Helm values keys under which to add a directive; `None` if the chart has none, or sets the directive
     /// itself.
-    pub(crate) fn find_directives(&self, directive: &str) -> Option<Directives> {
+    pub(crate) fn find_keys_for_new_directive(&self, directive: &str) -> Option<Directives> {
         if self.fixed_directives.contains(&directive) { None } else { self.directives }
     }
 
     /// Returns the Helm values key from which the chart takes the server's command-line options.
-    pub(crate) fn source_of_options(&self) -> Option<Directives> {
+    pub(crate) fn keys_for_command_line_options(&self) -> Option<Directives> {
         self.options.map(Directives::Options)
     }
 
     /// Returns the Helm values keys from which the chart takes the lines of a configuration file.
-    pub(crate) fn source_of_file(&self, file_name: &str) -> Option<Directives> {
+    pub(crate) fn keys_for_config_file(&self, file_name: &str) -> Option<Directives> {
         let is_shared = ["redis.conf", "valkey.conf"].contains(&file_name);
         match self.shared_lines {
             Some(key) if is_shared => Some(Directives::Lines(key)),
@@ -215,7 +215,7 @@ pub(crate) enum ValueSetting {
 impl ValueSetting {
     /// Returns the key and its value, with `$SOURCE` replaced by `value_from`; `None` if the user must supply the
     /// value.
-    pub(crate) fn fill(self, value_from: &Value) -> Option<(&'static str, Value)> {
+    pub(crate) fn to_key_and_json_value(self, value_from: &Value) -> Option<(&'static str, Value)> {
         let Self::To(key, text) = self else { return None };
         Some((
             key,

@@ -13,47 +13,49 @@ mod tests;
 use serde_json::Value;
 
 pub(crate) use self::directives::{DirectiveEdit, DirectiveForm, Directives};
-pub(crate) use self::foreign::{ForeignValue, Intent, ReleaseValues};
+pub(crate) use self::foreign::{IntendedEffect, MisplacedValue, UserReleaseValues};
 use self::keys::SectionSelector;
-pub(crate) use self::keys::{Chart, Mode, ParentChart, Section, ValueEdit, ValueSetting};
-pub(crate) use self::presets::find_preset;
+pub(crate) use self::keys::{ChartMode, ChartSection, KnownChart, ParentChart, ValueEdit, ValueSetting};
+pub(crate) use self::presets::find_matching_resources_preset;
 use self::table::CHARTS;
-use crate::kubernetes::{field, json, text};
+use crate::kubernetes::{json, string_in_map, text_at};
 
 /// The known Helm chart that rendered a workload, with the section of its values that configures the workload.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ChartRelease {
-    pub(crate) chart: &'static Chart,
+    pub(crate) chart: &'static KnownChart,
     /// The Helm values keys of the workload's server container.
-    server: &'static Section,
+    server: &'static ChartSection,
 }
 
 impl ChartRelease {
     /// Recognises the Helm chart of a workload whose server runs in the container named `server_container`.
-    pub(crate) fn of(object: &Value, server_container: &str) -> Option<Self> {
-        Self::find(object, server_container, None)
+    pub(crate) fn recognise_from_workload(object: &Value, server_container: &str) -> Option<Self> {
+        Self::find_in_known_charts(object, server_container, None)
     }
 
     /// Guesses the Helm chart of a dependency with an alias, which Helm writes into the label instead of the chart's
     /// name.
-    pub(crate) fn of_alias(object: &Value, server_container: &str, alias: &str) -> Option<Self> {
-        Self::find(object, server_container, Some(alias))
+    pub(crate) fn recognise_from_aliased_workload(object: &Value, server_container: &str, alias: &str) -> Option<Self> {
+        Self::find_in_known_charts(object, server_container, Some(alias))
     }
 
-    fn find(object: &Value, server: &str, alias: Option<&str>) -> Option<Self> {
-        let chart_label = label(object, "helm.sh/chart").or_else(|| label(object, "chart"))?;
+    fn find_in_known_charts(object: &Value, server: &str, alias: Option<&str>) -> Option<Self> {
+        let chart_label = get_label(object, "helm.sh/chart").or_else(|| get_label(object, "chart"))?;
         let spec = object.get("spec")?;
         for chart in CHARTS {
             let product = chart.name.split('-').next().unwrap_or_default();
-            if alias.is_some() && (chart.signs.is_empty() || !json::mentions(spec, product)) {
+            if alias.is_some() && (chart.spec_substrings.is_empty() || !json::mentions(spec, product)) {
                 continue;
             }
-            let is_in_range =
-                version_of(chart_label, alias.unwrap_or(chart.name)).is_some_and(|version| version >= chart.since);
-            if !is_in_range || !chart.signs.iter().all(|substring| json::mentions(spec, substring)) {
+            let is_in_range = parse_chart_version_from_label(chart_label, alias.unwrap_or(chart.name))
+                .is_some_and(|version| version >= chart.since);
+            if !is_in_range || !chart.spec_substrings.iter().all(|substring| json::mentions(spec, substring)) {
                 continue;
             }
-            if let Some(server) = chart.servers.iter().find(|section| selects(section.selector, object, server)) {
+            if let Some(server) =
+                chart.servers.iter().find(|section| matches_workload(section.selector, object, server))
+            {
                 return Some(Self { chart, server });
             }
         }
@@ -61,31 +63,35 @@ impl ChartRelease {
     }
 
     /// Returns the Helm values keys of the server container, or of the Sentinel container if `is_sentinel` is true.
-    pub(crate) fn section(self, is_sentinel: bool) -> Option<&'static Section> {
+    pub(crate) fn section_for_container(self, is_sentinel: bool) -> Option<&'static ChartSection> {
         if is_sentinel { self.chart.sentinel.as_ref() } else { Some(self.server) }
     }
 
     /// Returns false if the user replaced the chart's ConfigMap with this one, so that the chart's keys for directives
     /// have no effect.
-    pub(crate) fn makes_config_map(self, workload_name: &str, config_map_name: &str) -> bool {
+    pub(crate) fn is_config_map_rendered_by_chart(self, workload_name: &str, config_map_name: &str) -> bool {
         let Some(ending) = self.chart.config_map else { return true };
         config_map_name.strip_suffix(ending).is_some_and(|release| workload_name.starts_with(release))
     }
 }
 
 /// Returns the section of the Helm values, such as `master`, that accepts a container's resources and complete probes.
-pub(super) fn whole_fields_section(object: &Value, container_name: &str) -> Option<&'static str> {
-    let release = ChartRelease::of(object, container_name).filter(|release| release.chart.takes_whole_probes)?;
-    release.section(container_name == "sentinel")?.resources.strip_suffix(".resources")
+pub(super) fn find_values_section_for_resources_and_probes(
+    object: &Value,
+    container_name: &str,
+) -> Option<&'static str> {
+    let release = ChartRelease::recognise_from_workload(object, container_name)
+        .filter(|release| release.chart.takes_whole_probes)?;
+    release.section_for_container(container_name == "sentinel")?.resources.strip_suffix(".resources")
 }
 
-fn label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
-    field(object, "/metadata/labels", key)
+fn get_label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
+    string_in_map(object, "/metadata/labels", key)
 }
 
 /// Parses the major and minor version from a label such as `redis-23.1.1`; `None` if the label names another chart. A
 /// label without a version, such as Harbor's, gives `(0, 0)`.
-fn version_of(label: &str, chart_name: &str) -> Option<(u32, u32)> {
+fn parse_chart_version_from_label(label: &str, chart_name: &str) -> Option<(u32, u32)> {
     let rest = label.strip_prefix(chart_name)?;
     if rest.is_empty() {
         return Some((0, 0));
@@ -94,14 +100,15 @@ fn version_of(label: &str, chart_name: &str) -> Option<(u32, u32)> {
     Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
 }
 
-fn selects(selector: SectionSelector, object: &Value, container_name: &str) -> bool {
+fn matches_workload(selector: SectionSelector, object: &Value, container_name: &str) -> bool {
     match selector {
         SectionSelector::Any => true,
         SectionSelector::Component(component) => {
-            label(object, "app.kubernetes.io/component").or_else(|| label(object, "component")) == Some(component)
+            get_label(object, "app.kubernetes.io/component").or_else(|| get_label(object, "component"))
+                == Some(component)
         }
-        SectionSelector::NameEnd(ending) => text(object, "/metadata/name").ends_with(ending),
-        SectionSelector::Kind(kind) => text(object, "/kind") == kind,
+        SectionSelector::NameEnd(ending) => text_at(object, "/metadata/name").ends_with(ending),
+        SectionSelector::Kind(kind) => text_at(object, "/kind") == kind,
         SectionSelector::Container(name) => container_name == name,
     }
 }

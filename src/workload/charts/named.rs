@@ -2,26 +2,26 @@
 
 use serde_json::Value;
 
-use super::directives::find;
-use super::keys::{Chart, Section, SectionSelector};
+use super::directives::find_by_dotted_key;
+use super::keys::{ChartSection, KnownChart, SectionSelector};
 use super::table::{CHARTS, USUAL_PUBLISHERS};
 use crate::workload::topology::Topology;
 
-impl Chart {
+impl KnownChart {
     /// Lists the newest version of each chart.
-    pub(crate) fn list() -> Vec<&'static Self> {
+    pub(crate) fn list_newest_versions() -> Vec<&'static Self> {
         let mut charts: Vec<&Self> = CHARTS.iter().collect();
         charts.dedup_by_key(|chart| chart.id);
         charts
     }
 
     /// Returns true if the URLs from a Chart.yaml contain the publisher of a known chart.
-    pub(crate) fn names_publisher(chart_urls: &str) -> bool {
+    pub(crate) fn mentions_known_publisher(chart_urls: &str) -> bool {
         CHARTS.iter().filter_map(|chart| chart.publisher).any(|publisher| chart_urls.contains(publisher))
     }
 
     /// Lists the sections of the Helm values for the servers that the chart renders in `topology`.
-    pub(crate) fn sections_of(&self, topology: Topology) -> impl Iterator<Item = &Section> {
+    pub(crate) fn list_server_sections_for_topology(&self, topology: Topology) -> impl Iterator<Item = &ChartSection> {
         self.servers.iter().filter(move |section| match section.selector {
             SectionSelector::Component("master" | "primary") => topology != Topology::Sentinel,
             SectionSelector::Component("replica") | SectionSelector::Kind("StatefulSet") => {
@@ -34,43 +34,44 @@ impl Chart {
     }
 
     /// Lists the charts that `plimsoll init` offers, with those of the most common publishers first.
-    pub(crate) fn list_public() -> Vec<&'static Self> {
-        let mut charts = Self::list();
-        charts.retain(|chart| !chart.telling_keys.is_empty());
+    pub(crate) fn list_offered_by_init() -> Vec<&'static Self> {
+        let mut charts = Self::list_newest_versions();
+        charts.retain(|chart| !chart.distinguishing_keys.is_empty());
         let rank = |chart: &Self| USUAL_PUBLISHERS.iter().position(|usual| chart.publisher == Some(usual));
         charts.sort_by_key(|chart| rank(chart).unwrap_or(usize::MAX));
         charts
     }
 
     /// Returns true if the Helm values contain keys that only a Redis chart has.
-    pub(crate) fn has_sure_keys(values: &Value) -> bool {
-        let mut sets = CHARTS.iter().flat_map(|chart| chart.sure_keys);
-        sets.any(|keys| keys.split(' ').all(|key| find(values, key).is_some()))
+    pub(crate) fn has_conclusive_redis_chart_keys(values: &Value) -> bool {
+        let mut sets = CHARTS.iter().flat_map(|chart| chart.conclusive_key_sets);
+        sets.any(|keys| keys.split(' ').all(|key| find_by_dotted_key(values, key).is_some()))
     }
 
     /// Lists the charts that match the most keys in `values`. A chart or repository name in `file_path` breaks ties.
-    pub(crate) fn guess(values: &Value, file_path: &str) -> Vec<&'static Self> {
+    pub(crate) fn guess_from_values_file(values: &Value, file_path: &str) -> Vec<&'static Self> {
         let rank = |chart: &Self| {
-            let keys = chart.telling_keys.split(' ').filter(|key| find(values, key).is_some()).count();
+            let keys =
+                chart.distinguishing_keys.split(' ').filter(|key| find_by_dotted_key(values, key).is_some()).count();
             (keys, file_path.contains(chart.repository.0) || file_path.contains(chart.name))
         };
-        let mut charts = Self::list_public();
+        let mut charts = Self::list_offered_by_init();
         let best = charts.iter().map(|chart| rank(chart)).max();
         charts.retain(|chart| Some(rank(chart)) == best);
         charts
     }
 
     /// Returns the chart's name as `plimsoll init` shows it, such as `bitnami/redis`.
-    pub(crate) fn public_name(&self) -> String {
+    pub(crate) fn name_with_repository(&self) -> String {
         format!("{}/{}", self.repository.0, self.name)
     }
 
     /// Returns the folder into which the command from [`Self::format_helm_pull_command`] unpacks the chart.
-    pub(crate) fn folder(&self) -> String {
-        format!("vendor/{}", self.public_name())
+    pub(crate) fn vendored_folder_path(&self) -> String {
+        format!("vendor/{}", self.name_with_repository())
     }
 
-    pub(crate) fn pull_command(&self) -> String {
+    pub(crate) fn format_helm_pull_command(&self) -> String {
         let (repository, address) = self.repository;
         let name = self.name;
         let source =
@@ -87,8 +88,12 @@ mod tests {
 
     #[test]
     fn guesses_the_chart_by_keys_and_breaks_ties_by_path() {
-        let guess =
-            |values, path| Chart::guess(&values, path).iter().map(|chart| chart.public_name()).collect::<Vec<_>>();
+        let guess = |values, path| {
+            KnownChart::guess_from_values_file(&values, path)
+                .iter()
+                .map(|chart| chart.name_with_repository())
+                .collect::<Vec<_>>()
+        };
         assert_eq!(guess(json!({"architecture": "standalone", "master": {}}), "valkey.yaml"), ["bitnami/redis"]);
         assert_eq!(guess(json!({"cluster": {"nodes": 6}, "redis": {}}), "a.yaml"), ["bitnami/redis-cluster"]);
         assert_eq!(guess(json!({"commonConfiguration": ""}), "a.yaml"), ["bitnami/redis", "bitnami/valkey"]);
@@ -97,7 +102,8 @@ mod tests {
 
     #[test]
     fn formats_the_pull_command_for_oci_and_http_repositories() {
-        let commands: Vec<String> = Chart::list_public().iter().map(|chart| chart.pull_command()).collect();
+        let commands: Vec<String> =
+            KnownChart::list_offered_by_init().iter().map(|chart| chart.format_helm_pull_command()).collect();
         assert_eq!(
             commands[0],
             "helm pull oci://registry-1.docker.io/bitnamicharts/redis --untar --untardir vendor/bitnami"

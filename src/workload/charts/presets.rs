@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Quantity, json, plain};
+use crate::kubernetes::{Quantity, json, scalar_to_string};
 
 const FIELDS: [&str; 4] = ["/requests/cpu", "/limits/cpu", "/limits/memory", "/requests/memory"];
 /// Each preset's name and its quantities in the order of `FIELDS`, from Bitnami's library chart `common`.
@@ -19,16 +19,17 @@ const PRESETS: [(&str, [&str; 4]); 7] = [
 
 /// Returns the name of the preset that equals a container's resources. The memory request is ignored if Plimsoll owns
 /// it.
-pub(crate) fn find_preset(resources: &Value, is_memory_request_owned: bool) -> Option<&'static str> {
+pub(crate) fn find_matching_resources_preset(resources: &Value, is_memory_request_owned: bool) -> Option<&'static str> {
     let compared = FIELDS.len() - usize::from(is_memory_request_owned);
     for (name, amounts) in PRESETS {
-        if FIELDS.iter().zip(amounts).take(compared).all(|(field, amount)| has_amount(resources, field, amount)) {
+        if FIELDS.iter().zip(amounts).take(compared).all(|(field, amount)| has_quantity_at(resources, field, amount)) {
             return Some(name);
         }
     }
     None
 }
 
-fn has_amount(resources: &Value, pointer: &str, quantity: &str) -> bool {
-    json::at(resources, pointer).is_some_and(|written| Quantity::parse(&plain(written)) == Quantity::parse(quantity))
+fn has_quantity_at(resources: &Value, pointer: &str, quantity: &str) -> bool {
+    json::at(resources, pointer)
+        .is_some_and(|written| Quantity::parse(&scalar_to_string(written)) == Quantity::parse(quantity))
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::table::CHARTS;
-use super::{Chart, ChartRelease, Section, ValueSetting, version_of};
+use super::{ChartRelease, ChartSection, KnownChart, ValueSetting, parse_chart_version_from_label};
 
 const PAGE: &str = include_str!("../../../docs/reference/helm-values.md");
 
@@ -16,7 +16,10 @@ fn build_workload(chart: &str, component: &str, image: &str) -> Value {
 }
 
 fn find_disruption_budget_key(chart: &str, component: &str, image: &str) -> Option<&'static str> {
-    match ChartRelease::of(&build_workload(chart, component, image), "redis")?.server.disruption_budget? {
+    match ChartRelease::recognise_from_workload(&build_workload(chart, component, image), "redis")?
+        .server
+        .disruption_budget?
+    {
         [ValueSetting::To(switch, "true"), ..] => Some(switch),
         _ => None,
     }
@@ -41,10 +44,12 @@ fn does_not_recognise_another_chart_with_the_same_name() {
 
 #[test]
 fn detects_a_config_map_that_replaces_the_charts_own() {
-    let release = ChartRelease::of(&build_workload("redis-23.1.1", "master", "bitnami/redis:8"), "redis").unwrap();
-    assert!(release.makes_config_map("cart-redis-master", "cart-redis-configuration"));
-    assert!(!release.makes_config_map("cart-redis-master", "cart-redis-custom"));
-    assert!(!release.makes_config_map("cart-redis-master", "our-configuration"));
+    let release =
+        ChartRelease::recognise_from_workload(&build_workload("redis-23.1.1", "master", "bitnami/redis:8"), "redis")
+            .unwrap();
+    assert!(release.is_config_map_rendered_by_chart("cart-redis-master", "cart-redis-configuration"));
+    assert!(!release.is_config_map_rendered_by_chart("cart-redis-master", "cart-redis-custom"));
+    assert!(!release.is_config_map_rendered_by_chart("cart-redis-master", "our-configuration"));
 }
 
 fn cells(row: &str) -> Vec<&str> {
@@ -59,7 +64,7 @@ fn read_manual_cell(index: usize, heading: &str) -> &'static str {
         [column]
 }
 
-fn assert_manual_lists_keys(index: usize, heading: &str, key_of: fn(&Section) -> Option<String>) {
+fn assert_manual_lists_keys(index: usize, heading: &str, key_of: fn(&ChartSection) -> Option<String>) {
     let chart = &CHARTS[index];
     let shown: BTreeSet<String> =
         read_manual_cell(index, heading).split('`').skip(1).step_by(2).map(str::to_owned).collect();
@@ -68,9 +73,9 @@ fn assert_manual_lists_keys(index: usize, heading: &str, key_of: fn(&Section) ->
 }
 
 /// Lists the Helm values keys of a chart that have no column of their own in the manual's table.
-fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
+fn list_other_keys(chart: &KnownChart) -> BTreeSet<String> {
     let mut texts = vec![chart.quorum, chart.sentinel_pods, chart.exporter, chart.service_monitor];
-    let password = chart.list_password_settings();
+    let password = chart.list_values_that_enable_password();
     let mut settings = vec![password.as_deref(), chart.failover];
     let mut keys: BTreeSet<String> = chart.images.iter().map(|(_, key)| (*key).to_owned()).collect();
     for section in chart.servers {
@@ -78,7 +83,7 @@ fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
         settings.push(section.disruption_budget);
         texts.extend(section.persistence.unwrap_or_default().iter().copied().map(Some));
         texts.extend([section.claim_size, section.strategy, section.network_policy]);
-        keys.extend(section.directives.map(|keys| keys.key("save").replace(".save", "")));
+        keys.extend(section.directives.map(|keys| keys.values_key_for_directive("save").replace(".save", "")));
     }
     keys.extend(texts.into_iter().flatten().map(str::to_owned));
     for ValueSetting::To(key, _) | ValueSetting::Chosen(key, _) | ValueSetting::With(_, key) in
@@ -87,7 +92,7 @@ fn list_other_keys(chart: &Chart) -> BTreeSet<String> {
         keys.insert((*key).to_owned());
     }
     for key in chart.servers.iter().filter_map(|section| section.directives) {
-        keys.remove(&key.key("maxmemory").replace(".maxmemory", ""));
+        keys.remove(&key.values_key_for_directive("maxmemory").replace(".maxmemory", ""));
     }
     keys
 }
@@ -98,9 +103,14 @@ fn the_manual_matches_the_table_of_charts() {
         let title = read_manual_cell(index, "chart").split(',').next().unwrap();
         assert_eq!(title.to_lowercase().replace(' ', "-"), chart.id, "row {index} of docs/reference/helm-values.md");
         for version in read_manual_cell(index, "versions tried").split(", ") {
-            assert!(version_of(&format!("-{version}"), "") >= Some(chart.since), "{title} {version}");
+            assert!(
+                parse_chart_version_from_label(&format!("-{version}"), "") >= Some(chart.since),
+                "{title} {version}"
+            );
         }
-        assert_manual_lists_keys(index, "value for maxmemory", |section| Some(section.directives?.key("maxmemory")));
+        assert_manual_lists_keys(index, "value for maxmemory", |section| {
+            Some(section.directives?.values_key_for_directive("maxmemory"))
+        });
         assert_manual_lists_keys(index, "value for the limit", |section| Some(section.resources.to_owned()));
         let others: BTreeSet<String> =
             read_manual_cell(index, "other values").split('`').skip(1).step_by(2).map(str::to_owned).collect();

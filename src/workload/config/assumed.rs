@@ -9,7 +9,7 @@ use crate::workload::unknown_fact::{FactName, UnknownFact};
 
 impl Config {
     /// Overrides a directive with a value from another source; `None` makes it unset. An invalid maxmemory is ignored.
-    pub(crate) fn assume(&mut self, name: &str, value: Option<&str>, origin: &Place) {
+    pub(crate) fn override_directive(&mut self, name: &str, value: Option<&str>, origin: &Place) {
         let text = value.map(|value| Setting { value: value.to_owned(), origin: origin.clone() });
         match name {
             "maxmemory" => {
@@ -20,16 +20,16 @@ impl Config {
             "maxmemory-policy" => self.maxmemory_policy = text.clone().into(),
             _ => {}
         }
-        self.directives.assumed.retain(|(assumed, _)| assumed != name);
-        self.directives.assumed.push((name.to_owned(), text.into()));
+        self.directives.overrides.retain(|(assumed, _)| assumed != name);
+        self.directives.overrides.push((name.to_owned(), text.into()));
     }
 
     /// Copies maxmemory and its policy from `other` if they are unknown here. Returns true if maxmemory was unknown.
-    pub(crate) fn fill_unknown(&mut self, other: &Self) -> bool {
+    pub(crate) fn copy_unknown_maxmemory_settings_from(&mut self, other: &Self) -> bool {
         const POLICY: &str = "maxmemory-policy";
         if self.maxmemory_policy.is_unknown() {
             self.maxmemory_policy = other.maxmemory_policy.clone();
-            self.directives.assumed.push((POLICY.to_owned(), other.directive(POLICY)));
+            self.directives.overrides.push((POLICY.to_owned(), other.directive(POLICY)));
         }
         let was_unknown = self.maxmemory.is_unknown();
         if was_unknown {
@@ -39,19 +39,19 @@ impl Config {
     }
 
     /// Marks all values unknown, because the server is also configured elsewhere. Known configuration errors are kept.
-    pub(crate) fn leave_open(&mut self, needs: &Needs) {
+    pub(crate) fn mark_all_values_unknown(&mut self, needs: &Needs) {
         self.maxmemory = Fact::Unknown(needs.clone());
         self.maxmemory_policy = Fact::Unknown(needs.clone());
         self.persistence = Fact::Unknown(needs.clone());
         self.replica_buffer_bytes = None;
         self.unseen = Some(needs.clone());
-        self.directives.hidden = Some(needs.clone());
-        self.directives.assumed.clear();
+        self.directives.missing_input = Some(needs.clone());
+        self.directives.overrides.clear();
         self.assumed.clear();
     }
 
     /// Makes an assumed fact unknown again, as well as all directives that have no field of their own in `Config`.
-    pub(crate) fn forget(&mut self, unknown: &UnknownFact) {
+    pub(crate) fn make_assumed_fact_unknown(&mut self, unknown: &UnknownFact) {
         let needs = unknown.needs.clone();
         match unknown.fact {
             FactName::MaxmemoryBytes => self.maxmemory = Fact::Unknown(needs.clone()),
@@ -60,7 +60,7 @@ impl Config {
             _ => {}
         }
         self.replica_buffer_bytes = None;
-        self.directives.assumed.clear();
-        self.directives.hidden = Some(needs);
+        self.directives.overrides.clear();
+        self.directives.missing_input = Some(needs);
     }
 }

@@ -4,66 +4,69 @@ use crate::needs::Needs;
 use crate::shell::base_name;
 use crate::workload::flavours;
 use crate::workload::start::Startup;
-use crate::workload::start::entrypoint::Written;
-use crate::workload::start::way::WayFiles;
+use crate::workload::start::entrypoint::ArgvPosition;
+use crate::workload::start::way::FilesAtStart;
 
 /// The arguments of a server or Sentinel, without the program name.
-pub(crate) struct Command {
+pub(crate) struct ServerArguments {
     pub(crate) words: Vec<String>,
     /// The position of the arguments in the manifest's `command` and `args`. Arguments from a variable come after
     /// those.
-    pub(crate) written: Option<Written>,
+    pub(crate) manifest_position: Option<ArgvPosition>,
     /// The missing input, if more arguments may follow that are not known.
-    pub(crate) hidden: Option<Needs>,
+    pub(crate) unknown_rest: Option<Needs>,
     /// True if the image's entrypoint generates the configuration file.
-    pub(crate) is_made: bool,
+    pub(crate) is_config_generated: bool,
     /// True if the first arguments come from the image rather than the manifest.
-    pub(crate) is_of_image: bool,
+    pub(crate) starts_with_image_arguments: bool,
 }
 
-impl Command {
-    pub(crate) fn read(start: &Startup, files: &WayFiles, is_sentinel: bool) -> Self {
+impl ServerArguments {
+    pub(crate) fn from_startup(start: &Startup, files: &FilesAtStart, is_sentinel: bool) -> Self {
         let process = &start.process;
-        let argv = &files.way.argv;
+        let argv = &files.start_command.argv;
         let program = argv.first().map(|program| base_name(program));
         let is_program = program.is_some_and(|program| program.contains("-server") || program.contains("-sentinel"));
         let programs = usize::from(is_program);
         let mut command = Self {
             words: argv.iter().skip(programs).cloned().collect(),
-            written: skip_words(process.written, programs),
-            hidden: None,
-            is_made: false,
-            is_of_image: false,
+            manifest_position: advance_manifest_position(process.argv_position, programs),
+            unknown_rest: None,
+            is_config_generated: false,
+            starts_with_image_arguments: false,
         };
         // The image's start script passes its own arguments to the server first, and then the arguments that it
         // received.
         let mut script_arguments: Vec<String> = Vec::new();
-        if flavours::makes_command_line(process) {
+        if flavours::image_script_builds_command_line(process) {
             let words = std::mem::take(&mut command.words);
-            if files.way.is_of_image {
+            if files.start_command.uses_image_script {
                 script_arguments = words;
             }
-            command.written = None;
+            command.manifest_position = None;
         }
         if !is_program && command.words.is_empty() {
-            command.is_of_image = true;
-            command.words = flavours::own_words(start, files, is_sentinel);
-            command.is_made = command.words.first().is_none_or(|first| first.starts_with("--"));
+            command.starts_with_image_arguments = true;
+            command.words = flavours::list_image_default_arguments(start, files, is_sentinel);
+            command.is_config_generated = command.words.first().is_none_or(|first| first.starts_with("--"));
         }
         // Redis Stack's wrapper script passes a configuration file first, and its own options after the file.
-        if command.is_made && script_arguments.first().is_some_and(|first| !first.starts_with("--")) {
+        if command.is_config_generated && script_arguments.first().is_some_and(|first| !first.starts_with("--")) {
             command.words.insert(0, script_arguments.remove(0));
-            command.is_made = false;
+            command.is_config_generated = false;
         }
-        if let Some(variable) = flavours::flags_variable(start.container, process) {
-            let (words, hidden) = variable.words(start, files);
+        if let Some(variable) = flavours::find_flags_variable(start.container, process) {
+            let (words, hidden) = variable.read_known_arguments(start, files);
             command.words.extend(words);
-            command.hidden = hidden;
+            command.unknown_rest = hidden;
         }
-        if let Some(name) = flavours::doubtful_flags_variable(start)
-            && start.environment.get(name).map_or(start.environment.may_hold(name), |flags| !flags.trim().is_empty())
+        if let Some(name) = flavours::find_possibly_ignored_flags_variable(start)
+            && start
+                .environment
+                .get_known_value(name)
+                .map_or(start.environment.may_declare_variable(name), |flags| !flags.trim().is_empty())
         {
-            command.hidden = Some(Needs::answer("how this version of the image takes {}").with(name));
+            command.unknown_rest = Some(Needs::answer("how this version of the image takes {}").with(name));
         }
         command.words.extend(script_arguments);
         command
@@ -71,6 +74,6 @@ impl Command {
 }
 
 /// Returns the position of a command line in the manifest, advanced by `word_count` arguments.
-fn skip_words(written: Option<Written>, word_count: usize) -> Option<Written> {
-    written.map(|written| Written { skipped: written.skipped + word_count, ..written })
+fn advance_manifest_position(written: Option<ArgvPosition>, word_count: usize) -> Option<ArgvPosition> {
+    written.map(|written| ArgvPosition { skipped: written.skipped + word_count, ..written })
 }

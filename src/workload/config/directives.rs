@@ -3,93 +3,101 @@
 
 use std::collections::BTreeMap;
 
-use super::load::{LoadedWay, distinguish_ways};
+use super::load::{ExecutionPathConfig, missing_input_to_choose_path};
 use crate::needs::Needs;
 use crate::redis::{self, Origin, Stage};
 use crate::workload::fact::{Fact, Setting};
 
 /// A server's loaded configuration, kept so that rules can look up single directives.
 #[derive(Debug, Clone)]
-pub(crate) struct Directives {
+pub(crate) struct EffectiveDirectives {
     /// The configuration that the server loads on each execution path of its startup.
-    pub(crate) ways: Vec<LoadedWay>,
+    pub(crate) path_configs: Vec<ExecutionPathConfig>,
     /// The missing input that makes every directive unknown; `None` if the configuration is readable.
-    pub(crate) hidden: Option<Needs>,
+    pub(crate) missing_input: Option<Needs>,
     /// True if a start script builds the server's command line.
     pub(crate) is_scripted: bool,
     /// Directive values from other sources, by name. They override the loaded configuration.
-    pub(crate) assumed: Vec<(String, Fact<Setting<String>>)>,
+    pub(crate) overrides: Vec<(String, Fact<Setting<String>>)>,
 }
 
-impl Directives {
+impl EffectiveDirectives {
     /// Returns the effective value of a directive, with the place that sets it.
-    pub(crate) fn find(&self, name: &str) -> Fact<Setting<String>> {
-        if let Some((_, value)) = self.assumed.iter().find(|(assumed, _)| assumed == name) {
+    pub(crate) fn get_effective_value(&self, name: &str) -> Fact<Setting<String>> {
+        if let Some((_, value)) = self.overrides.iter().find(|(assumed, _)| assumed == name) {
             return value.clone();
         }
-        self.known(name, |path_config| {
+        self.find_value_common_to_all_paths(name, |path_config| {
             let (value, origin) = path_config.loaded.setting(name)?;
-            Some(Setting { value, origin: path_config.places.of_origin(origin) })
+            Some(Setting { value, origin: path_config.places.place_of_directive(origin) })
         })
     }
 
     /// Returns the setting that `read_setting` gives on all execution paths, with the first path's origin. The result
     /// is unknown if the paths disagree or the directive can't be read.
-    pub(crate) fn known<T: PartialEq>(
+    pub(crate) fn find_value_common_to_all_paths<T: PartialEq>(
         &self,
         directive: &str,
-        read_setting: impl Fn(&LoadedWay) -> Option<Setting<T>>,
+        read_setting: impl Fn(&ExecutionPathConfig) -> Option<Setting<T>>,
     ) -> Fact<Setting<T>> {
-        if let Some(needs) = self.needs(directive) {
+        if let Some(needs) = self.find_missing_input_for_directive(directive) {
             return Fact::Unknown(needs);
         }
-        let mut settings = self.ways.iter().map(read_setting);
+        let mut settings = self.path_configs.iter().map(read_setting);
         let first = settings.next().flatten();
         let value = first.as_ref().map(|first| &first.value);
         if settings.any(|other| other.as_ref().map(|other| &other.value) != value) {
-            return Fact::Unknown(distinguish_ways(&self.ways));
+            return Fact::Unknown(missing_input_to_choose_path(&self.path_configs));
         }
         first.into()
     }
 
     /// Returns the directives that have the same known value on all execution paths, formatted as by `CONFIG GET`.
     /// Passwords and overridden directives are omitted.
-    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
-        let mut settings_by_path = self.ways.iter().map(|path_config| path_config.loaded.settings());
+    pub(crate) fn list_known_settings(&self) -> BTreeMap<String, String> {
+        let mut settings_by_path = self.path_configs.iter().map(|path_config| path_config.loaded.settings());
         let mut settings = settings_by_path.next().unwrap_or_default();
         for other in settings_by_path {
             settings.retain(|name, value| other.get(name) == Some(value));
         }
-        settings.retain(|name, _| self.needs(name).is_none() && !self.assumed.iter().any(|(known, _)| known == name));
+        settings.retain(|name, _| {
+            self.find_missing_input_for_directive(name).is_none()
+                && !self.overrides.iter().any(|(known, _)| known == name)
+        });
         settings
     }
 
     /// Returns true if the start script passes the directive on the server's command line.
-    pub(crate) fn is_given_by_script(&self, directive: &str) -> bool {
-        self.is_scripted && self.ways.iter().any(|path_config| is_in_arguments(path_config, directive))
+    pub(crate) fn is_set_on_script_command_line(&self, directive: &str) -> bool {
+        self.is_scripted
+            && self.path_configs.iter().any(|path_config| is_directive_set_by_argument(path_config, directive))
     }
 
     /// Returns the missing input that makes a directive unknown; `None` if the directive can be read.
-    pub(crate) fn needs(&self, directive: &str) -> Option<Needs> {
-        let hidden = self.hidden.clone();
-        hidden.or_else(|| self.ways.iter().find_map(|path_config| path_config.needs(redis::directive_name(directive))))
+    pub(crate) fn find_missing_input_for_directive(&self, directive: &str) -> Option<Needs> {
+        let hidden = self.missing_input.clone();
+        hidden.or_else(|| {
+            self.path_configs
+                .iter()
+                .find_map(|path_config| path_config.find_missing_input_for_directive(redis::directive_name(directive)))
+        })
     }
 }
 
-fn is_in_arguments(path_config: &LoadedWay, directive: &str) -> bool {
+fn is_directive_set_by_argument(path_config: &ExecutionPathConfig, directive: &str) -> bool {
     path_config.loaded.setting(directive).is_some_and(|(_, origin)| matches!(origin, Origin::Args { .. }))
 }
 
-impl LoadedWay {
-    fn needs(&self, name: &str) -> Option<Needs> {
-        let hidden = self.hidden.clone().or_else(|| self.needs_file(name));
+impl ExecutionPathConfig {
+    fn find_missing_input_for_directive(&self, name: &str) -> Option<Needs> {
+        let hidden = self.missing_input.clone().or_else(|| self.find_unreadable_file_affecting_directive(name));
         if hidden.is_some() {
             return hidden;
         }
-        let is_refused = self.loaded.problems.iter().any(|problem| refuses_line(problem, name));
+        let is_refused = self.loaded.problems.iter().any(|problem| is_error_in_directive(problem, name));
         // Formatting a value is slow, so skip alphanumeric values, which contain no placeholder. `dir` is always
         // formatted, since it also depends on the working directory.
-        let mut words = self.loaded.all(redis::without_class(name)).flat_map(|line| &line.words);
+        let mut words = self.loaded.all(redis::strip_client_class(name)).flat_map(|line| &line.words);
         let may_have_placeholder =
             name == "dir" || words.any(|word| !word.bytes().iter().all(u8::is_ascii_alphanumeric));
         let setting = if may_have_placeholder { self.loaded.setting(name) } else { None };
@@ -99,9 +107,9 @@ impl LoadedWay {
 }
 
 /// Returns true if `problem` is the server's rejection of a line that sets the directive `name`.
-fn refuses_line(problem: &redis::Problem, name: &str) -> bool {
+fn is_error_in_directive(problem: &redis::Problem, name: &str) -> bool {
     let directive = problem.directive.as_deref().map(redis::directive_name);
-    problem.stage == Stage::Config && directive == Some(redis::without_class(name))
+    problem.stage == Stage::Config && directive == Some(redis::strip_client_class(name))
 }
 
 #[cfg(test)]

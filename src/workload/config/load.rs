@@ -3,128 +3,138 @@
 
 use std::sync::Arc;
 
-use super::command::Command;
-use super::places::Places;
-use crate::kubernetes::text;
+use super::command::ServerArguments;
+use super::places::ConfigPlaces;
+use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::{self, Loaded, Origin, Server};
 use crate::shell::{After, SEVERAL_SERVERS};
 use crate::workload::start::Startup;
-use crate::workload::start::way::{StartCommand, WayFiles};
+use crate::workload::start::way::{FilesAtStart, StartCommand};
 
 /// The configuration that a server loads on one execution path of its startup.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
-pub(crate) struct LoadedWay {
+pub(crate) struct ExecutionPathConfig {
     pub(crate) loaded: Arc<Loaded>,
-    pub(crate) places: Arc<Places>,
+    pub(crate) places: Arc<ConfigPlaces>,
     /// The missing input that makes the whole configuration unknown.
-    pub(crate) hidden: Option<Needs>,
+    pub(crate) missing_input: Option<Needs>,
     /// The missing input for the first configuration file that could not be read.
-    unread: Option<Needs>,
+    first_unreadable_file: Option<Needs>,
     /// The behaviour of the start script after it has started the server.
     pub(crate) after: After,
     /// True if the image's entrypoint generates the configuration file.
-    pub(crate) is_made: bool,
+    pub(crate) is_config_generated: bool,
     /// True if the server's first arguments come from the image rather than the manifest.
-    pub(crate) is_of_image: bool,
+    pub(crate) starts_with_image_arguments: bool,
     /// True if the server parses an appended option as a new directive, at least in the newest version that the image
     /// may contain.
-    pub(crate) takes_options: bool,
+    pub(crate) accepts_appended_options: bool,
     /// True if the configuration has a line that only a release newer than Plimsoll's directive tables may accept.
     needs_newer_release: bool,
     /// True if the image is from a known publisher. Any other image may contain a fork with additional directives.
-    is_of_known_maker: bool,
+    is_from_known_publisher: bool,
     /// The directory of the first `dir` directive that the server rejects, and the line that sets it.
     pub(crate) missing_directory: Option<(String, Origin)>,
 }
 
-impl LoadedWay {
-    pub(crate) fn read(start: &Startup, command: &StartCommand, is_sentinel: bool) -> Self {
-        let world = start.world();
-        let files = WayFiles { world: &world, way: command };
-        let Command { mut words, written, unknown_rest: hidden, is_made, starts_with_image_arguments: is_of_image } =
-            Command::read(start, &files, is_sentinel);
-        let hidden = hidden.or_else(|| command.hidden.clone());
+impl ExecutionPathConfig {
+    pub(crate) fn load(start: &Startup, command: &StartCommand, is_sentinel: bool) -> Self {
+        let world = start.to_container_context();
+        let files = FilesAtStart { world: &world, start_command: command };
+        let ServerArguments {
+            mut words,
+            manifest_position: written,
+            unknown_rest: hidden,
+            is_config_generated: is_made,
+            starts_with_image_arguments: is_of_image,
+        } = ServerArguments::from_startup(start, &files, is_sentinel);
+        let hidden = hidden.or_else(|| command.unknown_arguments.clone());
         if hidden.is_some() && words.last().is_some_and(|last| last.starts_with("--") && last != "--sentinel") {
             words.pop(); // The option's value may be the first of the unknown arguments.
         }
         let argv0 = if is_sentinel { "redis-sentinel" } else { "redis-server" };
         let args: Vec<Vec<u8>> = words.iter().map(|word| word.clone().into_bytes()).collect();
         let directory = command.directory.as_deref().unwrap_or(UNKNOWN_DIRECTORY);
-        let stdin = command.input.as_deref().map(str::as_bytes);
-        let server = identify_server(start);
-        let redis::Outcome { loaded, needs_newer_release, missing_directory } = redis::load_with_doubt(&redis::Start {
-            server: &server,
-            argv0,
-            args: &args,
-            working_dir: directory,
-            stdin,
-            files: &files,
-        });
-        let places = Places::new(start, command, written, &loaded);
-        let is_bare = args.is_empty() && command.argv.is_empty() && !start.process.scripted;
+        let stdin = command.stdin.as_deref().map(str::as_bytes);
+        let server = identify_server_from_image(start);
+        let redis::LoadOutcome { loaded, needs_newer_release, missing_directory } =
+            redis::load_config_with_details(&redis::Start {
+                server: &server,
+                argv0,
+                args: &args,
+                working_dir: directory,
+                stdin,
+                files: &files,
+            });
+        let places = ConfigPlaces::new(start, command, written, &loaded);
+        let is_bare = args.is_empty() && command.argv.is_empty() && !start.process.is_scripted;
         let is_baked = is_bare && server.may_bake_configuration();
         let baked = is_baked.then(|| Needs::thing("the configuration inside the image"));
         let hidden = hidden.or(baked);
-        let unread = loaded.unseen.first().map(|unseen| files.needs(unseen));
-        let takes_options = loaded.takes_options || server.newest_takes_more(&args);
+        let unread = loaded.unseen.first().map(|unseen| files.describe_missing_input(unseen));
+        let takes_options = loaded.takes_options || server.can_append_option_in_newest_releases(&args);
         let (loaded, places) = (Arc::new(loaded), Arc::new(places));
         Self {
             loaded,
             places,
-            hidden,
-            unread,
+            missing_input: hidden,
+            first_unreadable_file: unread,
             after: command.after,
-            is_made,
-            is_of_image,
-            takes_options,
+            is_config_generated: is_made,
+            starts_with_image_arguments: is_of_image,
+            accepts_appended_options: takes_options,
             needs_newer_release,
-            is_of_known_maker: !server.may_bake_configuration(),
+            is_from_known_publisher: !server.may_bake_configuration(),
             missing_directory,
         }
     }
 
     /// Returns true if the server is the container's main process, with no shell remaining as its parent.
-    pub(crate) fn is_main_process(&self) -> bool {
+    pub(crate) fn is_server_main_process(&self) -> bool {
         self.after == After::Nothing
     }
 
     /// Returns true if a script runs the server in the foreground and exits with it.
-    pub(crate) fn is_awaited(&self) -> bool {
+    pub(crate) fn runs_server_in_script_foreground(&self) -> bool {
         self.after == After::Ends
     }
 
     /// Returns true if the container exits on this path, unless its Redis release is newer than Plimsoll's directive
     /// tables.
     pub(crate) fn needs_newer_release(&self) -> bool {
-        self.needs_newer_release && self.after != After::GoesOn && self.hidden.is_none()
+        self.needs_newer_release && self.after != After::GoesOn && self.missing_input.is_none()
     }
 
     /// Returns true if the container exits on this path because of the unknown directive `name`, unless its release
     /// does support the directive.
-    pub(crate) fn ends_at_unknown(&self, name: &str) -> bool {
+    pub(crate) fn exits_on_unknown_directive(&self, name: &str) -> bool {
         let mut problems = self.loaded.problems.iter();
         let has_line = problems.any(|problem| problem.directive.as_deref() == Some(name) && !problem.placeholder);
         let is_server = self.loaded.mode == redis::Mode::Server; // Some Sentinel versions skip unknown directives.
-        has_line && is_server && self.is_of_known_maker && self.after != After::GoesOn && self.hidden.is_none()
+        has_line
+            && is_server
+            && self.is_from_known_publisher
+            && self.after != After::GoesOn
+            && self.missing_input.is_none()
     }
 
     /// Returns the missing input for any part of the configuration that could not be read; `None` if all was read.
-    pub(crate) fn unseen(&self) -> Option<Needs> {
-        self.hidden.clone().or_else(|| self.unread.clone())
+    pub(crate) fn find_missing_input(&self) -> Option<Needs> {
+        self.missing_input.clone().or_else(|| self.first_unreadable_file.clone())
     }
 
     /// Returns the missing input for an unreadable file that could change the directive `name`; `None` if there is no
     /// such file.
-    pub(crate) fn needs_file(&self, name: &str) -> Option<Needs> {
-        let needs = self.unread.as_ref()?;
+    pub(crate) fn find_unreadable_file_affecting_directive(&self, name: &str) -> Option<Needs> {
+        let needs = self.first_unreadable_file.as_ref()?;
         if self.loaded.is_certain(name) { None } else { Some(needs.clone()) }
     }
 }
 
 /// Returns the missing input for a value that differs between execution paths, such as which branch of the script runs.
-pub(crate) fn distinguish_ways(path_configs: &[LoadedWay]) -> Needs {
+pub(crate) fn missing_input_to_choose_path(path_configs: &[ExecutionPathConfig]) -> Needs {
     let is_followed_by = |after| path_configs.iter().any(|path_config| path_config.after == after);
     if is_followed_by(After::IsBeside) {
         SEVERAL_SERVERS
@@ -136,8 +146,8 @@ pub(crate) fn distinguish_ways(path_configs: &[LoadedWay]) -> Needs {
 }
 
 /// Identifies the server product and version from the container's image.
-fn identify_server(start: &Startup) -> Server {
-    let server = Server::of_image(text(start.container, "/image"));
+fn identify_server_from_image(start: &Startup) -> Server {
+    let server = Server::of_image(text_at(start.container, "/image"));
     if start.process.has_command { server.without_entrypoint() } else { server }
 }
 

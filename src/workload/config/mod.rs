@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use self::directives::Directives;
-use super::assumption::{AssumedFact, Assumption};
+use self::directives::EffectiveDirectives;
+use super::assumption::{AssumedFact, ModelAssumption};
 use super::fact::{Fact, Setting};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::Place;
@@ -44,28 +44,28 @@ pub struct Config {
     /// The image's default command, if the container runs it. `args` must repeat that command before any added option.
     pub(crate) image_command: Option<&'static [&'static str]>,
     /// The loaded directives, in which [`Config::directive`] looks up values.
-    pub(crate) directives: Directives,
+    pub(crate) directives: EffectiveDirectives,
     /// The facts of the server's container that depend on assumptions.
     pub(crate) assumed: Vec<AssumedFact>,
     /// The place where an option can be appended to the command line, and so override every file; `None` if there is no
     /// such place.
-    pub(crate) last_word: Option<LastWord>,
+    pub(crate) final_option_place: Option<FinalOptionPlace>,
     /// The assumptions under which an added directive takes effect without side effects.
-    pub(crate) delivery_assumptions: Vec<Assumption>,
+    pub(crate) delivery_assumptions: Vec<ModelAssumption>,
     /// The container's own CPU limit in millicores, which limits the speed of RDB snapshots.
     pub(crate) cpu_limit: Option<u64>,
     /// True if another workload contains replicas of this server. Only a scene that includes the other workloads sets
     /// this field.
-    pub(crate) is_followed: bool,
+    pub(crate) has_replicas_elsewhere: bool,
     /// True if interpreting the start script fits the work budget only because of the interpreter's shortcuts.
-    pub(crate) rests_on_shortcuts: bool,
+    pub(crate) fits_budget_only_with_shortcuts: bool,
     /// The container as rulesets before 0.7 read it, if the Pod has a projected volume with a Secret.
-    pub(crate) hidden_reading: Option<Arc<HiddenReading>>,
+    pub(crate) secret_hidden_reading: Option<Arc<SecretHiddenReading>>,
 }
 
 /// A container as read if a Secret made all other files of its projected volume unknown, as in rulesets before 0.7.
 #[derive(Debug)]
-pub(crate) struct HiddenReading {
+pub(crate) struct SecretHiddenReading {
     /// The configuration in that reading; `None` if the container is then not known to run Redis.
     pub(super) config: Option<Config>,
     /// The facts of the workload that are unknown only if Secrets hide their projected volumes.
@@ -74,7 +74,7 @@ pub(crate) struct HiddenReading {
 
 /// The place in the manifest where an option can be appended to the end of a server's command line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum LastWord {
+pub(crate) enum FinalOptionPlace {
     Args,
     /// An environment variable whose value the entrypoint appends to the command line.
     Env(String),
@@ -84,26 +84,34 @@ pub(crate) enum LastWord {
 
 impl Config {
     /// Returns true if the server can start only on a Redis release newer than Plimsoll's directive tables.
-    pub(crate) fn needs_newer_release(&self) -> bool {
-        let path_configs = &self.directives.ways;
-        !path_configs.is_empty() && path_configs.iter().all(load::LoadedWay::needs_newer_release)
+    pub(crate) fn needs_release_newer_than_known(&self) -> bool {
+        let path_configs = &self.directives.path_configs;
+        !path_configs.is_empty() && path_configs.iter().all(load::ExecutionPathConfig::needs_newer_release)
     }
 
     /// Returns the directive that an unknown directive name misspells, if the server exits at that line on every
     /// execution path.
-    pub(crate) fn find_misspelt(&self, problem: &ConfigProblem) -> Option<&'static str> {
+    pub(crate) fn find_intended_directive_for_typo(&self, problem: &ConfigProblem) -> Option<&'static str> {
         let name = problem.directive.as_deref().filter(|_| problem.is_unknown && !problem.certain)?;
-        let meant = crate::redis::find_meant_directive(name)?;
-        self.directives.ways.iter().all(|path_config| path_config.ends_at_unknown(name)).then_some(meant)
+        let meant = crate::redis::correct_misspelled_directive(name)?;
+        self.directives
+            .path_configs
+            .iter()
+            .all(|path_config| path_config.exits_on_unknown_directive(name))
+            .then_some(meant)
     }
 
     /// Estimates the memory of the configuration in bytes, including the findings that its problems will produce.
-    pub(crate) fn size(&self) -> usize {
+    pub(crate) fn estimate_memory_bytes(&self) -> usize {
         const WORD: usize = 128;
         const PROBLEM: usize = 2 << 10;
-        let lines = self.directives.ways.iter().flat_map(|path_config| &path_config.loaded.applied);
+        let lines = self.directives.path_configs.iter().flat_map(|path_config| &path_config.loaded.applied);
         let words: usize = lines.flat_map(|line| &line.words).map(|word| WORD + word.bytes().len()).sum();
-        let hidden = self.hidden_reading.as_ref().and_then(|hidden| hidden.config.as_ref()).map_or(0, Self::size);
+        let hidden = self
+            .secret_hidden_reading
+            .as_ref()
+            .and_then(|hidden| hidden.config.as_ref())
+            .map_or(0, Self::estimate_memory_bytes);
         hidden + words + self.problems.iter().map(|problem| PROBLEM + problem.message.len()).sum::<usize>()
     }
 
@@ -111,15 +119,18 @@ impl Config {
     /// sets it; unset if no line sets it. `name` may be an alias. A password is returned as `(redacted)`.
     #[must_use]
     pub fn directive(&self, name: &str) -> Fact<Setting<String>> {
-        self.directives.find(name)
+        self.directives.get_effective_value(name)
     }
 
     /// Returns the user's spelling of a maxmemory (`9gb`); `None` if no line sets this value.
     pub(crate) fn maxmemory_as_written(&self, bytes: u64) -> Option<&str> {
         // A size may have any number of leading zeros, so limit the length of the returned text.
         const LONGEST: usize = 24;
-        let mut words =
-            self.directives.ways.iter().filter_map(|path_config| path_config.loaded.last("maxmemory")?.words.first());
+        let mut words = self
+            .directives
+            .path_configs
+            .iter()
+            .filter_map(|path_config| path_config.loaded.last("maxmemory")?.words.first());
         let word = words.find(|word| Bytes::parse(word.bytes()) == Ok(Bytes(bytes)))?;
         word.text().filter(|text| text.len() <= LONGEST)
     }
@@ -127,17 +138,17 @@ impl Config {
     /// The directives that are certainly set, as `CONFIG GET` writes their values. Passwords are left out.
     #[must_use]
     pub fn settings(&self) -> BTreeMap<String, String> {
-        self.directives.settings()
+        self.directives.list_known_settings()
     }
 
     /// Returns true if some version of a server has a directive of this name.
-    pub(crate) fn is_directive(name: &str) -> bool {
+    pub(crate) fn is_known_directive_name(name: &str) -> bool {
         crate::redis::is_directive(name)
     }
 
     /// Returns true if the start script passes the directive on the command line, which overrides every file.
-    pub(crate) fn is_given_by_script(&self, directive: &str) -> bool {
-        self.directives.is_given_by_script(directive)
+    pub(crate) fn is_set_on_script_command_line(&self, directive: &str) -> bool {
+        self.directives.is_set_on_script_command_line(directive)
     }
 }
 

@@ -4,68 +4,73 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, list, text};
+use crate::kubernetes::{ObjectRef, Place, array_at, text_at};
 use crate::redis::{Loaded, Origin};
-use crate::workload::flavours::flags_variable;
+use crate::workload::flavours::find_flags_variable;
 use crate::workload::start::Startup;
-use crate::workload::start::entrypoint::Written;
+use crate::workload::start::entrypoint::ArgvPosition;
 use crate::workload::start::way::StartCommand;
 
 /// Maps the origins that the redis.conf parser reports to places in Kubernetes objects.
 #[derive(Debug)]
-pub(crate) struct Places {
+pub(crate) struct ConfigPlaces {
     /// The place of the server's container.
     container_place: Place,
     /// The configuration files that come from Kubernetes objects, by their path in the container.
-    files: BTreeMap<String, Box<File>>,
+    files: BTreeMap<String, Box<SourceFilePlace>>,
     /// The position of the server's command line in the manifest's `command` and `args`, if it is written there.
-    written: Option<Written>,
+    manifest_position: Option<ArgvPosition>,
     command_words: usize,
     args_words: usize,
     /// The place to report for arguments that are in neither `command` nor `args`.
-    elsewhere: Place,
+    fallback_place: Place,
     /// The place of the start script.
     script: Option<Place>,
 }
 
 #[derive(Debug)]
-struct File {
+struct SourceFilePlace {
     place: Place,
     /// The number of lines of the file in its object. Any later line was appended by the start script.
     lines: u32,
 }
 
-impl Places {
+impl ConfigPlaces {
     /// Builds the places for one execution path, whose arguments are at `position` in the manifest.
-    pub(crate) fn new(start: &Startup, command: &StartCommand, position: Option<Written>, loaded: &Loaded) -> Self {
+    pub(crate) fn new(
+        start: &Startup,
+        command: &StartCommand,
+        position: Option<ArgvPosition>,
+        loaded: &Loaded,
+    ) -> Self {
         let mut files = BTreeMap::new();
         for path in &loaded.files {
             if !files.contains_key(path)
-                && let Some(source) = start.source_of(command, path)
+                && let Some(source) = start.find_mounted_original_of_file(command, path)
             {
-                let lines = lines_of(&source.text);
-                files.insert(path.clone(), Box::new(File { place: source.place, lines }));
+                let lines = count_lines(&source.text);
+                files.insert(path.clone(), Box::new(SourceFilePlace { place: source.place, lines }));
             }
         }
         let container = Place::new(ObjectRef::of(start.pod.object), start.at.clone());
         Self {
             script: start.process.script_at.clone(),
-            elsewhere: find_fallback_place(start).unwrap_or_else(|| container.clone()),
+            fallback_place: find_flags_variable_or_script_place(start).unwrap_or_else(|| container.clone()),
             container_place: container,
             files,
-            written: position,
-            command_words: list(start.container, "/command").len(),
-            args_words: list(start.container, "/args").len(),
+            manifest_position: position,
+            command_words: array_at(start.container, "/command").len(),
+            args_words: array_at(start.container, "/args").len(),
         }
     }
 
     /// Returns the place of a configuration file; `None` if the file does not come from a Kubernetes object.
-    pub(crate) fn of_file(&self, path: &str) -> Option<Place> {
+    pub(crate) fn place_of_file(&self, path: &str) -> Option<Place> {
         self.files.get(path).map(|file| file.place.clone())
     }
 
     /// Returns true if a directive comes from a command-line argument or from a line that a script writes.
-    pub(crate) fn is_made(&self, origin: &Origin) -> bool {
+    pub(crate) fn is_from_argument_or_script(&self, origin: &Origin) -> bool {
         match origin {
             Origin::File { path, line } => self.files.get(&**path).is_none_or(|file| *line > file.lines),
             Origin::Stdin { .. } => false,
@@ -74,7 +79,7 @@ impl Places {
     }
 
     /// Returns the place in a Kubernetes object where the directive with this origin is written.
-    pub(crate) fn of_origin(&self, origin: &Origin) -> Place {
+    pub(crate) fn place_of_directive(&self, origin: &Origin) -> Place {
         match origin {
             Origin::File { path, line } => match self.files.get(&**path) {
                 Some(file) => Place { line: (*line <= file.lines).then_some(*line), ..file.place.clone() },
@@ -82,31 +87,33 @@ impl Places {
                 None => self.script.clone().unwrap_or_else(|| self.container_place.clone()),
             },
             Origin::Stdin { .. } => self.container_place.clone(),
-            Origin::Args { index } => self.of_word(*index),
+            Origin::Args { index } => self.place_of_argument(*index),
         }
     }
 
-    pub(crate) fn container(&self) -> Place {
+    pub(crate) fn place_of_container(&self) -> Place {
         self.container_place.clone()
     }
 
-    fn of_word(&self, argument_index: usize) -> Place {
-        let Some((list, index)) = self.written.map(|written| written.place(argument_index)) else {
-            return self.elsewhere.clone();
+    fn place_of_argument(&self, argument_index: usize) -> Place {
+        let Some((list, index)) =
+            self.manifest_position.map(|written| written.manifest_field_and_index(argument_index))
+        else {
+            return self.fallback_place.clone();
         };
         let words = if list == "command" { self.command_words } else { self.args_words };
         if index >= words {
-            return self.elsewhere.clone();
+            return self.fallback_place.clone();
         }
         Place { at: self.container_place.at.join(list).key(index), ..self.container_place.clone() }
     }
 }
 
 /// Returns the place of the variable that the entrypoint appends to the command line, or else of the start script.
-fn find_fallback_place(start: &Startup) -> Option<Place> {
-    let variable = flags_variable(start.container, &start.process);
-    let env: &[Value] = list(start.container, "/env");
-    let index = variable.and_then(|variable| env.iter().rposition(|entry| text(entry, "/name") == variable.name));
+fn find_flags_variable_or_script_place(start: &Startup) -> Option<Place> {
+    let variable = find_flags_variable(start.container, &start.process);
+    let env: &[Value] = array_at(start.container, "/env");
+    let index = variable.and_then(|variable| env.iter().rposition(|entry| text_at(entry, "/name") == variable.name));
     match index {
         Some(index) => {
             let at = start.at.join("env").key(index).key("value");
@@ -117,7 +124,7 @@ fn find_fallback_place(start: &Startup) -> Option<Place> {
 }
 
 /// Counts the lines of a text, including a last line without a newline.
-pub(crate) fn lines_of(text: &str) -> u32 {
+pub(crate) fn count_lines(text: &str) -> u32 {
     let text = text.as_bytes();
     let ended = memchr::memchr_iter(b'\n', text).count();
     let lines = ended + usize::from(!text.is_empty() && !text.ends_with(b"\n"));

@@ -1,111 +1,121 @@
 //! Reads the configuration of a server or Sentinel: loads it on each execution path, and keeps the values that all
 //! paths share.
 
-use super::directives::Directives;
-use super::load::{LoadedWay, distinguish_ways};
+use super::directives::EffectiveDirectives;
+use super::load::{ExecutionPathConfig, missing_input_to_choose_path};
 use super::{Config, ConfigProblem, Persistence};
 use crate::kubernetes::Place;
 use crate::needs::Needs;
 use crate::redis::{self, Loaded};
 use crate::shell::After;
-use crate::workload::assumption::Assumption;
+use crate::workload::assumption::ModelAssumption;
 use crate::workload::fact::{Fact, Setting};
-use crate::workload::flags::is_scripted;
+use crate::workload::flags::takes_directives_through_script;
 use crate::workload::flavours;
-use crate::workload::resources::read_cpu_limit;
+use crate::workload::resources::read_cpu_limit_millicores;
 use crate::workload::start::Startup;
 use crate::workload::start::way::StartCommand;
 
 /// The effective configuration of a server, with the per-path details that later steps need.
-pub(crate) struct Read {
+pub(crate) struct ConfigReading {
     pub(crate) config: Config,
     /// The configuration that the server loads on each execution path. The list is never empty.
-    pub(crate) ways: Vec<LoadedWay>,
+    pub(crate) path_configs: Vec<ExecutionPathConfig>,
 }
 
-impl Read {
+impl ConfigReading {
     /// Returns the configuration that the server loads on the first execution path.
-    pub(crate) fn loaded(&self) -> Option<&Loaded> {
-        self.ways.first().map(|path_config| &*path_config.loaded)
+    pub(crate) fn first_path_config(&self) -> Option<&Loaded> {
+        self.path_configs.first().map(|path_config| &*path_config.loaded)
     }
 
     /// Returns true if the server exits at startup, because it rejects its configuration or can't find the file.
     pub(crate) fn fails_to_start(&self) -> bool {
-        let is_missing = self.ways.iter().any(|path_config| path_config.loaded.problems.iter().any(is_unopened));
-        is_missing || find_refusal(&self.config.problems).is_some()
+        let is_missing = self
+            .path_configs
+            .iter()
+            .any(|path_config| path_config.loaded.problems.iter().any(is_missing_config_file_error));
+        is_missing || missing_input_if_config_is_rejected(&self.config.problems).is_some()
     }
 
     /// Returns true if `read_value` gives the same result on all execution paths.
-    pub(crate) fn are_alike<T: PartialEq>(&self, read_value: impl Fn(&Loaded) -> T) -> bool {
-        let mut values = self.ways.iter().map(|path_config| read_value(&path_config.loaded));
+    pub(crate) fn is_same_on_all_paths<T: PartialEq>(&self, read_value: impl Fn(&Loaded) -> T) -> bool {
+        let mut values = self.path_configs.iter().map(|path_config| read_value(&path_config.loaded));
         let first = values.next();
         values.all(|other| Some(&other) == first.as_ref())
     }
 }
 
 /// Reads the configuration of one container.
-pub(crate) fn read_config(start: &Startup, is_sentinel: bool) -> Read {
+pub(crate) fn read_server_config(start: &Startup, is_sentinel: bool) -> ConfigReading {
     let process = &start.process;
     let unfollowed = [StartCommand::default()];
-    let commands = if process.ways.is_empty() { &unfollowed } else { process.ways.as_slice() };
-    let path_configs: Vec<LoadedWay> =
-        commands.iter().map(|command| LoadedWay::read(start, command, is_sentinel)).collect();
-    let is_unfollowed = process.ways.is_empty() && process.scripted && !flavours::makes_command_line(process);
+    let commands = if process.start_commands.is_empty() { &unfollowed } else { process.start_commands.as_slice() };
+    let path_configs: Vec<ExecutionPathConfig> =
+        commands.iter().map(|command| ExecutionPathConfig::load(start, command, is_sentinel)).collect();
+    let is_unfollowed = process.start_commands.is_empty()
+        && process.is_scripted
+        && !flavours::image_script_builds_command_line(process);
     let is_spent = start.pod.meter.is_spent().then_some(Needs::Budget);
     let hidden = match &process.unseen {
         Some(needs) => Some(needs.clone()),
         None if is_unfollowed => Some(Needs::thing("the start script's command line")),
-        None => process.changes.clone(),
+        None => process.runtime_config_changes.clone(),
     };
     let hidden = is_spent.or(hidden);
-    let unseen = hidden.clone().or_else(|| path_configs.iter().find_map(LoadedWay::unseen));
-    let problems = collect_problems(&path_configs);
-    let directives = Directives {
-        hidden: hidden.or_else(|| find_refusal(&problems)).or_else(|| find_unopened_file(start, &path_configs)),
-        ways: path_configs.clone(),
-        is_scripted: is_scripted(start),
-        assumed: Vec::new(),
+    let unseen = hidden.clone().or_else(|| path_configs.iter().find_map(ExecutionPathConfig::find_missing_input));
+    let problems = collect_fatal_config_problems(&path_configs);
+    let directives = EffectiveDirectives {
+        missing_input: hidden
+            .or_else(|| missing_input_if_config_is_rejected(&problems))
+            .or_else(|| missing_input_if_config_file_is_absent(start, &path_configs)),
+        path_configs: path_configs.clone(),
+        is_scripted: takes_directives_through_script(start),
+        overrides: Vec::new(),
     };
-    let needs_newest =
-        path_configs.iter().any(|path_config| path_config.takes_options && !path_config.loaded.takes_options);
+    let needs_newest = path_configs
+        .iter()
+        .any(|path_config| path_config.accepts_appended_options && !path_config.loaded.takes_options);
     let config = Config {
-        maxmemory: directives.known("maxmemory", |path_config| {
+        maxmemory: directives.find_value_common_to_all_paths("maxmemory", |path_config| {
             let (value, origin) = path_config.loaded.maxmemory()?;
-            Some(Setting { value: value.0, origin: path_config.places.of_origin(origin) })
+            Some(Setting { value: value.0, origin: path_config.places.place_of_directive(origin) })
         }),
-        maxmemory_policy: directives.known("maxmemory-policy", |path_config| {
+        maxmemory_policy: directives.find_value_common_to_all_paths("maxmemory-policy", |path_config| {
             let (value, origin) = path_config.loaded.maxmemory_policy()?;
-            Some(Setting { value, origin: path_config.places.of_origin(origin) })
+            Some(Setting { value, origin: path_config.places.place_of_directive(origin) })
         }),
-        persistence: read_persistence(&directives, |path_config| derive_persistence(path_config, start)),
-        persistence_chosen: path_configs.iter().any(chooses_persistence),
-        image_command: flavours::running_default_command(start),
-        files: files_of(&path_configs),
-        replica_buffer_bytes: replica_buffer(&directives),
-        master_from_environment: flavours::master_host(start),
+        persistence: find_persistence_common_to_all_paths(&directives, |path_config| {
+            derive_persistence(path_config, start)
+        }),
+        persistence_chosen: path_configs.iter().any(configures_persistence_explicitly),
+        image_command: flavours::find_default_command_in_use(start),
+        files: list_config_file_places(&path_configs),
+        replica_buffer_bytes: find_replica_buffer_limit_bytes(&directives),
+        master_from_environment: flavours::find_master_host_in_env(start),
         problems,
         unseen,
         directives,
         assumed: Vec::new(),
-        last_word: None,
-        cpu_limit: read_cpu_limit(start.container),
-        is_followed: false,
-        rests_on_shortcuts: false,
-        hidden_reading: None,
-        delivery_assumptions: Vec::from_iter(needs_newest.then_some(Assumption::NewestVersion)),
+        final_option_place: None,
+        cpu_limit: read_cpu_limit_millicores(start.container),
+        has_replicas_elsewhere: false,
+        fits_budget_only_with_shortcuts: false,
+        secret_hidden_reading: None,
+        delivery_assumptions: Vec::from_iter(needs_newest.then_some(ModelAssumption::NewestVersion)),
     };
-    Read { config, path_configs }
+    ConfigReading { config, path_configs }
 }
 
-fn chooses_persistence(path_config: &LoadedWay) -> bool {
+fn configures_persistence_explicitly(path_config: &ExecutionPathConfig) -> bool {
     path_config.loaded.persistence().aof || path_config.loaded.all("save").next().is_some()
 }
 
 /// Lists the places of the configuration files from Kubernetes objects that the server reads on any execution path.
-fn files_of(path_configs: &[LoadedWay]) -> Vec<Place> {
+fn list_config_file_places(path_configs: &[ExecutionPathConfig]) -> Vec<Place> {
     let mut files: Vec<Place> = Vec::new();
     for path_config in path_configs {
-        for place in path_config.loaded.files.iter().filter_map(|path| path_config.places.of_file(path)) {
+        for place in path_config.loaded.files.iter().filter_map(|path| path_config.places.place_of_file(path)) {
             if path_configs.len() == 1 || !files.contains(&place) {
                 files.push(place);
             }
@@ -114,30 +124,36 @@ fn files_of(path_configs: &[LoadedWay]) -> Vec<Place> {
     files
 }
 
-fn replica_buffer(directives: &Directives) -> Option<u64> {
-    let mut buffers = directives.ways.iter().map(|path_config| path_config.loaded.replica_output_buffer().0);
+fn find_replica_buffer_limit_bytes(directives: &EffectiveDirectives) -> Option<u64> {
+    let mut buffers = directives.path_configs.iter().map(|path_config| path_config.loaded.replica_output_buffer().0);
     let first = buffers.next()?;
-    let is_seen =
-        directives.hidden.is_none() && directives.ways.iter().all(|path_config| path_config.unseen().is_none());
+    let is_seen = directives.missing_input.is_none()
+        && directives.path_configs.iter().all(|path_config| path_config.find_missing_input().is_none());
     (is_seen && buffers.all(|other| other == first)).then_some(first)
 }
 
-fn read_persistence(
-    directives: &Directives,
-    persistence_of_path: impl Fn(&LoadedWay) -> Persistence,
+fn find_persistence_common_to_all_paths(
+    directives: &EffectiveDirectives,
+    persistence_of_path: impl Fn(&ExecutionPathConfig) -> Persistence,
 ) -> Fact<Persistence> {
     // Persistence is unknown if either `appendonly` or `save` may be set in a part that could not be read.
-    let needs = directives.needs("appendonly").or_else(|| directives.needs("save"));
+    let needs = directives
+        .find_missing_input_for_directive("appendonly")
+        .or_else(|| directives.find_missing_input_for_directive("save"));
     if let Some(needs) = needs {
         return Fact::Unknown(needs);
     }
-    let mut modes = directives.ways.iter().map(persistence_of_path);
+    let mut modes = directives.path_configs.iter().map(persistence_of_path);
     let Some(first) = modes.next() else { return Fact::Unset };
-    if modes.all(|other| other == first) { Fact::Set(first) } else { Fact::Unknown(distinguish_ways(&directives.ways)) }
+    if modes.all(|other| other == first) {
+        Fact::Set(first)
+    } else {
+        Fact::Unknown(missing_input_to_choose_path(&directives.path_configs))
+    }
 }
 
 /// Returns the missing input that makes all values unknown if redis-server rejects the configuration; otherwise `None`.
-fn find_refusal(problems: &[ConfigProblem]) -> Option<Needs> {
+fn missing_input_if_config_is_rejected(problems: &[ConfigProblem]) -> Option<Needs> {
     let is_refused = problems.iter().any(|problem| problem.certain);
     is_refused.then(|| {
         Needs::thing("a configuration that redis-server accepts").because("redis-server rejects the configuration")
@@ -145,27 +161,29 @@ fn find_refusal(problems: &[ConfigProblem]) -> Option<Needs> {
 }
 
 /// Returns the missing input that makes all values unknown if the configuration file does not exist; otherwise `None`.
-fn find_unopened_file(start: &Startup, path_configs: &[LoadedWay]) -> Option<Needs> {
-    let path_config = path_configs.iter().find(|path_config| path_config.loaded.problems.iter().any(is_unopened))?;
+fn missing_input_if_config_file_is_absent(start: &Startup, path_configs: &[ExecutionPathConfig]) -> Option<Needs> {
+    let path_config =
+        path_configs.iter().find(|path_config| path_config.loaded.problems.iter().any(is_missing_config_file_error))?;
     let path = path_config.loaded.files.first()?;
     Some(
         start
             .mounts
-            .missing_key(path)
+            .describe_missing_config_map_key(path)
             .unwrap_or_else(|| Needs::thing("{}, which is not there").because("{} does not exist").with(path)),
     )
 }
 
-fn is_unopened(problem: &redis::Problem) -> bool {
+fn is_missing_config_file_error(problem: &redis::Problem) -> bool {
     problem.stage == redis::Stage::Open && problem.origin.is_none()
 }
 
-fn derive_persistence(path_config: &LoadedWay, start: &Startup) -> Persistence {
+fn derive_persistence(path_config: &ExecutionPathConfig, start: &Startup) -> Persistence {
     let configured = path_config.loaded.persistence();
-    let is_default = path_config.is_made && path_config.loaded.last("appendonly").is_none();
-    let aof = configured.aof || (is_default && flavours::appends_by_default(start));
-    let is_off =
-        path_config.is_made && path_config.loaded.all("save").next().is_none() && flavours::has_snapshots_off(start);
+    let is_default = path_config.is_config_generated && path_config.loaded.last("appendonly").is_none();
+    let aof = configured.aof || (is_default && flavours::enables_aof_by_default(start));
+    let is_off = path_config.is_config_generated
+        && path_config.loaded.all("save").next().is_none()
+        && flavours::disables_snapshots_by_default(start);
     match (aof, configured.rdb && !is_off) {
         (true, true) => Persistence::Both,
         (true, false) => Persistence::Aof,
@@ -176,23 +194,25 @@ fn derive_persistence(path_config: &LoadedWay, start: &Startup) -> Persistence {
 
 /// Collects the fatal configuration errors of all execution paths. An error is certain only if the server fails on
 /// every path, and the script can't start another server afterwards.
-fn collect_problems(path_configs: &[LoadedWay]) -> Vec<ConfigProblem> {
+fn collect_fatal_config_problems(path_configs: &[ExecutionPathConfig]) -> Vec<ConfigProblem> {
     let mut problems: Vec<ConfigProblem> = Vec::new();
-    let is_refused = path_configs.iter().all(refuses_to_start);
+    let is_refused = path_configs.iter().all(certainly_fails_to_start);
     for path_config in path_configs {
-        for problem in path_config.loaded.problems.iter().filter(|problem| ends_server(problem)) {
+        for problem in path_config.loaded.problems.iter().filter(|problem| is_fatal_problem(problem)) {
             let origin = problem.origin.as_ref();
-            let is_made = origin.is_some_and(|origin| path_config.places.is_made(origin));
+            let is_made = origin.is_some_and(|origin| path_config.places.is_from_argument_or_script(origin));
             // A placeholder in an argument or a script's output is no error: the affected fact is reported as unknown
             // instead.
             if problem.placeholder && is_made {
                 continue;
             }
-            let place =
-                origin.map_or_else(|| path_config.places.container(), |origin| path_config.places.of_origin(origin));
+            let place = origin.map_or_else(
+                || path_config.places.place_of_container(),
+                |origin| path_config.places.place_of_directive(origin),
+            );
             let is_unknown = problem.kind == redis::ProblemKind::UnknownDirective;
             let unknown = problem.directive.as_deref().filter(|_| is_unknown);
-            let message = match unknown.and_then(redis::find_meant_directive) {
+            let message = match unknown.and_then(redis::correct_misspelled_directive) {
                 Some(meant) => format!("{} (did you mean `{meant}`?)", problem.message),
                 None => problem.message.clone(),
             };
@@ -211,13 +231,13 @@ fn collect_problems(path_configs: &[LoadedWay]) -> Vec<ConfigProblem> {
     problems
 }
 
-fn refuses_to_start(path_config: &LoadedWay) -> bool {
+fn certainly_fails_to_start(path_config: &ExecutionPathConfig) -> bool {
     let is_certain = path_config.loaded.problems.iter().any(|problem| problem.certain);
-    is_certain && path_config.after != After::GoesOn && path_config.hidden.is_none()
+    is_certain && path_config.after != After::GoesOn && path_config.missing_input.is_none()
 }
 
 /// Returns true if the problem stops the server at startup, by a rejected configuration or a crash.
-fn ends_server(problem: &redis::Problem) -> bool {
+fn is_fatal_problem(problem: &redis::Problem) -> bool {
     matches!(problem.stage, redis::Stage::Config | redis::Stage::Crash)
 }
 

@@ -8,7 +8,7 @@ const LONGER_NAMES: [&str; 4] = ["policy", "samples", "clients", "eviction"];
 
 /// One occurrence of a directive's name in a text, classified by the value that follows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mention<'a> {
+pub(super) enum DirectiveMention<'a> {
     /// The directive is set to 0, which means no limit.
     Zero,
     /// The directive is a command-line option with this literal value, and no later variable can repeat the option.
@@ -18,7 +18,7 @@ pub(super) enum Mention<'a> {
 
 /// Finds a directive's name in a text, ignoring case and comment lines. `_` matches `-`, so that variable names count
 /// too.
-pub(super) fn find_mentions<'a>(directive: &str, text: &'a str) -> Vec<Mention<'a>> {
+pub(super) fn find_directive_mentions<'a>(directive: &str, text: &'a str) -> Vec<DirectiveMention<'a>> {
     let plain = text.to_ascii_lowercase().replace('_', "-");
     let last_variable = text.rfind(['$', '`']);
     let finder = memmem::Finder::new(directive);
@@ -35,14 +35,15 @@ pub(super) fn find_mentions<'a>(directive: &str, text: &'a str) -> Vec<Mention<'
             if LONGER_NAMES.iter().any(|rest| longer.starts_with(rest)) {
                 continue;
             }
-            let value = read_value(text.get(offset + start + directive.len()..offset + line.len()).unwrap_or_default());
+            let value =
+                read_literal_value(text.get(offset + start + directive.len()..offset + line.len()).unwrap_or_default());
             let is_last = last_variable.is_none_or(|at| at < offset + start);
             // `CONFIG SET maxmemory 0` is not harmless: it would remove the maxmemory that Plimsoll adds.
             let is_config_set = before.trim_end_matches([' ', '\t', '"', '\'']).ends_with("set");
             mentions.push(match value {
-                Some("0" | "0mb" | "0gb") if !is_config_set => Mention::Zero,
-                Some(value) if before.ends_with("--") && is_last => Mention::LastOption(value),
-                _ => Mention::Other,
+                Some("0" | "0mb" | "0gb") if !is_config_set => DirectiveMention::Zero,
+                Some(value) if before.ends_with("--") && is_last => DirectiveMention::LastOption(value),
+                _ => DirectiveMention::Other,
             });
         }
         offset += line.len();
@@ -51,7 +52,7 @@ pub(super) fn find_mentions<'a>(directive: &str, text: &'a str) -> Vec<Mention<'
 }
 
 /// Returns the literal value at the start of the text that follows a directive's name.
-fn read_value(text_after_name: &str) -> Option<&str> {
+fn read_literal_value(text_after_name: &str) -> Option<&str> {
     const MAX_BYTES: usize = 32;
     let value = text_after_name.strip_prefix([' ', '\t'])?.trim_start_matches([' ', '\t', '"', '\'']);
     let length = value.bytes().take(MAX_BYTES).take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-').count();
@@ -68,13 +69,13 @@ mod tests {
     fn classifies_zero_values_last_options_and_other_mentions() {
         for (text, expected) in [
             ("# maxmemory <bytes>\nmaxmemory-policy allkeys-lru\nMAXMEMORY_SAMPLES=5", &[][..]),
-            ("maxmemory 0\necho 'maxmemory \"0\"'\n--maxmemory 0", &[Mention::Zero; 3]),
-            ("$A --maxmemory 384mb --hz 10", &[Mention::LastOption("384mb")]),
-            ("--maxmemory 384mb $A", &[Mention::Other]),
-            ("MaxMemory 1gb\nREDIS_MAXMEMORY_MB\nmaxmemory 0$X\nmaxmemory 0.5gb", &[Mention::Other; 4]),
-            ("redis-cli CONFIG SET maxmemory 0", &[Mention::Other]),
+            ("maxmemory 0\necho 'maxmemory \"0\"'\n--maxmemory 0", &[DirectiveMention::Zero; 3]),
+            ("$A --maxmemory 384mb --hz 10", &[DirectiveMention::LastOption("384mb")]),
+            ("--maxmemory 384mb $A", &[DirectiveMention::Other]),
+            ("MaxMemory 1gb\nREDIS_MAXMEMORY_MB\nmaxmemory 0$X\nmaxmemory 0.5gb", &[DirectiveMention::Other; 4]),
+            ("redis-cli CONFIG SET maxmemory 0", &[DirectiveMention::Other]),
         ] {
-            assert_eq!(find_mentions("maxmemory", text), expected, "{text}");
+            assert_eq!(find_directive_mentions("maxmemory", text), expected, "{text}");
         }
     }
 }

@@ -4,15 +4,15 @@
 use serde_json::Value;
 
 use crate::budget::Meter;
-use crate::kubernetes::{list, member, text};
+use crate::kubernetes::{array_at, json_member, text_at};
 use crate::shell::base_name;
-use crate::workload::assumption::is_credential;
-use crate::workload::flavours::Flavours;
-use crate::workload::start::images::Images;
-use crate::workload::start::pod::Pod;
+use crate::workload::assumption::is_credential_variable;
+use crate::workload::flavours::AllFlavours;
+use crate::workload::start::images::ImageKnowledge;
+use crate::workload::start::pod::PodContext;
 
 /// Programs that download or decode text, and so may produce configuration that the search can't read.
-const FETCHERS: [&str; 11] =
+const DOWNLOAD_OR_DECODE_PROGRAMS: [&str; 11] =
     ["curl", "fetch", "wget", "git", "aws", "gsutil", "az", "vault", "kubectl", "base64", "tar"];
 /// Substrings of the names of volumes that contain certificates, passwords or users rather than directives.
 const CREDENTIALS: [&str; 8] = ["tls", "ssl", "cert", "passw", "auth", "acl", "token", "credential"];
@@ -23,8 +23,8 @@ const WORK_OF_NAME: usize = 64;
 
 /// Returns true if `pod_texts` contain all configuration of a server. `final_options` are the texts that end its
 /// command line.
-pub(super) fn is_all_in_sight(
-    pod: &Pod,
+pub(super) fn is_all_config_in_pod_texts(
+    pod: &PodContext,
     server: &Value,
     final_options: &[String],
     pod_texts: &[String],
@@ -33,14 +33,17 @@ pub(super) fn is_all_in_sight(
     if pod.has_injection_annotation() || !meter.work(4 * pod_texts.iter().map(String::len).sum::<usize>()) {
         return false;
     }
-    let argument_files: Vec<&str> =
-        final_options.iter().flat_map(|text| split_words(text)).filter(|word| is_file(word)).collect();
+    let argument_files: Vec<&str> = final_options
+        .iter()
+        .flat_map(|text| split_into_words_and_paths(text))
+        .filter(|word| looks_like_config_file_path(word))
+        .collect();
     let mut files = Vec::new();
-    for word in pod_texts.iter().flat_map(|text| split_words(text)) {
-        if FETCHERS.contains(&base_name(word)) {
+    for word in pod_texts.iter().flat_map(|text| split_into_words_and_paths(text)) {
+        if DOWNLOAD_OR_DECODE_PROGRAMS.contains(&base_name(word)) {
             return false;
         }
-        if is_file(word) {
+        if looks_like_config_file_path(word) {
             files.push(word);
         }
     }
@@ -55,14 +58,18 @@ pub(super) fn is_all_in_sight(
         return false;
     }
     files.retain(|file| !argument_files.contains(file) && !STATE_FILES.contains(&base_name(file)));
-    let visibility = Sight { pod, meter, texts: pod_texts, other_files: &files };
-    let others = list(pod.template, "/spec/initContainers").iter().chain(list(pod.template, "/spec/containers"));
-    let mut writers = others.filter(|other| !std::ptr::eq(*other, server) && visibility.may_write_for(other, server));
-    visibility.sees_all_of(server) && writers.all(|writer| visibility.sees_all_of(writer)) && !meter.is_spent()
+    let visibility = ConfigVisibility { pod, meter, texts: pod_texts, other_files: &files };
+    let others =
+        array_at(pod.template, "/spec/initContainers").iter().chain(array_at(pod.template, "/spec/containers"));
+    let mut writers =
+        others.filter(|other| !std::ptr::eq(*other, server) && visibility.may_write_to_server_volume(other, server));
+    visibility.are_all_container_inputs_visible(server)
+        && writers.all(|writer| visibility.are_all_container_inputs_visible(writer))
+        && !meter.is_spent()
 }
 
 /// Splits a text into words and paths, and skips comment lines.
-fn split_words(text: &str) -> impl Iterator<Item = &str> {
+fn split_into_words_and_paths(text: &str) -> impl Iterator<Item = &str> {
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     let words =
         lines.flat_map(|line| line.split(|letter: char| !letter.is_alphanumeric() && !"/.-_*".contains(letter)));
@@ -70,64 +77,69 @@ fn split_words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns true if a word may name configuration files: it ends in `.conf`, or is an absolute path that ends in `*`.
-fn is_file(word: &str) -> bool {
+fn looks_like_config_file_path(word: &str) -> bool {
     word.ends_with(".conf") || (word.starts_with('/') && word.ends_with('*'))
 }
 
-struct Sight<'a> {
-    pod: &'a Pod<'a>,
+struct ConfigVisibility<'a> {
+    pod: &'a PodContext<'a>,
     meter: &'a Meter,
     texts: &'a [String],
     /// The configuration files that the Pod's texts name, other than those on the server's command line.
     other_files: &'a [&'a str],
 }
 
-impl Sight<'_> {
+impl ConfigVisibility<'_> {
     /// Returns true if a container shares a writable volume with the server. A sidecar counts only if it has a
     /// `command`, since other sidecars are exporters and agents.
-    fn may_write_for(&self, container: &Value, server: &Value) -> bool {
-        let is_init = list(self.pod.template, "/spec/initContainers").iter().any(|init| std::ptr::eq(init, container));
-        let (mounts, shared) = (list(container, "/volumeMounts"), list(server, "/volumeMounts"));
+    fn may_write_to_server_volume(&self, container: &Value, server: &Value) -> bool {
+        let is_init =
+            array_at(self.pod.template, "/spec/initContainers").iter().any(|init| std::ptr::eq(init, container));
+        let (mounts, shared) = (array_at(container, "/volumeMounts"), array_at(server, "/volumeMounts"));
         if !self.meter.work(WORK_OF_NAME * (1 + mounts.len() * shared.len())) {
             return false;
         }
         let is_shared = |mount: &Value| {
-            let name = text(mount, "/name");
-            let is_fixed = ["configMap", "secret", "projected"].iter().any(|source| self.has_source(name, source));
-            !is_fixed && !is_read_only(mount) && shared.iter().any(|other| text(other, "/name") == name)
+            let name = text_at(mount, "/name");
+            let is_fixed =
+                ["configMap", "secret", "projected"].iter().any(|source| self.volume_has_source_type(name, source));
+            !is_fixed && !is_read_only(mount) && shared.iter().any(|other| text_at(other, "/name") == name)
         };
-        (is_init || !list(container, "/command").is_empty()) && mounts.iter().any(is_shared)
+        (is_init || !array_at(container, "/command").is_empty()) && mounts.iter().any(is_shared)
     }
 
-    fn sees_all_of(&self, container: &Value) -> bool {
-        let has_secret_source = list(container, "/envFrom").iter().any(|from| member(from, "secretRef").is_some());
-        Flavours.is_known(container)
+    fn are_all_container_inputs_visible(&self, container: &Value) -> bool {
+        let has_secret_source =
+            array_at(container, "/envFrom").iter().any(|from| json_member(from, "secretRef").is_some());
+        AllFlavours.has_fully_known_image(container)
             && !has_secret_source
-            && list(container, "/env").iter().all(|variable| self.sees_variable(variable))
-            && list(container, "/volumeMounts").iter().all(|mount| self.sees_mount(mount))
+            && array_at(container, "/env").iter().all(|variable| self.is_variable_visible_or_credential(variable))
+            && array_at(container, "/volumeMounts").iter().all(|mount| self.is_mount_free_of_hidden_config(mount))
     }
 
     /// Returns true if a variable does not come from a Secret, or is named and used like a credential.
-    fn sees_variable(&self, variable: &Value) -> bool {
-        let (name, key) = (text(variable, "/name"), text(variable, "/valueFrom/secretKeyRef/key"));
+    fn is_variable_visible_or_credential(&self, variable: &Value) -> bool {
+        let (name, key) = (text_at(variable, "/name"), text_at(variable, "/valueFrom/secretKeyRef/key"));
         if key.is_empty() {
             return true;
         }
         let mut texts =
             self.texts.iter().filter(|text| self.meter.work(WORK_OF_NAME + text.len()) && text.contains(name));
-        is_credential(name, key) && !texts.any(|text| text.lines().any(|line| hands_on_whole(line, name)))
+        is_credential_variable(name, key)
+            && !texts.any(|text| text.lines().any(|line| may_use_variable_as_config(line, name)))
     }
 
-    fn sees_mount(&self, mount: &Value) -> bool {
-        let (name, folder) = (text(mount, "/name"), text(mount, "/mountPath"));
-        let sources = self.pod.volume(name).map_or(&[][..], |volume| list(volume, "/projected/sources"));
+    fn is_mount_free_of_hidden_config(&self, mount: &Value) -> bool {
+        let (name, folder) = (text_at(mount, "/name"), text_at(mount, "/mountPath"));
+        let sources = self.pod.volume_by_name(name).map_or(&[][..], |volume| array_at(volume, "/projected/sources"));
         if !self.meter.work(WORK_OF_NAME * (1 + self.other_files.len() + sources.len())) {
             return false;
         }
-        let is_secret =
-            self.has_source(name, "secret") || sources.iter().any(|source| member(source, "secret").is_some());
-        let is_seen =
-            ["configMap", "emptyDir", "downwardAPI", "projected"].iter().any(|kind| self.has_source(name, kind));
+        let is_secret = self.volume_has_source_type(name, "secret")
+            || sources.iter().any(|source| json_member(source, "secret").is_some());
+        let is_seen = ["configMap", "emptyDir", "downwardAPI", "projected"]
+            .iter()
+            .any(|kind| self.volume_has_source_type(name, kind));
         if is_seen && !is_secret && !self.pod.has_claim_template(name) {
             return true;
         }
@@ -136,22 +148,25 @@ impl Sight<'_> {
         }
         let names = format!("{name} {}", base_name(folder.trim_end_matches('/'))).to_ascii_lowercase();
         let holds_credentials = CREDENTIALS.iter().any(|part| names.contains(part)) && !names.contains("conf");
-        let is_data = !is_secret && !self.has_source(name, "csi") && !is_read_only(mount);
+        let is_data = !is_secret && !self.volume_has_source_type(name, "csi") && !is_read_only(mount);
         holds_credentials || is_data
     }
 
-    fn has_source(&self, volume_name: &str, source: &str) -> bool {
-        self.pod.volume(volume_name).and_then(|volume| member(volume, source)).is_some_and(|source| !source.is_null())
+    fn volume_has_source_type(&self, volume_name: &str, source: &str) -> bool {
+        self.pod
+            .volume_by_name(volume_name)
+            .and_then(|volume| json_member(volume, source))
+            .is_some_and(|source| !source.is_null())
     }
 }
 
 fn is_read_only(mount: &Value) -> bool {
-    member(mount, "readOnly") == Some(&Value::Bool(true))
+    json_member(mount, "readOnly") == Some(&Value::Bool(true))
 }
 
 /// Returns true if a script line passes a variable to a file or a server, other than as the value of a password or
 /// user.
-fn hands_on_whole(script_line: &str, variable_name: &str) -> bool {
+fn may_use_variable_as_config(script_line: &str, variable_name: &str) -> bool {
     let Some(at) = ["$", "${", "$("].iter().find_map(|sigil| script_line.find(&format!("{sigil}{variable_name}")))
     else {
         return false;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::budget::Meter;
-use crate::kubernetes::{Seen, json, member, plain, text};
+use crate::kubernetes::{Seen, json, json_member, scalar_to_string, text_at};
 use crate::redis::has_placeholder;
-use crate::workload::start::pod::Pod;
+use crate::workload::start::pod::PodContext;
 
 /// The maximum number of ConfigMaps that one text search looks up.
 const MAX_CONFIG_MAPS: usize = 12;
@@ -16,14 +16,14 @@ const WORK_OF_TEXT: usize = 200;
 
 /// Collects the strings of a Pod's spec, annotations and ConfigMaps; `None` if a ConfigMap is unreadable or the texts
 /// exceed the budget.
-pub(super) fn collect_texts(pod: &Pod, meter: &Meter) -> Option<Vec<String>> {
-    let mut collector = Texts { meter, found: Vec::new(), config_maps: BTreeMap::new() };
-    collector.add_tree(member(pod.template, "spec")?);
+pub(super) fn collect_pod_and_config_map_texts(pod: &PodContext, meter: &Meter) -> Option<Vec<String>> {
+    let mut collector = TextCollector { meter, texts: Vec::new(), config_maps: BTreeMap::new() };
+    collector.add_strings_of_json_tree(json_member(pod.template, "spec")?);
     // The downward API can mount an annotation as a file. The annotations of kubectl and Plimsoll only repeat the spec.
     let annotations = json::at(pod.template, "/metadata/annotations").and_then(Value::as_object);
     for (key, value) in annotations.into_iter().flatten() {
         if !key.starts_with("plimsoll.dev/") && !key.starts_with("kubectl.kubernetes.io/") {
-            collector.add(value.as_str().unwrap_or_default());
+            collector.add_text_within_budget(value.as_str().unwrap_or_default());
         }
     }
     let config_maps = std::mem::take(&mut collector.config_maps);
@@ -33,45 +33,45 @@ pub(super) fn collect_texts(pod: &Pod, meter: &Meter) -> Option<Vec<String>> {
     // Request every ConfigMap even after one is missing, so that one round of look-ups is enough.
     let mut is_complete = true;
     for (name, is_optional) in config_maps {
-        is_complete &= match pod.config_map(name) {
-            Seen::Found(config_map) => collector.add_config_map(config_map),
+        is_complete &= match pod.look_up_config_map(name) {
+            Seen::Found(config_map) => collector.try_add_config_map_texts(config_map),
             Seen::Absent => is_optional,
             Seen::Unknown(_) => false,
         };
     }
-    (is_complete && !meter.is_spent()).then_some(collector.found)
+    (is_complete && !meter.is_spent()).then_some(collector.texts)
 }
 
-struct Texts<'a> {
+struct TextCollector<'a> {
     meter: &'a Meter,
-    found: Vec<String>,
+    texts: Vec<String>,
     /// The names of the ConfigMaps that the Pod spec refers to, each with true if all its references are optional.
     config_maps: BTreeMap<&'a str, bool>,
 }
 
-impl<'a> Texts<'a> {
-    fn add(&mut self, text: &str) {
+impl<'a> TextCollector<'a> {
+    fn add_text_within_budget(&mut self, text: &str) {
         if self.meter.work(WORK_OF_TEXT + 4 * text.len()) && self.meter.keep(text.len()) {
-            self.found.push(text.to_owned());
+            self.texts.push(text.to_owned());
         }
     }
 
-    fn add_tree(&mut self, tree: &'a Value) {
+    fn add_strings_of_json_tree(&mut self, tree: &'a Value) {
         match tree {
             _ if !self.meter.work(WORK_OF_TEXT) => {}
-            Value::String(text) => self.add(text),
+            Value::String(text) => self.add_text_within_budget(text),
             // Join the arguments of a command into one text, so that an option stays next to its value.
             Value::Array(words) if words.first().is_some_and(Value::is_string) => {
-                self.add(&words.iter().map(plain).collect::<Vec<_>>().join(" "));
+                self.add_text_within_budget(&words.iter().map(scalar_to_string).collect::<Vec<_>>().join(" "));
             }
-            Value::Array(list) => list.iter().for_each(|value| self.add_tree(value)),
+            Value::Array(list) => list.iter().for_each(|value| self.add_strings_of_json_tree(value)),
             Value::Object(fields) => {
                 for (key, value) in fields {
                     if matches!(key.as_str(), "configMap" | "configMapRef" | "configMapKeyRef") && value.is_object() {
-                        let is_optional = member(value, "optional") == Some(&Value::Bool(true));
-                        *self.config_maps.entry(text(value, "/name")).or_insert(true) &= is_optional;
+                        let is_optional = json_member(value, "optional") == Some(&Value::Bool(true));
+                        *self.config_maps.entry(text_at(value, "/name")).or_insert(true) &= is_optional;
                     }
-                    self.add_tree(value);
+                    self.add_strings_of_json_tree(value);
                 }
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
@@ -80,16 +80,16 @@ impl<'a> Texts<'a> {
 
     /// Adds the keys and values of a ConfigMap. Returns false if it contains binary data or placeholder lines, or
     /// exceeds the budget.
-    fn add_config_map(&mut self, config_map: &Value) -> bool {
-        for (key, value) in member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
-            self.add(key);
+    fn try_add_config_map_texts(&mut self, config_map: &Value) -> bool {
+        for (key, value) in json_member(config_map, "data").and_then(Value::as_object).into_iter().flatten() {
+            self.add_text_within_budget(key);
             let file = value.as_str().unwrap_or_default();
-            self.add(file);
+            self.add_text_within_budget(file);
             if self.meter.is_spent() || (key.ends_with(".conf") && file.lines().any(begins_with_placeholder)) {
                 return false;
             }
         }
-        member(config_map, "binaryData").and_then(Value::as_object).is_none_or(serde_json::Map::is_empty)
+        json_member(config_map, "binaryData").and_then(Value::as_object).is_none_or(serde_json::Map::is_empty)
     }
 }
 

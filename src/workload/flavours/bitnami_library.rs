@@ -8,13 +8,13 @@ use crate::needs::Needs;
 use crate::shell::{Known, Shape, Text, Unknown, base_name};
 
 /// The folder that contains the scripts in Bitnami's images.
-const FOLDER: &str = "/opt/bitnami/scripts/";
+const SCRIPTS_FOLDER: &str = "/opt/bitnami/scripts/";
 
 /// Returns the effect of one of Bitnami's scripts or shell functions. The functions have generic names, so they are
 /// recognised only in Bitnami's images.
-pub(super) fn known_command(is_bitnami_image: bool, command_name: &str, arguments: &[Text]) -> Option<Known> {
-    if let Some(path) = command_name.strip_prefix(FOLDER) {
-        return known_script(path);
+pub(super) fn find_effect_of_command(is_bitnami_image: bool, command_name: &str, arguments: &[Text]) -> Option<Known> {
+    if let Some(path) = command_name.strip_prefix(SCRIPTS_FOLDER) {
+        return find_effect_of_script(path);
     }
     if !is_bitnami_image {
         return None;
@@ -24,7 +24,7 @@ pub(super) fn known_command(is_bitnami_image: bool, command_name: &str, argument
         "info" | "warn" | "debug" | "error" | "log" | "stderr_print" | "debug_execute" | "ensure_dir_exists" => {
             Some(Known::Nothing)
         }
-        "is_boolean_yes" => Some(Known::Answers(arguments.first().and_then(Text::known).map(is_yes))),
+        "is_boolean_yes" => Some(Known::Answers(arguments.first().and_then(Text::known).map(is_truthy_value))),
         "is_yes_no_value"
         | "is_true_false_value"
         | "is_empty_value"
@@ -38,13 +38,13 @@ pub(super) fn known_command(is_bitnami_image: bool, command_name: &str, argument
         // `retry_while` repeats a command until it succeeds.
         "retry_while" => Some(Known::Evaluates(1)),
         // The charts' start scripts define these functions, which print a node's port and the hash of its name.
-        "get_port" | "host_id" => Some(Known::Prints(word_of(command_name))),
+        "get_port" | "host_id" => Some(Known::Prints(unknown_one_word_output(command_name))),
         "replace_in_file" => Some(Known::ReplacesInFile),
         _ => None,
     }
 }
 
-fn known_script(path: &str) -> Option<Known> {
+fn find_effect_of_script(path: &str) -> Option<Known> {
     match base_name(path) {
         // Sourcing a `lib*` script only defines functions.
         library if !path.contains('/') && library.starts_with("lib") => Some(Known::Nothing),
@@ -54,13 +54,13 @@ fn known_script(path: &str) -> Option<Known> {
     }
 }
 
-fn word_of(function_name: &str) -> Text {
+fn unknown_one_word_output(function_name: &str) -> Text {
     let mut line = Text::from(Unknown::new(Shape::Word, Needs::answer("what {} prints").with(function_name)));
     line.push_str("\n");
     line
 }
 
 /// Returns true if Bitnami's scripts treat a variable's value as "yes".
-pub(super) fn is_yes(value: &str) -> bool {
+pub(super) fn is_truthy_value(value: &str) -> bool {
     value == "1" || value.eq_ignore_ascii_case("yes") || value.eq_ignore_ascii_case("true")
 }

@@ -6,15 +6,15 @@
 
 use serde_json::Value;
 
-use super::bitnami_library::is_yes;
-use super::variable::read_variable;
-use crate::kubernetes::{list, text};
+use super::bitnami_library::is_truthy_value;
+use super::variable::read_variable_within_budget;
+use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
 use crate::shell::{AtPath, Known, Text, base_name};
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
-use crate::workload::start::entrypoint::Process;
-use crate::workload::start::way::{WayFiles, shown};
+use crate::workload::start::entrypoint::ContainerProcess;
+use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
 
 /// The script that a Bitnami image runs by default. The script's folder names the product that it starts.
 const START_SCRIPT: &str = "/run.sh";
@@ -39,31 +39,34 @@ const SENTINEL_FILES: [&str; 2] =
     ["/opt/bitnami/redis-sentinel/mounted-etc/sentinel.conf", "/opt/bitnami/redis-sentinel/etc/sentinel.conf"];
 
 /// Returns true if the image reference contains `bitnami`.
-pub(super) fn is_image(image: &str) -> bool {
+pub(super) fn is_bitnami_image(image: &str) -> bool {
     image.contains("bitnami")
 }
 
 /// Returns true if a container runs a Bitnami image. A mirror is recognised by a volume mounted below `/opt/bitnami/`.
-pub(super) fn is_of_bitnami(container: &Value) -> bool {
-    is_image(text(container, "/image")) || mounts_below(container, "/opt/bitnami/")
+pub(super) fn is_bitnami_container(container: &Value) -> bool {
+    is_bitnami_image(text_at(container, "/image")) || has_mount_below(container, "/opt/bitnami/")
 }
 
-fn mounts_below(container: &Value, folder: &str) -> bool {
-    list(container, "/volumeMounts").iter().any(|mount| text(mount, "/mountPath").starts_with(folder))
+fn has_mount_below(container: &Value, folder: &str) -> bool {
+    array_at(container, "/volumeMounts").iter().any(|mount| text_at(mount, "/mountPath").starts_with(folder))
 }
 
 /// Returns the product that a Bitnami start script runs, such as `redis` for `/opt/bitnami/scripts/redis/run.sh`.
-pub(super) fn start_script_of(path: &str) -> Option<&str> {
+pub(super) fn parse_product_from_start_script_path(path: &str) -> Option<&str> {
     path.strip_suffix(START_SCRIPT).map(base_name)
 }
 
 /// Returns the effect of running `/run.sh` or `/entrypoint.sh`. Old images had the scripts at these paths, and later
 /// images keep symbolic links.
-pub(super) fn follow_link(container: &Value, path: &str) -> Option<Known> {
-    if !matches!(path, START_SCRIPT | "/entrypoint.sh") || !is_of_bitnami(container) || mounts_below(container, path) {
+pub(super) fn find_effect_of_root_script_symlink(container: &Value, path: &str) -> Option<Known> {
+    if !matches!(path, START_SCRIPT | "/entrypoint.sh")
+        || !is_bitnami_container(container)
+        || has_mount_below(container, path)
+    {
         return None;
     }
-    let script = match image_name(text(container, "/image")) {
+    let script = match image_name(text_at(container, "/image")) {
         "redis" => "/opt/bitnami/scripts/redis/run.sh",
         "redis-sentinel" => "/opt/bitnami/scripts/redis-sentinel/run.sh",
         "valkey" => "/opt/bitnami/scripts/valkey/run.sh",
@@ -72,28 +75,34 @@ pub(super) fn follow_link(container: &Value, path: &str) -> Option<Known> {
     Some(if path == START_SCRIPT { Known::RunsServer(script) } else { Known::Runs(1) })
 }
 
-pub(super) fn runs_start_script(process: &Process) -> bool {
-    process.runs.iter().chain(&process.argv).any(|path| path.ends_with(START_SCRIPT))
+pub(super) fn runs_bitnami_start_script(process: &ContainerProcess) -> bool {
+    process.unknown_programs.iter().chain(&process.argv).any(|path| path.ends_with(START_SCRIPT))
 }
 
 /// Returns true if Bitnami's entrypoint generates the configuration: the container has no command or arguments, or runs
 /// the start script.
-pub(super) fn makes_configuration(container: &Value, process: &Process) -> bool {
-    let is_bare = process.argv.is_empty() && !process.scripted;
-    (is_image(text(container, "/image")) && is_bare) || runs_start_script(process)
+pub(super) fn entrypoint_generates_config(container: &Value, process: &ContainerProcess) -> bool {
+    let is_bare = process.argv.is_empty() && !process.is_scripted;
+    (is_bitnami_image(text_at(container, "/image")) && is_bare) || runs_bitnami_start_script(process)
 }
 
 /// Returns the `dir` that the image build writes into the default redis.conf. `REDIS_DATA_DIR` does not change `dir`:
 /// the start script only creates that folder.
-pub(super) fn data_directory(start: &Startup, product: &str) -> Option<String> {
-    let is_known = is_image(text(start.container, "/image")) && matches!(product, "redis" | "valkey" | "keydb");
-    (is_known && makes_configuration(start.container, &start.process)).then(|| format!("/bitnami/{product}/data"))
+pub(super) fn find_default_data_directory(start: &Startup, product: &str) -> Option<String> {
+    let is_known =
+        is_bitnami_image(text_at(start.container, "/image")) && matches!(product, "redis" | "valkey" | "keydb");
+    (is_known && entrypoint_generates_config(start.container, &start.process))
+        .then(|| format!("/bitnami/{product}/data"))
 }
 
 /// Returns the configuration that Bitnami's start script gives a server or Sentinel, as command-line arguments: the
 /// file, followed by the directives that the script writes into it.
-pub(super) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) -> Option<Vec<String>> {
-    if !is_of_bitnami(start.container) || is_official_image(text(start.container, "/image")) {
+pub(super) fn list_arguments_from_start_script(
+    start: &Startup,
+    files: &FilesAtStart,
+    is_sentinel: bool,
+) -> Option<Vec<String>> {
+    if !is_bitnami_container(start.container) || is_official_image(text_at(start.container, "/image")) {
         return None;
     }
     let find = |paths: &[&str]| paths.iter().find(|path| files.has_file(path)).map(|path| (*path).to_owned());
@@ -104,57 +113,57 @@ pub(super) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) ->
         return Some(vec![copied]);
     }
     let mut words: Vec<String> = find(&CHANGED_FILES).into_iter().collect();
-    let variables = Variables::for_container(start, files);
-    if makes_configuration(start.container, &start.process) {
-        words.extend(variables.persistence());
+    let variables = ProductVariables::for_container(start, files);
+    if entrypoint_generates_config(start.container, &start.process) {
+        words.extend(variables.list_persistence_arguments());
     }
-    words.extend(variables.overrides());
+    words.extend(variables.list_overrides_include_arguments());
     Some(words)
 }
 
 /// Reads the environment variables of one Bitnami product: `REDIS_…`, `VALKEY_…` or `KEYDB_…`.
-struct Variables<'v> {
+struct ProductVariables<'v> {
     start: &'v Startup<'v>,
-    files: &'v WayFiles<'v, 'v, 'v>,
+    files: &'v FilesAtStart<'v, 'v, 'v>,
     product: &'static str,
 }
 
-impl<'v> Variables<'v> {
-    fn for_container(start: &'v Startup<'v>, files: &'v WayFiles<'v, 'v, 'v>) -> Self {
-        let name = image_name(text(start.container, "/image"));
+impl<'v> ProductVariables<'v> {
+    fn for_container(start: &'v Startup<'v>, files: &'v FilesAtStart<'v, 'v, 'v>) -> Self {
+        let name = image_name(text_at(start.container, "/image"));
         let product = ["valkey", "keydb"].into_iter().find(|product| {
-            name.starts_with(product) || mounts_below(start.container, &format!("/opt/bitnami/{product}/"))
+            name.starts_with(product) || has_mount_below(start.container, &format!("/opt/bitnami/{product}/"))
         });
         Self { start, files, product: product.unwrap_or("redis") }
     }
 
     /// Returns the non-empty value of the variable `<PRODUCT>_<name>`. The value may come from a file that
     /// `<PRODUCT>_<name>_FILE` names.
-    fn get(&self, name: &str) -> Option<Text> {
+    fn get_non_empty_value(&self, name: &str) -> Option<Text> {
         let name = format!("{}_{name}", self.product.to_ascii_uppercase());
-        let value = read_variable(self.start, self.files, &name, Some(&format!("{name}_FILE")))?;
+        let value = read_variable_within_budget(self.start, self.files, &name, Some(&format!("{name}_FILE")))?;
         (!value.is_empty()).then_some(value)
     }
 
     /// Returns the `--appendonly` and `--save` arguments that the variables imply. If no variable sets it, the
     /// append-only file is [on](super::facts::FlavourFacts::enables_aof_by_default).
-    fn persistence(&self) -> Vec<String> {
+    fn list_persistence_arguments(&self) -> Vec<String> {
         let mut words = Vec::new();
         let mut add = |option: &str, value: &str| words.extend([option.to_owned(), value.to_owned()]);
-        if let Some(value) = self.get("AOF_ENABLED") {
-            add("--appendonly", &shown(&value));
+        if let Some(value) = self.get_non_empty_value("AOF_ENABLED") {
+            add("--appendonly", &format_with_placeholders(&value));
         }
-        let Some(policy) = self.get("RDB_POLICY") else {
-            let is_disabled = self.get("RDB_POLICY_DISABLED");
+        let Some(policy) = self.get_non_empty_value("RDB_POLICY") else {
+            let is_disabled = self.get_non_empty_value("RDB_POLICY_DISABLED");
             match is_disabled.as_ref().map(|value| (value, value.known())) {
-                Some((_, Some(value))) if is_yes(value) => add("--save", ""),
-                Some((value, None)) => add("--save", &shown(value)),
+                Some((_, Some(value))) if is_truthy_value(value) => add("--save", ""),
+                Some((value, None)) => add("--save", &format_with_placeholders(value)),
                 Some((_, Some(_))) | None => {}
             }
             return words;
         };
         let Some(policy) = policy.known() else {
-            add("--save", &shown(&policy));
+            add("--save", &format_with_placeholders(&policy));
             return words;
         };
         // The policy lists save points as `seconds#changes`, such as `900#1 60#1000`.
@@ -166,18 +175,18 @@ impl<'v> Variables<'v> {
     }
 
     /// Returns the `--include` arguments for the overrides file that is loaded last; empty if that file does not exist.
-    fn overrides(&self) -> Vec<String> {
-        let named = self.get("OVERRIDES_FILE").map(|path| shown(&path));
+    fn list_overrides_include_arguments(&self) -> Vec<String> {
+        let named = self.get_non_empty_value("OVERRIDES_FILE").map(|path| format_with_placeholders(&path));
         let is_there = match &named {
             // If a variable names the file and the path can't be inspected, the file may exist.
-            Some(path) => !matches!(self.files.look(path), AtPath::Missing | AtPath::Folder),
-            None => self.files.has_file(&self.default_overrides()),
+            Some(path) => !matches!(self.files.look_up_path(path), AtPath::Missing | AtPath::Folder),
+            None => self.files.has_file(&self.default_overrides_file_path()),
         };
-        let path = named.unwrap_or_else(|| self.default_overrides());
+        let path = named.unwrap_or_else(|| self.default_overrides_file_path());
         if is_there { vec!["--include".to_owned(), path] } else { Vec::new() }
     }
 
-    fn default_overrides(&self) -> String {
+    fn default_overrides_file_path(&self) -> String {
         format!("/opt/bitnami/{}/mounted-etc/overrides.conf", self.product)
     }
 }

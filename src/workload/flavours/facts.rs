@@ -6,8 +6,8 @@ use super::variable::FlagsVariable;
 use crate::shell::{Known, Shape, Text};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
-use crate::workload::start::entrypoint::Process;
-use crate::workload::start::way::WayFiles;
+use crate::workload::start::entrypoint::ContainerProcess;
+use crate::workload::start::way::FilesAtStart;
 use crate::workload::topology::Topology;
 
 /// The built-in behaviour of one publisher's images and charts. If a method returns `None` or false, the other flavours
@@ -20,124 +20,129 @@ pub(crate) trait FlavourFacts: Sync {
     fn summary(&self) -> &'static str;
 
     /// Returns true if a workload has this flavour when its server or Sentinel runs in `container`.
-    fn is_it(&self, container: &Value, process: &Process) -> bool;
+    fn matches_container(&self, container: &Value, process: &ContainerProcess) -> bool;
 
     /// Returns the role of an image that is run without arguments, or with only options or a configuration file.
-    fn role_of_image(&self, _image: &str) -> Option<Role> {
+    fn default_role_of_image(&self, _image: &str) -> Option<Role> {
         None
     }
 
     /// Returns the role of the process that an image's start script runs, given the script's path.
-    fn role_of_script(&self, _path: &str) -> Option<Role> {
+    fn role_started_by_image_script(&self, _path: &str) -> Option<Role> {
         None
     }
 
     /// Returns true if the process runs an image's start script that builds the server's command line itself.
-    fn makes_command_line(&self, _process: &Process) -> bool {
+    fn image_script_builds_command_line(&self, _process: &ContainerProcess) -> bool {
         false
     }
 
     /// Returns the environment variable whose value the image's entrypoint appends to the server's command line.
-    fn flags_variable(&self, _container: &Value, _process: &Process) -> Option<FlagsVariable> {
+    fn find_flags_variable(&self, _container: &Value, _process: &ContainerProcess) -> Option<FlagsVariable> {
         None
     }
 
     /// Returns the description of the missing input for an image whose start script is replaced by `args`.
-    fn replaced_start(&self, _image: &str) -> Option<&'static str> {
+    fn missing_input_if_args_replace_start_script(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
     /// Returns the arguments that the image's entrypoint gives a server or Sentinel if the manifest has none: the
     /// configuration file, if one is mounted, and the options that the entrypoint adds or writes into that file.
-    fn own_words(&self, _start: &Startup, _files: &WayFiles, _is_sentinel: bool) -> Option<Vec<String>> {
+    fn list_image_default_arguments(
+        &self,
+        _start: &Startup,
+        _files: &FilesAtStart,
+        _is_sentinel: bool,
+    ) -> Option<Vec<String>> {
         None
     }
 
     /// Returns the configuration file that an image's default command names. Setting `args` would drop that file.
-    fn default_file(&self, _image: &str) -> Option<&'static str> {
+    fn find_default_config_file(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
     /// Returns the image's default command, if `args` replace it and so have to repeat it.
-    fn default_command(&self, _image: &str) -> Option<&'static [&'static str]> {
+    fn find_image_default_command(&self, _image: &str) -> Option<&'static [&'static str]> {
         None
     }
 
     /// Returns the lines that rules need from a configuration file that is built into the image.
-    fn directives_of_file(&self, _image: &str, _path: &str) -> Option<&'static str> {
+    fn find_directives_of_image_file(&self, _image: &str, _path: &str) -> Option<&'static str> {
         None
     }
 
     /// Returns true if the image is known to contain no file or folder at `path`.
-    fn lacks(&self, _image: &str, _path: &str) -> bool {
+    fn image_lacks_path(&self, _image: &str, _path: &str) -> bool {
         false
     }
 
     /// Returns true if `path` is in a folder that starts empty and that only this container's own startup writes to.
-    fn is_fresh_folder(&self, _container: &Value, _path: &str) -> bool {
+    fn is_path_written_only_by_own_startup(&self, _container: &Value, _path: &str) -> bool {
         false
     }
 
     /// Returns the name of a flags variable that only some versions or builds of the image read, if this image may
     /// ignore it.
-    fn doubtful_flags_variable(&self, _start: &Startup) -> Option<&'static str> {
+    fn find_possibly_ignored_flags_variable(&self, _start: &Startup) -> Option<&'static str> {
         None
     }
 
     /// Returns true if the image is known not to set this environment variable.
-    fn lacks_variable(&self, _image: &str, _name: &str) -> bool {
+    fn image_lacks_variable(&self, _image: &str, _name: &str) -> bool {
         false
     }
 
     /// Returns the form that the value of a variable in the image's scripts is known to have, such as a single word.
-    fn shape_of_variable(&self, _container: &Value, _name: &str) -> Option<Shape> {
+    fn find_value_shape_of_variable(&self, _container: &Value, _name: &str) -> Option<Shape> {
         None
     }
 
     /// Returns the effect of a program or shell function that the image provides.
-    fn known_command(&self, _container: &Value, _name: &str, _arguments: &[Text]) -> Option<Known> {
+    fn find_effect_of_command(&self, _container: &Value, _name: &str, _arguments: &[Text]) -> Option<Known> {
         None
     }
 
     /// Returns true if the entrypoint generates a configuration with the append-only file on, and no variable overrides
     /// that.
-    fn appends_by_default(&self, _start: &Startup) -> bool {
+    fn enables_aof_by_default(&self, _start: &Startup) -> bool {
         false
     }
 
     /// Returns true if the image's default configuration has no save points.
-    fn has_snapshots_off(&self, _start: &Startup) -> bool {
+    fn disables_snapshots_by_default(&self, _start: &Startup) -> bool {
         false
     }
 
     /// Returns the image's working directory, which applies if the manifest sets no `workingDir`.
-    fn working_directory(&self, _image: &str) -> Option<&'static str> {
+    fn default_working_directory(&self, _image: &str) -> Option<&'static str> {
         None
     }
 
     /// Returns true if the image's entrypoint passes options on to the server.
-    fn takes_arguments(&self, _image: &str) -> bool {
+    fn entrypoint_passes_options_to_server(&self, _image: &str) -> bool {
         false
     }
 
     /// Returns the data directory in the configuration that the entrypoint generates if no file is mounted.
-    fn data_directory(&self, _start: &Startup) -> Option<String> {
+    fn find_default_data_directory(&self, _start: &Startup) -> Option<String> {
         None
     }
 
     /// Returns the master's host, if the image's start script takes it from an environment variable.
-    fn master_host(&self, _start: &Startup) -> Option<String> {
+    fn find_master_host_in_env(&self, _start: &Startup) -> Option<String> {
         None
     }
 
     /// Returns the user id that the entrypoint switches to without first making that user the owner of a new volume.
-    fn user_without_volume(&self, _start: &Startup) -> Option<i64> {
+    fn find_uid_used_without_volume_chown(&self, _start: &Startup) -> Option<i64> {
         None
     }
 
     /// Returns the topology that the image and the environment variables indicate, without regard to the Redis
     /// configuration.
-    fn topology(&self, _start: &Startup) -> Option<Topology> {
+    fn infer_topology_from_image_and_env(&self, _start: &Startup) -> Option<Topology> {
         None
     }
 }

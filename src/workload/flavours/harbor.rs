@@ -5,7 +5,7 @@
 use crate::workload::image::image_name;
 
 /// The configuration file that the default command of Harbor's images passes to the server.
-pub(super) const FILE: &str = "/etc/redis.conf";
+pub(super) const CONFIG_FILE: &str = "/etc/redis.conf";
 
 /// The directives in the image's redis.conf that rules read and that differ from the server's defaults. No version sets
 /// maxmemory.
@@ -15,14 +15,14 @@ pub(super) const WORKING_DIRECTORY: &str = "/var/lib/redis";
 
 /// Returns the default command of a Harbor image. Only Harbor uses these image names, so they are recognised in any
 /// registry.
-pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
+pub(super) fn find_image_default_command(image: &str) -> Option<&'static [&'static str]> {
     match image_name(image) {
-        "redis-photon" => Some(&["redis-server", FILE]),
-        "valkey-photon" => Some(&["valkey-server", FILE]),
+        "redis-photon" => Some(&["redis-server", CONFIG_FILE]),
+        "valkey-photon" => Some(&["valkey-server", CONFIG_FILE]),
         _ => None,
     }
 }
 
-pub(super) fn is_image(image: &str) -> bool {
-    default_command(image).is_some()
+pub(super) fn is_harbor_image(image: &str) -> bool {
+    find_image_default_command(image).is_some()
 }

@@ -17,7 +17,7 @@ mod sclorg;
 mod script;
 mod stack;
 /// Returns true if `path` is a default data directory or configuration file of a known image.
-pub(crate) fn is_path_of_image(path: &str) -> bool {
+pub(crate) fn is_default_path_of_known_image(path: &str) -> bool {
     const PATHS: [&str; 10] = [
         "/bitnami/keydb/data",
         "/bitnami/redis/data",
@@ -42,27 +42,27 @@ use std::fmt;
 use serde_json::Value;
 
 use self::facts::FlavourFacts;
-pub(crate) use self::official::{changes_user_blindly, keeps_capability, starts_as_root};
-pub(crate) use self::plain::runs_start_script as runs_server_script;
+pub(crate) use self::official::{entrypoint_switches_user_unchecked, image_starts_as_root, keeps_default_capability};
+pub(crate) use self::plain::runs_stack_or_sclorg_start_script as runs_server_script;
 use self::variable::FlagsVariable;
 use super::charts;
 use super::role::Role;
 use super::start::Startup;
-use super::start::entrypoint::Process;
-use super::start::images::Images;
-use super::start::way::WayFiles;
+use super::start::entrypoint::ContainerProcess;
+use super::start::images::ImageKnowledge;
+use super::start::way::FilesAtStart;
 use super::topology::Topology;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::redis::is_official_image;
 use crate::shell::{Known, Shape, Text};
 
 /// All flavours, in the order in which they are tried. The last flavour matches every container.
 const FLAVOURS: [&dyn FlavourFacts; 6] = [
-    &dragonfly::Dragonfly,
+    &dragonfly::DragonflyFlavour,
     &bitnami::Bitnami,
     &bitnami_cluster::BitnamiCluster,
     &official::Official,
-    &script::Script,
+    &script::ScriptFlavour,
     &plain::Plain,
 ];
 
@@ -83,10 +83,10 @@ impl Flavour {
     }
 
     /// Returns the flavour of a server or Sentinel container, or the flavour `plain` if there is no such container.
-    pub(crate) fn of_container(start: Option<&Startup>) -> Self {
+    pub(crate) fn detect_from_server_startup(start: Option<&Startup>) -> Self {
         let plain = Self(&plain::Plain);
         let Some(start) = start else { return plain };
-        Self::all().find(|flavour| flavour.0.is_it(start.container, &start.process)).unwrap_or(plain)
+        Self::all().find(|flavour| flavour.0.matches_container(start.container, &start.process)).unwrap_or(plain)
     }
 
     /// Returns the flavour's name in the model's JSON and in policies.
@@ -105,7 +105,7 @@ impl Flavour {
     /// `None` unless a known chart with such a section rendered the workload.
     #[must_use]
     pub fn values_section(self, object: &Value, container_name: &str) -> Option<&'static str> {
-        charts::whole_fields_section(object, container_name)
+        charts::find_values_section_for_resources_and_probes(object, container_name)
     }
 }
 
@@ -124,134 +124,140 @@ impl fmt::Debug for Flavour {
 }
 
 /// Returns the role of an image that is run without arguments, or with only options or a configuration file.
-pub(crate) fn role_of_image(image: &str) -> Option<Role> {
-    FLAVOURS.iter().find_map(|flavour| flavour.role_of_image(image))
+pub(crate) fn default_role_of_image(image: &str) -> Option<Role> {
+    FLAVOURS.iter().find_map(|flavour| flavour.default_role_of_image(image))
 }
 
 /// Returns true for a public server or Sentinel image whose startup Plimsoll models, or a mirror that keeps its path.
 pub(crate) fn is_known_image(image: &str) -> bool {
-    let has_known_publisher =
-        is_official_image(image) || bitnami_start::is_image(image) || default_command(image).is_some();
-    has_known_publisher && role_of_image(image).is_some()
+    let has_known_publisher = is_official_image(image)
+        || bitnami_start::is_bitnami_image(image)
+        || find_image_default_command(image).is_some();
+    has_known_publisher && default_role_of_image(image).is_some()
 }
 
 /// Returns the image's default command, if the container runs it. `args` must repeat that command before any added
 /// option.
-pub(crate) fn running_default_command(start: &Startup) -> Option<&'static [&'static str]> {
-    let is_bare = ["/command", "/args"].iter().all(|field| list(start.container, field).is_empty());
-    if is_bare { default_command(text(start.container, "/image")) } else { None }
+pub(crate) fn find_default_command_in_use(start: &Startup) -> Option<&'static [&'static str]> {
+    let is_bare = ["/command", "/args"].iter().all(|field| array_at(start.container, field).is_empty());
+    if is_bare { find_image_default_command(text_at(start.container, "/image")) } else { None }
 }
 
-fn default_command(image: &str) -> Option<&'static [&'static str]> {
-    FLAVOURS.iter().find_map(|flavour| flavour.default_command(image))
+fn find_image_default_command(image: &str) -> Option<&'static [&'static str]> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_image_default_command(image))
 }
 
 /// Returns the role of the process that an image's start script runs, given the script's path.
-pub(crate) fn role_of_script(script_path: &str) -> Option<Role> {
-    FLAVOURS.iter().find_map(|flavour| flavour.role_of_script(script_path))
+pub(crate) fn role_started_by_image_script(script_path: &str) -> Option<Role> {
+    FLAVOURS.iter().find_map(|flavour| flavour.role_started_by_image_script(script_path))
 }
 
 /// Returns true if the process runs an image's start script that builds the server's command line itself.
-pub(crate) fn makes_command_line(process: &Process) -> bool {
-    FLAVOURS.iter().any(|flavour| flavour.makes_command_line(process))
+pub(crate) fn image_script_builds_command_line(process: &ContainerProcess) -> bool {
+    FLAVOURS.iter().any(|flavour| flavour.image_script_builds_command_line(process))
 }
 
 /// Returns the environment variable whose value the image's entrypoint appends to the server's command line.
-pub(crate) fn flags_variable(container: &Value, process: &Process) -> Option<FlagsVariable> {
-    FLAVOURS.iter().find_map(|flavour| flavour.flags_variable(container, process))
+pub(crate) fn find_flags_variable(container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_flags_variable(container, process))
 }
 
 /// Returns the name of a flags variable that this version or build of the image may ignore.
-pub(crate) fn doubtful_flags_variable(start: &Startup) -> Option<&'static str> {
-    FLAVOURS.iter().find_map(|flavour| flavour.doubtful_flags_variable(start))
+pub(crate) fn find_possibly_ignored_flags_variable(start: &Startup) -> Option<&'static str> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_possibly_ignored_flags_variable(start))
 }
 
 /// Returns the arguments that the image gives a server or Sentinel if the manifest has none.
-pub(crate) fn own_words(start: &Startup, files: &WayFiles, is_sentinel: bool) -> Vec<String> {
-    FLAVOURS.iter().find_map(|flavour| flavour.own_words(start, files, is_sentinel)).unwrap_or_default()
+pub(crate) fn list_image_default_arguments(start: &Startup, files: &FilesAtStart, is_sentinel: bool) -> Vec<String> {
+    FLAVOURS
+        .iter()
+        .find_map(|flavour| flavour.list_image_default_arguments(start, files, is_sentinel))
+        .unwrap_or_default()
 }
 
 /// Returns the configuration file that an image's default command names. Setting `args` would drop that file.
-pub(crate) fn default_file(image: &str) -> Option<&'static str> {
-    FLAVOURS.iter().find_map(|flavour| flavour.default_file(image))
+pub(crate) fn find_default_config_file(image: &str) -> Option<&'static str> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_default_config_file(image))
 }
 
 /// Returns true if the image's entrypoint enables the append-only file, and no variable overrides that.
-pub(crate) fn appends_by_default(start: &Startup) -> bool {
-    FLAVOURS.iter().any(|flavour| flavour.appends_by_default(start))
+pub(crate) fn enables_aof_by_default(start: &Startup) -> bool {
+    FLAVOURS.iter().any(|flavour| flavour.enables_aof_by_default(start))
 }
 
 /// Returns true if the image's default configuration has no save points.
-pub(crate) fn has_snapshots_off(start: &Startup) -> bool {
-    FLAVOURS.iter().any(|flavour| flavour.has_snapshots_off(start))
+pub(crate) fn disables_snapshots_by_default(start: &Startup) -> bool {
+    FLAVOURS.iter().any(|flavour| flavour.disables_snapshots_by_default(start))
 }
 
 /// Provides facts about known images to the interpreter of start scripts, by querying all flavours in order.
-pub(crate) struct Flavours;
+pub(crate) struct AllFlavours;
 
-impl Images for Flavours {
-    fn working_directory(&self, image: &str) -> Option<&'static str> {
-        FLAVOURS.iter().find_map(|flavour| flavour.working_directory(image))
+impl ImageKnowledge for AllFlavours {
+    fn default_working_directory(&self, image: &str) -> Option<&'static str> {
+        FLAVOURS.iter().find_map(|flavour| flavour.default_working_directory(image))
     }
 
-    fn replaced_start(&self, image: &str) -> Option<&'static str> {
-        FLAVOURS.iter().find_map(|flavour| flavour.replaced_start(image))
+    fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str> {
+        FLAVOURS.iter().find_map(|flavour| flavour.missing_input_if_args_replace_start_script(image))
     }
 
-    fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str> {
-        FLAVOURS.iter().find_map(|flavour| flavour.directives_of_file(image, path))
+    fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str> {
+        FLAVOURS.iter().find_map(|flavour| flavour.find_directives_of_image_file(image, path))
     }
 
-    fn is_known(&self, container: &Value) -> bool {
-        let image = crate::kubernetes::text(container, "/image");
+    fn has_fully_known_image(&self, container: &Value) -> bool {
+        let image = crate::kubernetes::text_at(container, "/image");
         !crate::redis::Server::of_image(image).may_bake_configuration()
-            || bitnami_start::is_of_bitnami(container)
+            || bitnami_start::is_bitnami_container(container)
             || matches!(super::image::image_name(image), "busybox" | "alpine" | "debian" | "ubuntu" | "bash")
     }
 
-    fn lacks(&self, image: &str, path: &str) -> bool {
-        FLAVOURS.iter().any(|flavour| flavour.lacks(image, path))
+    fn lacks_path(&self, image: &str, path: &str) -> bool {
+        FLAVOURS.iter().any(|flavour| flavour.image_lacks_path(image, path))
     }
 
-    fn is_fresh_folder(&self, container: &Value, path: &str) -> bool {
-        FLAVOURS.iter().any(|flavour| flavour.is_fresh_folder(container, path))
+    fn is_in_initially_empty_folder(&self, container: &Value, path: &str) -> bool {
+        FLAVOURS.iter().any(|flavour| flavour.is_path_written_only_by_own_startup(container, path))
     }
 
     fn lacks_variable(&self, image: &str, name: &str) -> bool {
-        FLAVOURS.iter().any(|flavour| flavour.lacks_variable(image, name))
+        FLAVOURS.iter().any(|flavour| flavour.image_lacks_variable(image, name))
     }
 
-    fn shape_of_variable(&self, container: &Value, name: &str) -> Shape {
-        FLAVOURS.iter().find_map(|flavour| flavour.shape_of_variable(container, name)).unwrap_or(Shape::Any)
+    fn possible_characters_of_variable(&self, container: &Value, name: &str) -> Shape {
+        FLAVOURS.iter().find_map(|flavour| flavour.find_value_shape_of_variable(container, name)).unwrap_or(Shape::Any)
     }
 
-    fn known_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
-        FLAVOURS.iter().find_map(|flavour| flavour.known_command(container, name, arguments))
+    fn effect_of_image_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
+        FLAVOURS.iter().find_map(|flavour| flavour.find_effect_of_command(container, name, arguments))
     }
 }
 
 /// Returns true if the image's entrypoint is known to pass options on to the server.
-pub(crate) fn takes_arguments(image: &str) -> bool {
-    FLAVOURS.iter().any(|flavour| flavour.takes_arguments(image))
+pub(crate) fn entrypoint_passes_options_to_server(image: &str) -> bool {
+    FLAVOURS.iter().any(|flavour| flavour.entrypoint_passes_options_to_server(image))
 }
 
 /// Returns the data directory in the configuration that the entrypoint generates if no file is mounted.
-pub(crate) fn data_directory(start: &Startup) -> Option<String> {
-    FLAVOURS.iter().find_map(|flavour| flavour.data_directory(start))
+pub(crate) fn find_default_data_directory(start: &Startup) -> Option<String> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_default_data_directory(start))
 }
 
 /// Returns the master's host, if the image's start script takes it from an environment variable.
-pub(crate) fn master_host(start: &Startup) -> Option<String> {
-    FLAVOURS.iter().find_map(|flavour| flavour.master_host(start))
+pub(crate) fn find_master_host_in_env(start: &Startup) -> Option<String> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_master_host_in_env(start))
 }
 
 /// Returns the user id that the entrypoint switches to without first making that user the owner of a new volume.
-pub(crate) fn user_without_volume(start: &Startup) -> Option<i64> {
-    FLAVOURS.iter().find_map(|flavour| flavour.user_without_volume(start))
+pub(crate) fn find_uid_used_without_volume_chown(start: &Startup) -> Option<i64> {
+    FLAVOURS.iter().find_map(|flavour| flavour.find_uid_used_without_volume_chown(start))
 }
 
 /// Returns the topology that the image and the environment variables indicate. If flavours disagree,
 /// precedence decides.
-pub(crate) fn topology(start: &Startup) -> Option<Topology> {
-    Topology::strongest(FLAVOURS.iter().filter_map(|flavour| flavour.topology(start)))
+pub(crate) fn infer_topology_from_image_and_env(start: &Startup) -> Option<Topology> {
+    Topology::pick_highest_precedence(
+        FLAVOURS.iter().filter_map(|flavour| flavour.infer_topology_from_image_and_env(start)),
+    )
 }

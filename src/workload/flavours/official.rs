@@ -7,19 +7,19 @@ use serde_json::Value;
 
 use super::facts::FlavourFacts;
 use super::variable::FlagsVariable;
-use crate::kubernetes::{list, said, text};
+use crate::kubernetes::{array_at, iter_strings_at, text_at};
 use crate::redis::is_official_image;
 use crate::shell::{Known, Text, base_name};
-use crate::workload::image::{image_name, tag_numbers};
+use crate::workload::image::{image_name, parse_tag_version_numbers};
 use crate::workload::role::Role;
 use crate::workload::start::Startup;
-use crate::workload::start::entrypoint::Process;
+use crate::workload::start::entrypoint::ContainerProcess;
 
 /// The flavour of Docker Hub's official `redis` and `valkey` images.
 pub(crate) struct Official;
 
 /// The variable that the entrypoint of Valkey's images appends after all other arguments, for any command.
-const VALKEY_FLAGS: FlagsVariable = FlagsVariable::split_by_shell("VALKEY_EXTRA_FLAGS");
+const VALKEY_FLAGS: FlagsVariable = FlagsVariable::appended_last_with_word_splitting("VALKEY_EXTRA_FLAGS");
 
 /// The command that Valkey's entrypoint runs if its arguments are options or a configuration file.
 const SERVER_WITH_FLAGS: &str = r#"exec valkey-server "$@" $VALKEY_EXTRA_FLAGS"#;
@@ -67,187 +67,193 @@ impl FlavourFacts for Official {
         "An official image, with or without arguments."
     }
 
-    fn is_it(&self, container: &Value, process: &Process) -> bool {
-        let image = text(container, "/image");
-        !process.scripted && !image.contains("bitnami") && self.role_of_image(image).is_some()
+    fn matches_container(&self, container: &Value, process: &ContainerProcess) -> bool {
+        let image = text_at(container, "/image");
+        !process.is_scripted && !image.contains("bitnami") && self.default_role_of_image(image).is_some()
     }
 
-    fn role_of_image(&self, image: &str) -> Option<Role> {
+    fn default_role_of_image(&self, image: &str) -> Option<Role> {
         matches!(image_name(image), "redis" | "valkey" | "valkey-bundle").then_some(Role::Server)
     }
 
     /// Only Valkey's entrypoint reads a flags variable, and a `command` in the manifest bypasses the entrypoint.
-    fn flags_variable(&self, container: &Value, process: &Process) -> Option<FlagsVariable> {
-        let image = text(container, "/image");
-        (reads_flags(image) && !process.scripted && runs_entrypoint(container)).then_some(VALKEY_FLAGS)
+    fn find_flags_variable(&self, container: &Value, process: &ContainerProcess) -> Option<FlagsVariable> {
+        let image = text_at(container, "/image");
+        (image_reads_valkey_extra_flags(image) && !process.is_scripted && runs_image_entrypoint(container))
+            .then_some(VALKEY_FLAGS)
     }
 
     /// Valkey images from other publishers have their own entrypoints, which may ignore `VALKEY_EXTRA_FLAGS`.
-    fn doubtful_flags_variable(&self, start: &Startup) -> Option<&'static str> {
-        let image = text(start.container, "/image");
-        let is_foreign = is_valkey(image) && !image.contains("bitnami") && !is_official(image);
-        let is_given = !start.process.scripted && start.environment.contains_key(VALKEY_FLAGS.name);
-        (is_foreign && is_given && runs_entrypoint(start.container)).then_some(VALKEY_FLAGS.name)
+    fn find_possibly_ignored_flags_variable(&self, start: &Startup) -> Option<&'static str> {
+        let image = text_at(start.container, "/image");
+        let is_foreign =
+            is_valkey_image(image) && !image.contains("bitnami") && !is_official_redis_or_valkey_image(image);
+        let is_given = !start.process.is_scripted && start.environment.declares_variable(VALKEY_FLAGS.name);
+        (is_foreign && is_given && runs_image_entrypoint(start.container)).then_some(VALKEY_FLAGS.name)
     }
 
     /// The Dockerfiles of the official images set `WORKDIR /data`.
-    fn working_directory(&self, image: &str) -> Option<&'static str> {
-        is_official(image).then_some("/data")
+    fn default_working_directory(&self, image: &str) -> Option<&'static str> {
+        is_official_redis_or_valkey_image(image).then_some("/data")
     }
 
     /// The official images add only `/data` to the root folder, leave `/tmp` and `/usr/local/etc` empty, and contain
     /// few programs.
-    fn lacks(&self, image: &str, path: &str) -> bool {
+    fn image_lacks_path(&self, image: &str, path: &str) -> bool {
         if let Some(program) = path.strip_prefix("/usr/bin/") {
-            return lacks_program(image, program);
+            return image_lacks_program(image, program);
         }
         let top = path.trim_start_matches('/').split('/').next().unwrap_or_default();
         let is_outside_root_folders = !top.is_empty() && !ROOT_FOLDERS.contains(&top);
         let is_empty = ["/tmp/", "/usr/local/etc/"].iter().any(|folder| path.starts_with(folder));
-        is_official(image) && (is_outside_root_folders || is_empty)
+        is_official_redis_or_valkey_image(image) && (is_outside_root_folders || is_empty)
     }
 
     /// Since 2020 the official Dockerfiles set only `PATH` and build variables, such as `REDIS_VERSION` and
     /// `VALKEY_DOWNLOAD_URL`.
-    fn lacks_variable(&self, image: &str, name: &str) -> bool {
+    fn image_lacks_variable(&self, image: &str, name: &str) -> bool {
         let is_of_build = name == "PATH" || ["_VERSION", "_URL", "_SHA"].iter().any(|end| name.ends_with(end));
-        is_official(image) && !is_of_build
+        is_official_redis_or_valkey_image(image) && !is_of_build
     }
 
     /// The official entrypoint passes options and `.conf` files to the server, and runs any other arguments as a
     /// command.
-    fn known_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
-        let image = text(container, "/image");
+    fn find_effect_of_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known> {
+        let image = text_at(container, "/image");
         if let ("which", [program]) = (name, arguments)
             && program.known().is_some_and(|program| program == format!("{}-server", image_name(image)))
-            && is_official(image)
+            && is_official_redis_or_valkey_image(image)
         {
             return Some(Known::Prints(format!("/usr/local/bin/{}-server\n", image_name(image)).into()));
         }
-        if !is_entrypoint(name) {
+        if !is_entrypoint_script(name) {
             return None;
         }
         let is_for_server = arguments.first().is_some_and(|first| {
             first.known_start().starts_with('-') || first.known().is_some_and(|word| word.ends_with(".conf"))
         });
         let known = if is_for_server { Known::RunsServer("redis-server") } else { Known::Runs(1) };
-        if !reads_flags(image) {
+        if !image_reads_valkey_extra_flags(image) {
             return Some(known);
         }
         let script = if is_for_server { SERVER_WITH_FLAGS } else { COMMAND_WITH_FLAGS };
         Some(Known::RunsScript(script, Box::new(known)))
     }
 
-    fn takes_arguments(&self, image: &str) -> bool {
-        is_official(image)
+    fn entrypoint_passes_options_to_server(&self, image: &str) -> bool {
+        is_official_redis_or_valkey_image(image)
     }
 
     /// Since Redis 8 the entrypoint changes a folder's owner only if the folder contains just data files, and a new
     /// ext4 volume contains `lost+found`. The entrypoint switches to the user `redis` regardless.
-    fn user_without_volume(&self, start: &Startup) -> Option<i64> {
-        let image = text(start.container, "/image");
-        let drops_root = runs_entrypoint(start.container)
-            && !start.process.scripted
-            && !start.environment.contains_key("SKIP_DROP_PRIVS")
-            && may_change_user(start.container);
-        (is_official(image) && is_redis_8_or_later(image) && drops_root).then_some(REDIS_USER)
+    fn find_uid_used_without_volume_chown(&self, start: &Startup) -> Option<i64> {
+        let image = text_at(start.container, "/image");
+        let drops_root = runs_image_entrypoint(start.container)
+            && !start.process.is_scripted
+            && !start.environment.declares_variable("SKIP_DROP_PRIVS")
+            && has_capabilities_to_change_user(start.container);
+        (is_official_redis_or_valkey_image(image) && is_redis_8_or_later(image) && drops_root).then_some(REDIS_USER)
     }
 }
 
 /// Returns true for `redis` 8 or later. A tag without a number, such as `latest`, means the newest release; a digest
 /// without a version gives false.
 fn is_redis_8_or_later(image: &str) -> bool {
-    image_name(image) == "redis" && tag_numbers(image).next().map_or(!image.contains('@'), |major| major >= 8)
+    image_name(image) == "redis"
+        && parse_tag_version_numbers(image).next().map_or(!image.contains('@'), |major| major >= 8)
 }
 
 /// Returns true if a container keeps `SETUID` and `SETGID`, which the entrypoint needs to change its user.
-fn may_change_user(container: &Value) -> bool {
-    keeps_capability(container, "SETUID") && keeps_capability(container, "SETGID")
+fn has_capabilities_to_change_user(container: &Value) -> bool {
+    keeps_default_capability(container, "SETUID") && keeps_default_capability(container, "SETGID")
 }
 
 /// Returns true if a container keeps a default Linux capability: its security context does not drop it, or adds it
 /// back.
-pub(crate) fn keeps_capability(container: &Value, capability: &str) -> bool {
-    !lists_capability(container, "/securityContext/capabilities/drop", capability)
-        || lists_capability(container, "/securityContext/capabilities/add", capability)
+pub(crate) fn keeps_default_capability(container: &Value, capability: &str) -> bool {
+    !is_capability_listed_at(container, "/securityContext/capabilities/drop", capability)
+        || is_capability_listed_at(container, "/securityContext/capabilities/add", capability)
 }
 
-fn lists_capability(container: &Value, pointer: &str, capability: &str) -> bool {
-    let mut words = said(container, pointer);
+fn is_capability_listed_at(container: &Value, pointer: &str, capability: &str) -> bool {
+    let mut words = iter_strings_at(container, pointer);
     words.any(|word| {
         word.eq_ignore_ascii_case("ALL") || word.trim_start_matches("CAP_").eq_ignore_ascii_case(capability)
     })
 }
 
 /// Returns true if the image is known to set no `USER`, so that it starts as root.
-pub(crate) fn starts_as_root(image: &str) -> bool {
-    is_official(image)
+pub(crate) fn image_starts_as_root(image: &str) -> bool {
+    is_official_redis_or_valkey_image(image)
 }
 
 /// Returns true if the entrypoint, run as root, chowns `/data` and switches user without checking that it has the
 /// capabilities.
-pub(crate) fn changes_user_blindly(container: &Value) -> bool {
-    let image = text(container, "/image");
+pub(crate) fn entrypoint_switches_user_unchecked(container: &Value) -> bool {
+    let image = text_at(container, "/image");
     let server = match image_name(image) {
-        "redis" if tag_numbers(image).next().is_some_and(|major| major < 8) => "redis-server",
+        "redis" if parse_tag_version_numbers(image).next().is_some_and(|major| major < 8) => "redis-server",
         "valkey" => "valkey-server",
         _ => return false,
     };
-    let mut words = said(container, "/command").chain(said(container, "/args"));
-    if !list(container, "/command").is_empty() && !words.next().is_some_and(|program| is_entrypoint(&program)) {
+    let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
+    if !array_at(container, "/command").is_empty()
+        && !words.next().is_some_and(|program| is_entrypoint_script(&program))
+    {
         return false;
     }
     words.next().is_none_or(|first| first == server || first.starts_with('-') || first.ends_with(".conf"))
 }
 
 /// Returns true if an official Redis, Valkey, Alpine or `BusyBox` image is known to lack `program`.
-fn lacks_program(image: &str, program: &str) -> bool {
+fn image_lacks_program(image: &str, program: &str) -> bool {
     let is_small = ["", "library/", "docker.io/", "docker.io/library/"].iter().any(|folder| {
         let name = image.strip_prefix(folder).and_then(|rest| rest.split([':', '@']).next());
         matches!(name, Some("alpine" | "busybox"))
     });
-    let is_alpine = is_small || (is_official(image) && image.contains("alpine"));
+    let is_alpine = is_small || (is_official_redis_or_valkey_image(image) && image.contains("alpine"));
     match program {
         "bash" => is_alpine,
-        "envsubst" | "gawk" | "sudo" => is_alpine || is_official(image),
+        "envsubst" | "gawk" | "sudo" => is_alpine || is_official_redis_or_valkey_image(image),
         _ => false,
     }
 }
 
 /// Returns true for Docker Hub's official Redis and Valkey images, or a mirror that keeps their path. Any other image
 /// may have different contents.
-fn is_official(image: &str) -> bool {
+fn is_official_redis_or_valkey_image(image: &str) -> bool {
     matches!(image_name(image), "redis" | "valkey" | "valkey-bundle") && is_official_image(image)
 }
 
-fn is_valkey(image: &str) -> bool {
+fn is_valkey_image(image: &str) -> bool {
     matches!(image_name(image), "valkey" | "valkey-bundle")
 }
 
 /// Returns true if the image's entrypoint is known to append `VALKEY_EXTRA_FLAGS` to the command line.
-fn reads_flags(image: &str) -> bool {
-    is_valkey(image) && is_official(image) && appends_flags(image)
+fn image_reads_valkey_extra_flags(image: &str) -> bool {
+    is_valkey_image(image) && is_official_redis_or_valkey_image(image) && version_supports_valkey_extra_flags(image)
 }
 
 /// Returns true if this Valkey version's entrypoint appends `VALKEY_EXTRA_FLAGS`, which was added in 7.2.7 and 8.0.1.
 /// Source: valkey-io/valkey-container, pull request 41.
-fn appends_flags(image: &str) -> bool {
-    let numbers: Vec<u16> = tag_numbers(image).collect();
+fn version_supports_valkey_extra_flags(image: &str) -> bool {
+    let numbers: Vec<u16> = parse_tag_version_numbers(image).collect();
     !matches!(numbers.as_slice(), [7, 2, 0..=6, ..] | [8, 0, 0, ..])
 }
 
 /// Returns true if the image's entrypoint runs: the container has no `command`, or its `command` names the entrypoint.
-fn runs_entrypoint(container: &Value) -> bool {
-    list(container, "/command").is_empty() || said(container, "/command").any(|word| is_entrypoint(&word))
+fn runs_image_entrypoint(container: &Value) -> bool {
+    array_at(container, "/command").is_empty()
+        || iter_strings_at(container, "/command").any(|word| is_entrypoint_script(&word))
 }
 
-fn is_entrypoint(path: &str) -> bool {
+fn is_entrypoint_script(path: &str) -> bool {
     matches!(base_name(path), "docker-entrypoint.sh" | "bundle-docker-entrypoint.sh")
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::workload::flavours::official::{appends_flags, is_official};
+    use crate::workload::flavours::official::{is_official_redis_or_valkey_image, version_supports_valkey_extra_flags};
 
     #[test]
     fn recognises_official_images_and_their_mirrors() {
@@ -264,10 +270,10 @@ mod tests {
             "public.ecr.aws/valkey/valkey:8",
             "mirror.gcr.io/redis:7",
         ] {
-            assert!(is_official(image), "{image}");
+            assert!(is_official_redis_or_valkey_image(image), "{image}");
         }
         for image in ["bitnami/redis", "mirror.example/redis:7", "redis-stack", "eqalpha/keydb", ""] {
-            assert!(!is_official(image), "{image}");
+            assert!(!is_official_redis_or_valkey_image(image), "{image}");
         }
     }
 
@@ -281,7 +287,7 @@ mod tests {
             ("8.0", true),
             ("latest", true),
         ] {
-            assert_eq!(appends_flags(&format!("valkey/valkey:{tag}")), appends, "{tag}");
+            assert_eq!(version_supports_valkey_extra_flags(&format!("valkey/valkey:{tag}")), appends, "{tag}");
         }
     }
 }

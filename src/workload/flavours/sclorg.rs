@@ -13,15 +13,15 @@ use crate::workload::start::Startup;
 pub(super) const START_SCRIPTS: [&str; 2] = ["run-redis", "run-valkey"];
 
 /// Returns the default command of a sclorg image; `None` for any other image.
-pub(super) fn default_command(image: &str) -> Option<&'static [&'static str]> {
-    if !is_image(image) {
+pub(super) fn find_image_default_command(image: &str) -> Option<&'static [&'static str]> {
+    if !is_sclorg_image(image) {
         return None;
     }
-    Some(if is_valkey(image) { &["run-valkey"] } else { &["run-redis"] })
+    Some(if is_valkey_image(image) { &["run-valkey"] } else { &["run-redis"] })
 }
 
 /// Returns true for a sclorg image, which is recognised by the Linux distribution in its name or its repository path.
-pub(super) fn is_image(image: &str) -> bool {
+pub(super) fn is_sclorg_image(image: &str) -> bool {
     let mut words = image_name(image).split('-');
     if !matches!(words.next(), Some("redis" | "valkey")) {
         return false;
@@ -30,41 +30,41 @@ pub(super) fn is_image(image: &str) -> bool {
     match (words.next(), words.next(), words.next()) {
         // OpenShift's image streams are called just `openshift/redis` or `openshift/valkey`.
         (None, _, _) => folder == "openshift",
-        (Some(version), None, _) => is_number(version) && is_distribution(folder),
-        (Some(version), Some(distribution), None) => is_number(version) && is_distribution(distribution),
+        (Some(version), None, _) => is_number(version) && is_linux_distribution_name(folder),
+        (Some(version), Some(distribution), None) => is_number(version) && is_linux_distribution_name(distribution),
         _ => false,
     }
 }
 
 /// Returns the effect of sclorg's entrypoint, which runs its arguments, or of a start script, which starts the server.
-pub(super) fn known_command(image: &str, command_name: &str) -> Option<Known> {
+pub(super) fn find_effect_of_command(image: &str, command_name: &str) -> Option<Known> {
     let known = match base_name(command_name) {
         "container-entrypoint" => Known::Runs(1),
         script if START_SCRIPTS.contains(&script) => Known::StartsServer,
         _ => return None,
     };
-    is_image(image).then_some(known)
+    is_sclorg_image(image).then_some(known)
 }
 
 /// Returns the path of the configuration file that sclorg's start script passes to the server.
-pub(super) fn find_file(start: &Startup, image: &str) -> String {
+pub(super) fn find_config_file_path(start: &Startup, image: &str) -> String {
     const BEFORE_9: [&str; 7] = ["rhel7", "rhel8", "centos7", "centos8", "c8s", "-el7", "-el8"];
-    let variable = if is_valkey(image) { "VALKEY_CONF" } else { "REDIS_CONF" };
-    let file = match start.environment.get(variable) {
+    let variable = if is_valkey_image(image) { "VALKEY_CONF" } else { "REDIS_CONF" };
+    let file = match start.environment.get_known_value(variable) {
         Some(file) => file,
-        None if is_valkey(image) => "/etc/valkey/valkey.conf",
+        None if is_valkey_image(image) => "/etc/valkey/valkey.conf",
         None if BEFORE_9.iter().any(|name| image.contains(name)) => "/etc/redis.conf",
         None => "/etc/redis/redis.conf",
     };
     file.to_owned()
 }
 
-fn is_valkey(image: &str) -> bool {
+fn is_valkey_image(image: &str) -> bool {
     image_name(image).starts_with("valkey")
 }
 
 /// Returns true for the name of a distribution such as `rhel9`, `centos7`, `c10s` or `fedora`.
-fn is_distribution(word: &str) -> bool {
+fn is_linux_distribution_name(word: &str) -> bool {
     let stream = word.strip_prefix('c').and_then(|rest| rest.strip_suffix('s'));
     let versions = [word.strip_prefix("rhel"), word.strip_prefix("centos"), stream];
     word == "fedora" || versions.into_iter().flatten().any(is_number)

@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use super::facts::FlavourFacts;
-use crate::workload::start::entrypoint::Process;
+use crate::workload::start::entrypoint::ContainerProcess;
 
 /// The flavour of a server that a custom shell command or start script runs.
-pub(crate) struct Script;
+pub(crate) struct ScriptFlavour;
 
-impl FlavourFacts for Script {
+impl FlavourFacts for ScriptFlavour {
     fn name(&self) -> &'static str {
         "script"
     }
@@ -17,7 +17,7 @@ impl FlavourFacts for Script {
         "A shell command or start script of somebody's own."
     }
 
-    fn is_it(&self, _container: &Value, process: &Process) -> bool {
-        process.scripted
+    fn matches_container(&self, _container: &Value, process: &ContainerProcess) -> bool {
+        process.is_scripted
     }
 }

@@ -2,38 +2,38 @@
 //!
 //! Source: redis-stack/redis-stack, `etc/scripts/entrypoint.sh` and `etc/scripts/redis-stack-server`.
 
-use super::variable::read_variable;
+use super::variable::read_variable_within_budget;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
-use crate::workload::start::way::{WayFiles, shown};
+use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
 
 /// The wrapper script that the Redis Stack package installs. It passes the server a configuration file, its own
 /// options, and then its remaining arguments.
 pub(super) const WRAPPER: &str = "redis-stack-server";
 
 /// The configuration file that Redis Stack's start script passes to the server, if the file exists.
-const FILE: &str = "/redis-stack.conf";
+const CONFIG_FILE: &str = "/redis-stack.conf";
 
 /// The `--dir` that Redis Stack's wrapper script passes, if that directory is writable.
 const WRAPPER_DIRECTORY: &str = "/var/lib/redis-stack";
 
-pub(super) fn is_image(image: &str) -> bool {
+pub(super) fn is_redis_stack_image(image: &str) -> bool {
     matches!(image_name(image), "redis-stack" | "redis-stack-server")
 }
 
 /// Returns the arguments that Redis Stack's start script passes to the server.
-pub(super) fn words_of_start_script(start: &Startup, files: &WayFiles) -> Vec<String> {
-    let mut words: Vec<String> = files.has_file(FILE).then(|| FILE.to_owned()).into_iter().collect();
-    let directory = read_variable(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
+pub(super) fn list_arguments_from_start_script(start: &Startup, files: &FilesAtStart) -> Vec<String> {
+    let mut words: Vec<String> = files.has_file(CONFIG_FILE).then(|| CONFIG_FILE.to_owned()).into_iter().collect();
+    let directory = read_variable_within_budget(start, files, "REDIS_DATA_DIR", None).filter(|value| !value.is_empty());
     words.push("--dir".to_owned());
-    words.push(directory.map_or_else(|| "/data".to_owned(), |directory| shown(&directory)));
+    words.push(directory.map_or_else(|| "/data".to_owned(), |directory| format_with_placeholders(&directory)));
     words
 }
 
 /// Returns the options that the wrapper script adds, which override the file. If `WRAPPER_DIRECTORY` is not writable,
 /// `dir` is the working directory.
-pub(super) fn words_of_wrapper(start: &Startup) -> Vec<String> {
-    let is_writable = start.may_write(&format!("{WRAPPER_DIRECTORY}/.testfile")) == Some(true);
+pub(super) fn list_arguments_from_wrapper_script(start: &Startup) -> Vec<String> {
+    let is_writable = start.can_write_to_path(&format!("{WRAPPER_DIRECTORY}/.testfile")) == Some(true);
     let directory = if is_writable { WRAPPER_DIRECTORY } else { "${unknown}" };
     vec!["--dir".to_owned(), directory.to_owned()]
 }

@@ -3,62 +3,69 @@
 use crate::needs::Needs;
 use crate::shell::{AtPath, Piece, Shape, Text, World};
 use crate::workload::start::Startup;
-use crate::workload::start::way::{WayFiles, shown};
+use crate::workload::start::way::{FilesAtStart, format_with_placeholders};
 
 /// An environment variable whose value an image's entrypoint appends to the server's command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct FlagsVariable {
     pub(crate) name: &'static str,
     /// The name of a second variable, which may name a file whose content replaces this variable's value.
-    pub(crate) file: Option<&'static str>,
+    pub(crate) file_variable: Option<&'static str>,
     /// True if the entrypoint reads only the first line of the value.
-    pub(crate) is_one_line: bool,
+    pub(crate) reads_first_line_only: bool,
     /// True if the variable's arguments come after the manifest's arguments, and so override them.
-    pub(crate) is_last: bool,
+    pub(crate) follows_manifest_args: bool,
 }
 
 impl FlagsVariable {
     /// Returns a variable that the entrypoint splits at blanks and newlines, and appends after all other arguments.
-    pub(super) const fn split_by_shell(name: &'static str) -> Self {
-        Self { name, file: None, is_one_line: false, is_last: true }
+    pub(super) const fn appended_last_with_word_splitting(name: &'static str) -> Self {
+        Self { name, file_variable: None, reads_first_line_only: false, follows_manifest_args: true }
     }
 
     /// Returns the variable's arguments up to the first unknown one, and the missing input for the rest.
-    pub(crate) fn words(&self, start: &Startup, files: &WayFiles) -> (Vec<String>, Option<Needs>) {
-        let value = read_variable(start, files, self.name, self.file).unwrap_or_default();
-        split(&value, self.is_one_line)
+    pub(crate) fn read_known_arguments(&self, start: &Startup, files: &FilesAtStart) -> (Vec<String>, Option<Needs>) {
+        let value = read_variable_within_budget(start, files, self.name, self.file_variable).unwrap_or_default();
+        split_into_known_words(&value, self.reads_first_line_only)
     }
 }
 
 /// Returns the content of the file that `file_variable` names, or else the value of the variable `name`; `None` if the
 /// manifest sets neither.
-pub(super) fn read_variable(
+pub(super) fn read_variable_within_budget(
     start: &Startup,
-    files: &WayFiles,
+    files: &FilesAtStart,
     name: &str,
     file_variable: Option<&str>,
 ) -> Option<Text> {
     /// The worst-case memory per byte of a value after it is split into words, which occurs with one-letter words.
     const SPLIT: usize = 64;
-    let value = find_value(start, files, name, file_variable)?;
+    let value = read_value_from_file_or_env(start, files, name, file_variable)?;
     let meter = files.world.meter();
     Some(if meter.lend(SPLIT * value.size()) { value } else { Text::any(Needs::Budget) })
 }
 
-fn find_value(start: &Startup, files: &WayFiles, name: &str, file_variable: Option<&str>) -> Option<Text> {
+fn read_value_from_file_or_env(
+    start: &Startup,
+    files: &FilesAtStart,
+    name: &str,
+    file_variable: Option<&str>,
+) -> Option<Text> {
     let environment = &start.environment;
     // Assume that an unreadable Secret sets only passwords, and not the variable that names a file of options.
-    let Some(file_variable) = file_variable.filter(|file_variable| environment.contains_key(file_variable)) else {
-        return environment.given(name);
+    let Some(file_variable) = file_variable.filter(|file_variable| environment.declares_variable(file_variable)) else {
+        return environment.value_from_manifest(name);
     };
-    let Some(path) = environment.get(file_variable) else { return Some(Text::any(Needs::variable(file_variable))) };
+    let Some(path) = environment.get_known_value(file_variable) else {
+        return Some(Text::any(Needs::variable(file_variable)));
+    };
     if path.is_empty() {
-        return environment.given(name);
+        return environment.value_from_manifest(name);
     }
-    match files.look(path) {
+    match files.look_up_path(path) {
         AtPath::File(content) if !files.world.meter().lend(2 * content.size()) => Some(Text::any(Needs::Budget)),
         AtPath::File(content) => Some(content.text_or_unknown(path).without_final_newlines()),
-        AtPath::Missing => environment.given(name),
+        AtPath::Missing => environment.value_from_manifest(name),
         AtPath::Folder => Some(Text::any(Needs::thing("the text of {}").with(path))),
         AtPath::Unknown(needs) => Some(Text::any(needs)),
     }
@@ -66,7 +73,7 @@ fn find_value(start: &Startup, files: &WayFiles, name: &str, file_variable: Opti
 
 /// Splits a text into words as a shell does, up to the first unknown piece that could be an option or contain a blank.
 /// Returns the words, and the missing input for that piece.
-fn split(text: &Text, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
+fn split_into_known_words(text: &Text, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
     let mut words: Vec<String> = Vec::new();
     let mut word = String::new();
     for piece in text.pieces() {
@@ -83,7 +90,7 @@ fn split(text: &Text, first_line_only: bool) -> (Vec<String>, Option<Needs>) {
                 if !is_within {
                     return (words, Some(unknown.needs.clone()));
                 }
-                word.push_str(&shown(&unknown.clone().into()));
+                word.push_str(&format_with_placeholders(&unknown.clone().into()));
                 continue;
             }
         };
@@ -125,7 +132,7 @@ mod tests {
             ("--hz 10\n--maxmemory 1gb", false, &["--hz", "10", "--maxmemory", "1gb"]),
             ("--save \"\"", false, &["--save", "\"\""]),
         ] {
-            let (actual, hidden) = split(&text.into(), is_one_line);
+            let (actual, hidden) = split_into_known_words(&text.into(), is_one_line);
             assert_eq!(
                 (actual.as_slice(), hidden),
                 (&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>()[..], None),
@@ -137,9 +144,9 @@ mod tests {
     #[test]
     fn an_unknown_password_keeps_later_options_known() {
         let text = with_secret(Shape::Token, "--requirepass ", " --maxmemory 1gb");
-        assert_eq!(split(&text, true).0, ["--requirepass", "${PW}", "--maxmemory", "1gb"]);
+        assert_eq!(split_into_known_words(&text, true).0, ["--requirepass", "${PW}", "--maxmemory", "1gb"]);
         for (shape, before) in [(Shape::Any, "--requirepass "), (Shape::Field, "--requirepass "), (Shape::Token, "")] {
-            let (_, hidden) = split(&with_secret(shape, before, " --maxmemory 1gb"), true);
+            let (_, hidden) = split_into_known_words(&with_secret(shape, before, " --maxmemory 1gb"), true);
             assert_eq!(hidden, Some(Needs::variable("PW")), "{shape:?} behind {before:?}");
         }
     }

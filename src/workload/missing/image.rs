@@ -5,14 +5,14 @@
 
 use crate::redis::is_official_image;
 use crate::shell::base_name;
-use crate::workload::flavours::Flavours;
-use crate::workload::image::{image_name, split_image, tag_numbers};
-use crate::workload::start::images::Images as _;
+use crate::workload::flavours::AllFlavours;
+use crate::workload::image::{image_name, parse_tag_version_numbers, split_repository_and_tag};
+use crate::workload::start::images::ImageKnowledge as _;
 
 /// The non-numeric parts of official image tags. A tag with any other part may belong to a local build.
-const TAG_WORDS: [&str; 8] = ["", "latest", "alpine", "stretch", "buster", "bullseye", "bookworm", "trixie"];
+const OFFICIAL_TAG_PARTS: [&str; 8] = ["", "latest", "alpine", "stretch", "buster", "bullseye", "bookworm", "trixie"];
 /// Path prefixes that the official images lack, and that configurations copied from a host or another image use.
-const ABSENT: [&str; 19] = [
+const ABSENT_PATH_PREFIXES: [&str; 19] = [
     "/data/",
     "/etc/certs",
     "/etc/config/",
@@ -35,40 +35,40 @@ const ABSENT: [&str; 19] = [
 ];
 
 /// Returns true for the images `redis` and `valkey/valkey` with an official tag.
-pub(super) fn is_stock_server(image: &str) -> bool {
-    let tag_parts = split_image(image).1.unwrap_or_default().split(['-', '.']);
+pub(super) fn is_official_server_image(image: &str) -> bool {
+    let tag_parts = split_repository_and_tag(image).1.unwrap_or_default().split(['-', '.']);
     let mut tag_parts = tag_parts.map(|tag_part| tag_part.trim_end_matches(|letter: char| letter.is_ascii_digit()));
     matches!(image_name(image), "redis" | "valkey")
         && is_official_image(image)
-        && tag_parts.all(|tag_part| TAG_WORDS.contains(&tag_part))
+        && tag_parts.all(|tag_part| OFFICIAL_TAG_PARTS.contains(&tag_part))
 }
 
 /// Returns true for Docker Hub's `busybox` and `alpine`, which init containers often run.
-pub(crate) fn is_busybox(image: &str) -> bool {
-    let repository = split_image(image).0;
+pub(crate) fn is_busybox_or_alpine_image(image: &str) -> bool {
+    let repository = split_repository_and_tag(image).0;
     let name = repository.rsplit_once("library/").map_or(repository.trim_start_matches("docker.io/"), |(_, name)| name);
     matches!(name, "busybox" | "alpine")
 }
 
-pub(super) fn lacks_path(image: &str, path: &str) -> bool {
-    if !is_stock_server(image) {
+pub(super) fn image_lacks_path(image: &str, path: &str) -> bool {
+    if !is_official_server_image(image) {
         return false;
     }
     if path.starts_with("/usr/local/lib/redis/") {
         // The modules came with Redis 8.
-        return image_name(image) == "valkey" || tag_numbers(image).next().is_some_and(|major| major < 8);
+        return image_name(image) == "valkey" || parse_tag_version_numbers(image).next().is_some_and(|major| major < 8);
     }
-    Flavours.lacks(image, path) || ABSENT.iter().any(|prefix| path.starts_with(prefix))
+    AllFlavours.lacks_path(image, path) || ABSENT_PATH_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
 /// Returns true if no folder of the image has a program of this name.
-pub(super) fn lacks_program(image: &str, program: &str) -> bool {
+pub(super) fn image_lacks_program(image: &str, program: &str) -> bool {
     let name = base_name(program);
-    if is_busybox(image) {
+    if is_busybox_or_alpine_image(image) {
         return matches!(name, "bash" | "curl" | "redis-cli" | "valkey-cli");
     }
-    let is_alpine = split_image(image).1.is_some_and(|tag| tag.contains("alpine"));
-    is_stock_server(image)
+    let is_alpine = split_repository_and_tag(image).1.is_some_and(|tag| tag.contains("alpine"));
+    is_official_server_image(image)
         && match name {
             "bash" => is_alpine,
             "curl" | "envsubst" | "keydb-server" | "keydb-cli" | "redis-stack-server" => true,

@@ -7,22 +7,23 @@ mod programs;
 
 use serde_json::Value;
 
-pub(crate) use self::image::is_busybox;
-use self::image::is_stock_server;
-pub(crate) use self::paths::Absence;
-use self::paths::find_absence;
+pub(crate) use self::image::is_busybox_or_alpine_image;
+use self::image::is_official_server_image;
+pub(crate) use self::paths::AbsenceReason;
+use self::paths::prove_path_absent;
 use self::programs::{
-    MissingProgram, find_bitnami_script, find_file, find_in_command, find_in_entrypoint, find_program,
+    MissingProgram, find_missing_bitnami_script, find_missing_program_in_command, find_missing_program_in_entrypoint,
+    prove_file_missing, prove_program_cannot_run,
 };
-use super::config::load::LoadedWay;
-use super::flavours::Flavours;
+use super::config::load::ExecutionPathConfig;
+use super::flavours::AllFlavours;
 use super::model::{Container, Workload};
 use super::role::Role;
 use super::start::Startup;
-use super::start::pod::Pod;
-use super::start::prepared::Prepared;
+use super::start::pod::PodContext;
+use super::start::prepared::PodAfterInit;
 use super::start::way::StartCommand;
-use crate::kubernetes::{Inventory, ObjectRef, Place, Recorder, list, text, words};
+use crate::kubernetes::{Inventory, LookupRecorder, ObjectRef, Place, array_at, strings_at, text_at};
 use crate::redis::{Applied, Loaded, Stage};
 
 const TLS_FILES: [&str; 4] = ["tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-dh-params-file"];
@@ -32,7 +33,7 @@ pub(crate) struct MissingFile {
     pub(crate) container: String,
     pub(crate) needed_by: NeededBy,
     pub(crate) path: String,
-    pub(crate) absence: Absence,
+    pub(crate) absence: AbsenceReason,
     pub(crate) at: Place,
 }
 
@@ -51,17 +52,20 @@ pub(crate) enum NeededBy {
 
 /// Lists the first missing file of each container and init container.
 pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Vec<MissingFile> {
-    let recorder = Recorder::new(inventory);
-    let Some(pod) = Pod::of_workload(object, &recorder, None).filter(|pod| !pod.has_injection_annotation()) else {
+    let recorder = LookupRecorder::new(inventory);
+    let Some(pod) =
+        PodContext::from_workload_object(object, &recorder, None).filter(|pod| !pod.has_injection_annotation())
+    else {
         return Vec::new();
     };
-    let prepared = Prepared::of_pod(&pod, &Flavours);
+    let prepared = PodAfterInit::simulate_init_containers(&pod, &AllFlavours);
     let mut missing = Vec::new();
     for field in ["/spec/initContainers", "/spec/containers"] {
-        for (index, container) in list(pod.template, field).iter().enumerate() {
-            let startup = Startup::follow(&pod, pod.template_at.join(field).key(index), container, &prepared);
+        for (index, container) in array_at(pod.template, field).iter().enumerate() {
+            let startup =
+                Startup::simulate_container(&pod, pod.template_at.join(field).key(index), container, &prepared);
             let model = workload.containers.iter().find(|model| model.at == startup.at);
-            let file = find_in_container(&startup, model);
+            let file = find_missing_file_in_container(&startup, model);
             if pod.meter.is_spent() {
                 return missing;
             }
@@ -72,74 +76,87 @@ pub(crate) fn find_missing_files(workload: &Workload, object: &Value, inventory:
 }
 
 /// Returns the first file that a container lacks. `model` is `None` for an init container.
-fn find_in_container(startup: &Startup, model: Option<&Container>) -> Option<MissingFile> {
-    if let Some(program) = find_in_entrypoint(startup) {
-        return Some(MissingFile::of_program(startup, NeededBy::Command, program));
+fn find_missing_file_in_container(startup: &Startup, model: Option<&Container>) -> Option<MissingFile> {
+    if let Some(program) = find_missing_program_in_entrypoint(startup) {
+        return Some(MissingFile::from_missing_program(startup, NeededBy::Command, program));
     }
     let model = model.filter(|model| model.role.is_redis() || model.role == Role::Unknown)?;
-    if let Some(script) = find_bitnami_script(startup) {
-        return Some(MissingFile::of_program(startup, NeededBy::BitnamiScript, script));
+    if let Some(script) = find_missing_bitnami_script(startup) {
+        return Some(MissingFile::from_missing_program(startup, NeededBy::BitnamiScript, script));
     }
     if let Some(path) = &startup.process.missing_script {
-        return Some(MissingFile::of_program(startup, NeededBy::Command, find_file(startup, &[], path)?));
+        return Some(MissingFile::from_missing_program(
+            startup,
+            NeededBy::Command,
+            prove_file_missing(startup, &[], path)?,
+        ));
     }
-    let start_commands = &startup.process.ways;
+    let start_commands = &startup.process.start_commands;
     if start_commands.is_empty() || startup.process.unseen.is_some() {
         return None;
     }
     // A file is reported only if every possible start command lacks one.
-    let missing_in_all: Option<Vec<MissingFile>> =
-        start_commands.iter().map(|command| find_in_way(startup, command, model.role)).collect();
+    let missing_in_all: Option<Vec<MissingFile>> = start_commands
+        .iter()
+        .map(|command| find_missing_file_for_start_command(startup, command, model.role))
+        .collect();
     if let Some(files) = missing_in_all {
         return files.into_iter().next();
     }
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
-        if let Some(program) =
-            find_in_command(startup, start_commands, &words(&startup.container[probe], "/exec/command"))
-        {
-            return Some(MissingFile::of_program(startup, NeededBy::Probe(probe), program));
+        if let Some(program) = find_missing_program_in_command(
+            startup,
+            start_commands,
+            &strings_at(&startup.container[probe], "/exec/command"),
+        ) {
+            return Some(MissingFile::from_missing_program(startup, NeededBy::Probe(probe), program));
         }
     }
     None
 }
 
-fn find_in_way(startup: &Startup, start_command: &StartCommand, role: Role) -> Option<MissingFile> {
+fn find_missing_file_for_start_command(
+    startup: &Startup,
+    start_command: &StartCommand,
+    role: Role,
+) -> Option<MissingFile> {
     // Another image's entrypoint may change the command line.
-    if start_command.is_of_image || !(startup.process.has_command || is_stock_server(text(startup.container, "/image")))
+    if start_command.uses_image_script
+        || !(startup.process.has_command || is_official_server_image(text_at(startup.container, "/image")))
     {
         return None;
     }
     let commands = std::slice::from_ref(start_command);
-    if startup.process.scripted
-        && let Some(program) = find_program(startup, commands, start_command.argv.first()?)
+    if startup.process.is_scripted
+        && let Some(program) = prove_program_cannot_run(startup, commands, start_command.argv.first()?)
     {
-        return Some(MissingFile::of_program(startup, NeededBy::Command, program));
+        return Some(MissingFile::from_missing_program(startup, NeededBy::Command, program));
     }
-    let config = LoadedWay::read(startup, start_command, role == Role::Sentinel);
-    let container = text(startup.container, "/name").to_owned();
+    let config = ExecutionPathConfig::load(startup, start_command, role == Role::Sentinel);
+    let container = text_at(startup.container, "/name").to_owned();
     for path in &config.loaded.files {
-        let Some(absence) = find_absence(startup, commands, path) else { continue };
+        let Some(absence) = prove_path_absent(startup, commands, path) else { continue };
         let unseen = config.loaded.unseen.iter().find(|unseen| unseen.path == *path).map(|unseen| &unseen.origin);
         let unopened =
             config.loaded.problems.iter().find(|problem| problem.stage == Stage::Open).map(|problem| &problem.origin);
         let at = match unseen.or(unopened) {
-            Some(Some(include)) => config.places.of_origin(include),
-            _ => place_of_command(startup),
+            Some(Some(include)) => config.places.place_of_directive(include),
+            _ => place_of_command_or_args(startup),
         };
         // The argument may contain options after the path, and those may include a password, so they are cut off.
         let path = path.split_once(char::is_whitespace).map_or(path.clone(), |(first, _)| format!("{first} …"));
         return Some(MissingFile { container, needed_by: NeededBy::Configuration, path, absence, at });
     }
     // A line that was not read may override the others.
-    if config.unseen().is_some() {
+    if config.find_missing_input().is_some() {
         return None;
     }
-    for NamedPath { directive, line, path } in list_named_paths(&config.loaded) {
-        let Some(absence) = find_absence(startup, commands, path) else { continue };
-        if directive == "aclfile" && matches!(absence, Absence::WrongSubPath(_)) {
+    for RequiredPath { directive, line, path } in list_paths_required_by_config(&config.loaded) {
+        let Some(absence) = prove_path_absent(startup, commands, path) else { continue };
+        if directive == "aclfile" && matches!(absence, AbsenceReason::WrongSubPath(_)) {
             continue; // Redis reads a folder as an ACL file without users.
         }
-        let at = config.places.of_origin(&line.origin);
+        let at = config.places.place_of_directive(&line.origin);
         return Some(MissingFile {
             container,
             needed_by: NeededBy::Directive(directive),
@@ -149,21 +166,24 @@ fn find_in_way(startup: &Startup, start_command: &StartCommand, role: Role) -> O
         });
     }
     let (path, origin) = config.missing_directory.as_ref()?;
-    let absence = find_absence(startup, commands, path)?;
-    let at = config.places.of_origin(origin);
+    let absence = prove_path_absent(startup, commands, path)?;
+    let at = config.places.place_of_directive(origin);
     Some(MissingFile { container, needed_by: NeededBy::Directive("dir"), path: path.clone(), absence, at })
 }
 
 /// A file or folder without which a server exits.
-struct NamedPath<'a> {
+struct RequiredPath<'a> {
     directive: &'static str,
     line: &'a Applied,
     path: &'a str,
 }
 
-fn list_named_paths(loaded: &Loaded) -> Vec<NamedPath<'_>> {
+fn list_paths_required_by_config(loaded: &Loaded) -> Vec<RequiredPath<'_>> {
     let mut directives = vec!["dir", "logfile", "unixsocket", "loadmodule", "aclfile"];
-    if loaded.last("tls-port").is_some_and(|line| first_word(line).parse::<u16>().is_ok_and(|port| port > 0)) {
+    if loaded
+        .last("tls-port")
+        .is_some_and(|line| first_argument_of_directive(line).parse::<u16>().is_ok_and(|port| port > 0))
+    {
         directives.extend(TLS_FILES);
     }
     let mut paths = Vec::new();
@@ -174,34 +194,34 @@ fn list_named_paths(loaded: &Loaded) -> Vec<NamedPath<'_>> {
             _ => loaded.last(directive).into_iter().collect(),
         };
         for line in lines {
-            let mut path = first_word(line);
+            let mut path = first_argument_of_directive(line);
             if matches!(directive, "logfile" | "unixsocket") {
                 path = path.rsplit_once('/').map_or("", |(folder, _)| folder);
             }
-            paths.push(NamedPath { directive, line, path });
+            paths.push(RequiredPath { directive, line, path });
         }
     }
     paths
 }
 
-fn first_word(line: &Applied) -> &str {
+fn first_argument_of_directive(line: &Applied) -> &str {
     line.words.first().and_then(|word| word.text()).unwrap_or_default()
 }
 
-fn place_of_command(startup: &Startup) -> Place {
-    let field = if list(startup.container, "/command").is_empty() { "args" } else { "command" };
+fn place_of_command_or_args(startup: &Startup) -> Place {
+    let field = if array_at(startup.container, "/command").is_empty() { "args" } else { "command" };
     Place::new(ObjectRef::of(startup.pod.object), startup.at.key(field))
 }
 
 impl MissingFile {
-    fn of_program(startup: &Startup, needed_by: NeededBy, program: MissingProgram) -> Self {
-        let mut at = place_of_command(startup);
+    fn from_missing_program(startup: &Startup, needed_by: NeededBy, program: MissingProgram) -> Self {
+        let mut at = place_of_command_or_args(startup);
         match needed_by {
             NeededBy::Probe(probe) => at.at = startup.at.key(probe),
             NeededBy::BitnamiScript => at.at = startup.at.key("image"),
             _ => {}
         }
-        let container = text(startup.container, "/name").to_owned();
+        let container = text_at(startup.container, "/name").to_owned();
         Self { container, needed_by, path: program.name, absence: program.absence, at }
     }
 }

@@ -5,31 +5,31 @@ mod kubeblocks;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Kind, ObjectRef, is_custom, list, text};
+use crate::kubernetes::{Kind, ObjectRef, array_at, is_custom_resource_version, text_at};
 
 /// The group of Hyperspike's valkey-operator, whose resources are not judged.
 const HYPERSPIKE: &str = "hyperspike.io";
 
 /// The suffixes of custom kinds that are named after Redis but describe a client, such as `RedisStreamSource`.
-const OF_CLIENTS: [&str; 5] = ["Source", "Sink", "Trigger", "Binding", "User"];
+const CLIENT_KIND_SUFFIXES: [&str; 5] = ["Source", "Sink", "Trigger", "Binding", "User"];
 
 /// The group of Redis Enterprise, another server whose operator manages its memory itself.
 const ENTERPRISE: &str = "app.redislabs.com";
 
 /// Lists the API groups of the known Redis operators. Every kind in these groups counts, since a new kind may own
 /// workloads too.
-fn known_groups() -> impl Iterator<Item = &'static str> {
+fn list_operator_api_groups() -> impl Iterator<Item = &'static str> {
     Kind::all().iter().filter(|kind| kind.is_operator_resource()).map(Kind::group).chain([HYPERSPIKE])
 }
 
 /// Returns true if a custom resource belongs to a Redis operator: its API group is known, or its kind is named after
 /// Redis.
-fn makes_redis(group: &str, kind: &str) -> bool {
+fn is_redis_operator_kind(group: &str, kind: &str) -> bool {
     let lower = kind.to_ascii_lowercase();
     let is_called_redis = ["redis", "valkey", "keydb"].iter().any(|name| lower.contains(name));
     let is_custom = group.contains('.') && !group.ends_with(".k8s.io") && group != ENTERPRISE;
-    known_groups().any(|known| known == group)
-        || (is_custom && is_called_redis && !OF_CLIENTS.iter().any(|end| kind.ends_with(end)))
+    list_operator_api_groups().any(|known| known == group)
+        || (is_custom && is_called_redis && !CLIENT_KIND_SUFFIXES.iter().any(|end| kind.ends_with(end)))
 }
 
 /// The custom resource that owns an object.
@@ -43,15 +43,15 @@ pub(crate) struct CustomOwner<'a> {
 
 impl<'a> CustomOwner<'a> {
     /// Finds the custom resource that owns `object`. Among several owners, a Redis operator's resource wins.
-    pub(crate) fn of(object: &'a Value) -> Option<Self> {
+    pub(crate) fn find_in_owner_references(object: &'a Value) -> Option<Self> {
         let mut first = None;
-        for owner in list(object, "/metadata/ownerReferences") {
-            let (version, kind) = (text(owner, "/apiVersion"), text(owner, "/kind"));
+        for owner in array_at(object, "/metadata/ownerReferences") {
+            let (version, kind) = (text_at(owner, "/apiVersion"), text_at(owner, "/kind"));
             let group = version.split_once('/').map_or("", |(group, _)| group);
-            if makes_redis(group, kind) || group == ENTERPRISE || group.ends_with(".kubeblocks.io") {
+            if is_redis_operator_kind(group, kind) || group == ENTERPRISE || group.ends_with(".kubeblocks.io") {
                 return Some(Self { kind, is_redis_operator: true });
             }
-            if is_custom(version) {
+            if is_custom_resource_version(version) {
                 first = first.or(Some(Self { kind, is_redis_operator: false }));
             }
         }
@@ -62,11 +62,11 @@ impl<'a> CustomOwner<'a> {
 /// Returns true if an object is a custom resource from which an operator creates Redis workloads.
 #[must_use]
 pub fn is_operators(name: &ObjectRef, object: &Value) -> bool {
-    makes_redis(name.group(), &name.kind) || kubeblocks::makes_redis(name, object)
+    is_redis_operator_kind(name.group(), &name.kind) || kubeblocks::is_kubeblocks_redis_resource(name, object)
 }
 
 /// Returns true for the resources of Redis Enterprise that stand for servers.
-pub(crate) fn is_enterprise_server(name: &ObjectRef) -> bool {
+pub(crate) fn is_redis_enterprise_server(name: &ObjectRef) -> bool {
     const KINDS: [&str; 3] =
         ["RedisEnterpriseCluster", "RedisEnterpriseDatabase", "RedisEnterpriseActiveActiveDatabase"];
     name.group() == ENTERPRISE && KINDS.contains(&name.kind.as_str())
@@ -77,17 +77,23 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::kubernetes::ObjectRef;
-    use crate::workload::operators::{CustomOwner, known_groups};
+    use crate::workload::operators::{CustomOwner, list_operator_api_groups};
 
     #[test]
     fn finds_an_owner_in_an_operators_group() {
-        for group in known_groups() {
+        for group in list_operator_api_groups() {
             let owner = json!({"apiVersion": format!("{group}/v1"), "kind": "Cache"});
             let object = json!({"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "Node"}, owner]}});
-            assert_eq!(CustomOwner::of(&object), Some(CustomOwner { kind: "Cache", is_redis_operator: true }));
+            assert_eq!(
+                CustomOwner::find_in_owner_references(&object),
+                Some(CustomOwner { kind: "Cache", is_redis_operator: true })
+            );
         }
         let release = json!({"metadata": {"ownerReferences": [{"apiVersion": "apps.example/v1", "kind": "Release"}]}});
-        assert_eq!(CustomOwner::of(&release), Some(CustomOwner { kind: "Release", is_redis_operator: false }));
+        assert_eq!(
+            CustomOwner::find_in_owner_references(&release),
+            Some(CustomOwner { kind: "Release", is_redis_operator: false })
+        );
     }
 
     #[test]

@@ -5,134 +5,168 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
-use super::container::ContainerWorld;
-use super::entrypoint::{CommandLine, Process};
-use super::environment::Environment;
-use super::filesystem::Mounts;
-use super::images::directory_of;
-use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::pod_scripts::{SEARCHED, mentions_name, said_by, says_config_set, scripts_behind, scripts_of, take_words};
-use super::reinitializer::is_reinitializer;
+use super::container::ContainerContext;
+use super::entrypoint::{CommandLine, ContainerProcess};
+use super::environment::ContainerEnvironment;
+use super::filesystem::ContainerMounts;
+use super::images::resolve_working_directory;
+use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
+use super::pod_scripts::{
+    BYTES_SEARCHED_PER_WORK, any_word_contains, collect_words_within_budget, find_scripts_called_by,
+    list_config_map_scripts, mentions_config_set, read_command_and_args,
+};
+use super::reinitializer::only_reruns_init_script;
 use super::way::ConcurrentWrite;
 use crate::budget::estimate_bytes;
-use crate::kubernetes::{list, plain, said, text};
+use crate::kubernetes::{array_at, iter_strings_at, scalar_to_string, text_at};
 use crate::needs::Needs;
 use crate::shell::{Effects, Invocation, RunMode, Text, base_name};
-use crate::workload::assumption::Assumption;
+use crate::workload::assumption::ModelAssumption;
 use crate::workload::image::image_name;
 
 /// The maximum number of environment variables containing a file's path that scripts are searched for.
 const MAX_VARIABLES: usize = 16;
 
 /// Records in `process` the files and settings that the `postStart` hook, probes or other containers may change.
-pub(super) fn follow_beside(world: &ContainerWorld, process: &mut Process) {
+pub(super) fn apply_effects_of_hooks_and_sidecars(world: &ContainerContext, process: &mut ContainerProcess) {
     const HOOK: &str = "the postStart hook";
-    let Effects { touched, outcome } = follow_post_start(world);
-    for command in &mut process.ways {
+    let Effects { touched, outcome } = simulate_post_start_hook(world);
+    for command in &mut process.start_commands {
         if touched.any {
             command.files.forget_all(&Needs::answer("what the postStart hook writes"));
         }
         command
-            .spoiled
+            .concurrent_writes
             .extend(touched.written.iter().map(|path| ConcurrentWrite { path: path.clone(), writer: HOOK.to_owned() }));
     }
     let is_sentinel = process.starts_sentinel();
-    process.changes = process.changes.take().or(outcome.changes).or_else(|| changed_beside(world, is_sentinel));
-    for other in list_other_containers(world) {
-        spoil_by(other, world, process);
+    process.runtime_config_changes = process
+        .runtime_config_changes
+        .take()
+        .or(outcome.changes)
+        .or_else(|| find_config_change_by_probes_or_sidecars(world, is_sentinel));
+    for other in list_concurrent_containers(world) {
+        record_files_written_by_sidecar(other, world, process);
     }
 }
 
 /// Lists the Pod's other containers and native sidecars. Stops when the budget is spent, since the configuration is
 /// unknown then anyway.
-fn list_other_containers<'a>(world: &ContainerWorld<'_, 'a>) -> impl Iterator<Item = &'a Value> {
+fn list_concurrent_containers<'a>(world: &ContainerContext<'_, 'a>) -> impl Iterator<Item = &'a Value> {
     let template = world.mounts.pod.template;
-    let sidecars = list(template, "/spec/initContainers").iter();
-    let sidecars = sidecars.filter(|container| text(container, "/restartPolicy") == "Always");
+    let sidecars = array_at(template, "/spec/initContainers").iter();
+    let sidecars = sidecars.filter(|container| text_at(container, "/restartPolicy") == "Always");
     let own = world.mounts.container;
     let meter = &world.mounts.pod.meter;
-    let all = list(template, "/spec/containers").iter().chain(sidecars);
+    let all = array_at(template, "/spec/containers").iter().chain(sidecars);
     all.filter(move |other| !std::ptr::eq(*other, own)).take_while(|_| meter.work(WORK_OF_LOOKUP))
 }
 
-fn follow_post_start(world: &ContainerWorld) -> Effects {
-    let command = list(world.mounts.container, "/lifecycle/postStart/exec/command");
+fn simulate_post_start_hook(world: &ContainerContext) -> Effects {
+    let command = array_at(world.mounts.container, "/lifecycle/postStart/exec/command");
     if command.is_empty() {
         return Effects::default();
     }
     // The kubelet does not expand `$(VAR)` in a hook's command.
-    let words: Vec<Text> = command.iter().map(|word| Text::from(plain(word))).collect();
-    world.run(&Invocation::new(RunMode::Hook, words, world.directory))
+    let words: Vec<Text> = command.iter().map(|word| Text::from(scalar_to_string(word))).collect();
+    world.simulate_command(&Invocation::new(RunMode::Hook, words, world.directory))
 }
 
 /// Returns a missing input that names the probe or other container that may reconfigure the running server, if any.
-fn changed_beside(world: &ContainerWorld, is_sentinel: bool) -> Option<Needs> {
+fn find_config_change_by_probes_or_sidecars(world: &ContainerContext, is_sentinel: bool) -> Option<Needs> {
     let (pod, container) = (world.mounts.pod, world.mounts.container);
-    let has_reconfiguring_script = scripts_of(pod).any(|(_, script)| script_sets_config(pod, script, is_sentinel));
-    let sets = |words: &[String]| command_sets_config(pod, words, is_sentinel, has_reconfiguring_script);
+    let has_reconfiguring_script =
+        list_config_map_scripts(pod).any(|(_, script)| script_reconfigures_server(pod, script, is_sentinel));
+    let sets = |words: &[String]| command_reconfigures_server(pod, words, is_sentinel, has_reconfiguring_script);
     for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
-        if sets(&take_words(pod, said(container, &format!("/{probe}/exec/command")))) {
+        if sets(&collect_words_within_budget(pod, iter_strings_at(container, &format!("/{probe}/exec/command")))) {
             return Some(Needs::answer("what its {} sets while the server runs").with(probe));
         }
     }
-    let other = list_other_containers(world).find(|other| sets(&said_by(pod, other)) || may_set(world, other))?;
-    Some(Needs::answer("what container {} sets while the server runs").with(text(other, "/name")))
+    let other = list_concurrent_containers(world)
+        .find(|other| sets(&read_command_and_args(pod, other)) || may_sidecar_reconfigure_server(world, other))?;
+    Some(Needs::answer("what container {} sets while the server runs").with(text_at(other, "/name")))
 }
 
 /// Returns true if a command, or a script that it calls, reconfigures the server. The scripts are searched only if
 /// `has_reconfiguring_script` is true, that is, if any script of the Pod does so.
-fn command_sets_config(pod: &Pod, command_words: &[String], is_sentinel: bool, has_reconfiguring_script: bool) -> bool {
-    let sets = |script: &str| script_sets_config(pod, script, is_sentinel);
+fn command_reconfigures_server(
+    pod: &PodContext,
+    command_words: &[String],
+    is_sentinel: bool,
+    has_reconfiguring_script: bool,
+) -> bool {
+    let sets = |script: &str| script_reconfigures_server(pod, script, is_sentinel);
     sets(&command_words.join(" "))
-        || (has_reconfiguring_script && scripts_behind(pod, command_words).iter().any(|(_, script)| sets(script)))
+        || (has_reconfiguring_script
+            && find_scripts_called_by(pod, command_words).iter().any(|(_, script)| sets(script)))
 }
 
-fn script_sets_config(pod: &Pod, script: &str, is_sentinel: bool) -> bool {
-    says_config_set(script, &pod.meter) || (is_sentinel && says_quorum_set(script))
+fn script_reconfigures_server(pod: &PodContext, script: &str, is_sentinel: bool) -> bool {
+    mentions_config_set(script, &pod.meter) || (is_sentinel && mentions_sentinel_set_quorum(script))
 }
 
 /// Returns true if simulating another container shows that it may reconfigure the server. Only a container that calls a
 /// Redis client, or that runs a command in a Redis image, is simulated.
-fn may_set(world: &ContainerWorld, sidecar: &Value) -> bool {
+fn may_sidecar_reconfigure_server(world: &ContainerContext, sidecar: &Value) -> bool {
     let pod = world.mounts.pod;
-    let command_words = said_by(pod, sidecar);
-    let scripts = scripts_behind(pod, &command_words);
+    let command_words = read_command_and_args(pod, sidecar);
+    let scripts = find_scripts_called_by(pod, &command_words);
     let has_redis_image =
-        !command_words.is_empty() && matches!(image_name(text(sidecar, "/image")), "redis" | "valkey" | "keydb");
-    let is_client = has_redis_image || speaks_of(&command_words, &scripts, "-cli");
-    if runs_server(&command_words, &scripts) || !is_client || is_reinitializer(pod, sidecar) {
+        !command_words.is_empty() && matches!(image_name(text_at(sidecar, "/image")), "redis" | "valkey" | "keydb");
+    let is_client = has_redis_image || command_or_scripts_contain(&command_words, &scripts, "-cli");
+    if mentions_server_or_sentinel(&command_words, &scripts) || !is_client || only_reruns_init_script(pod, sidecar) {
         return false;
     }
-    let environment = Environment::read(pod, sidecar);
-    let mounts = Mounts::of_manifest(pod, sidecar, &environment);
-    match run_sidecar(world, &mounts, &environment) {
+    let environment = ContainerEnvironment::from_container(pod, sidecar);
+    let mounts = ContainerMounts::from_manifest(pod, sidecar, &environment);
+    match simulate_sidecar_once(world, &mounts, &environment) {
         Some(effects) => effects.outcome.changes.is_some() || (has_redis_image && !effects.outcome.hidden.is_empty()),
-        None => speaks_of(&command_words, &scripts, "maxmemory") || !world.assume(Assumption::NamedNowhere),
+        None => {
+            command_or_scripts_contain(&command_words, &scripts, "maxmemory")
+                || !world.try_assume(ModelAssumption::NamedNowhere)
+        }
     }
 }
 
 /// Returns true if a container's command, or a script that it calls, contains `needle`.
-fn speaks_of(command_words: &[String], scripts: &[(&str, &str)], needle: &str) -> bool {
-    mentions_name(command_words, needle) || scripts.iter().any(|(_, script)| script.contains(needle))
+fn command_or_scripts_contain(command_words: &[String], scripts: &[(&str, &str)], needle: &str) -> bool {
+    any_word_contains(command_words, needle) || scripts.iter().any(|(_, script)| script.contains(needle))
 }
 
 /// Returns true if a command or its scripts name a server or a Sentinel, which the container is then taken to run.
-fn runs_server(command_words: &[String], scripts: &[(&str, &str)]) -> bool {
-    ["-server", "-sentinel"].iter().any(|program| speaks_of(command_words, scripts, program))
+fn mentions_server_or_sentinel(command_words: &[String], scripts: &[(&str, &str)]) -> bool {
+    ["-server", "-sentinel"].iter().any(|program| command_or_scripts_contain(command_words, scripts, program))
 }
 
 /// Simulates the command of another container in the Pod, given its mounts and environment. The result is cached for
 /// the whole Pod. Returns `None` if the script exceeds the budget.
-fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environment) -> Option<Rc<Effects>> {
+fn simulate_sidecar_once(
+    world: &ContainerContext,
+    mounts: &ContainerMounts,
+    environment: &ContainerEnvironment,
+) -> Option<Rc<Effects>> {
     let (pod, address) = (mounts.pod, std::ptr::from_ref(mounts.container));
     if let Some(effects) = pod.effects.borrow().get(&address) {
         return effects.clone();
     }
-    let directory = directory_of(mounts.container, world.images);
-    let sidecar =
-        ContainerWorld { mounts, environment, directory, keeps_files: false, is_init: false, images: world.images };
-    let effects = pod.run_apart(
-        || Rc::new(sidecar.run(&Invocation::new(RunMode::Sidecar, CommandLine::read(&sidecar).words, directory))),
+    let directory = resolve_working_directory(mounts.container, world.images);
+    let sidecar = ContainerContext {
+        mounts,
+        environment,
+        directory,
+        ignores_files_of_earlier_starts: false,
+        is_init: false,
+        images: world.images,
+    };
+    let effects = pod.run_on_sidecar_budget(
+        || {
+            Rc::new(sidecar.simulate_command(&Invocation::new(
+                RunMode::Sidecar,
+                CommandLine::read_expanded(&sidecar).words,
+                directory,
+            )))
+        },
         estimate_bytes,
     );
     pod.effects.borrow_mut().insert(address, effects.clone());
@@ -141,7 +175,7 @@ fn run_sidecar(world: &ContainerWorld, mounts: &Mounts, environment: &Environmen
 
 /// Returns the name of a probe or hook that may read the file at `path`. That is the case if its command, a script that
 /// it calls, or a variable that they use names the file or its folder.
-pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'static str> {
+pub(crate) fn find_probe_or_hook_that_may_read(world: &ContainerContext, path: &str) -> Option<&'static str> {
     const COMMANDS: [(&str, &str); 5] = [
         ("startupProbe", "/startupProbe/exec/command"),
         ("livenessProbe", "/livenessProbe/exec/command"),
@@ -153,11 +187,11 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
     let folder = path.rsplit_once('/').map_or(path, |(folder, _)| folder);
     let file_names = [base_name(path), if folder.is_empty() { path } else { folder }];
     let mut variables = Vec::new();
-    for variable in list(world.mounts.container, "/env") {
-        let value = text(variable, "/value");
-        pod.meter.work(WORK_OF_FIELD + value.len() / SEARCHED);
+    for variable in array_at(world.mounts.container, "/env") {
+        let value = text_at(variable, "/value");
+        pod.meter.work(WORK_OF_FIELD + value.len() / BYTES_SEARCHED_PER_WORK);
         if file_names.iter().any(|needle| value.contains(needle)) {
-            variables.push(text(variable, "/name"));
+            variables.push(text_at(variable, "/name"));
         }
     }
     // If this many variables contain the path, assume that the command uses one of them.
@@ -165,14 +199,14 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
     let refers_to_file =
         |text: &str| is_everywhere || file_names.iter().chain(&variables).any(|needle| text.contains(needle));
     for (name, command) in COMMANDS {
-        let words = take_words(pod, said(world.mounts.container, command));
+        let words = collect_words_within_budget(pod, iter_strings_at(world.mounts.container, command));
         if words.iter().any(|word| refers_to_file(word))
-            || scripts_behind(pod, &words).iter().any(|(_, script)| refers_to_file(script))
+            || find_scripts_called_by(pod, &words).iter().any(|(_, script)| refers_to_file(script))
         {
             return Some(name);
         }
         // The configuration may already be known, so a search that ran out of budget must count as a match.
-        if pod.meter.is_spent() && !list(world.mounts.container, command).is_empty() {
+        if pod.meter.is_spent() && !array_at(world.mounts.container, command).is_empty() {
             return Some(name);
         }
     }
@@ -180,64 +214,69 @@ pub(crate) fn reads_beside(world: &ContainerWorld, path: &str) -> Option<&'stati
 }
 
 /// Returns true if a script appears to change the quorum at run time with `SENTINEL SET`.
-fn says_quorum_set(script: &str) -> bool {
+fn mentions_sentinel_set_quorum(script: &str) -> bool {
     let lowercase = script.to_ascii_lowercase();
     lowercase.contains("sentinel set") && lowercase.contains("quorum")
 }
 
 /// Records the files on shared volumes that another container writes, so that their content counts as unknown. The
 /// container is simulated only if its scripts name such a file, or use a variable that may contain the name.
-fn spoil_by(sidecar: &Value, world: &ContainerWorld, process: &mut Process) {
+fn record_files_written_by_sidecar(sidecar: &Value, world: &ContainerContext, process: &mut ContainerProcess) {
     let pod = world.mounts.pod;
     let mut shared: Vec<String> = Vec::new();
-    for command in &process.ways {
+    for command in &process.start_commands {
         shared.extend(command.files.written_in_volumes().map(str::to_owned));
     }
-    shared.retain(|file| mounts_volume_of(pod, sidecar, file));
+    shared.retain(|file| mounts_volume_of_file(pod, sidecar, file));
     if shared.is_empty() {
         return;
     }
-    let words = said_by(pod, sidecar);
-    let scripts = scripts_behind(pod, &words);
-    let may_name_by_variable = speaks_of(&words, &scripts, "$") && !runs_server(&words, &scripts);
-    if !may_name_by_variable && !shared.iter().any(|file| mentions_file(&words, &scripts, file)) {
+    let words = read_command_and_args(pod, sidecar);
+    let scripts = find_scripts_called_by(pod, &words);
+    let may_name_by_variable =
+        command_or_scripts_contain(&words, &scripts, "$") && !mentions_server_or_sentinel(&words, &scripts);
+    if !may_name_by_variable && !shared.iter().any(|file| command_or_scripts_mention_file(&words, &scripts, file)) {
         return;
     }
-    if is_reinitializer(pod, sidecar) {
+    if only_reruns_init_script(pod, sidecar) {
         return;
     }
-    let environment = Environment::read(pod, sidecar);
-    let mounts = Mounts::of_manifest(pod, sidecar, &environment);
+    let environment = ContainerEnvironment::from_container(pod, sidecar);
+    let mounts = ContainerMounts::from_manifest(pod, sidecar, &environment);
     let mut written: Vec<String> = Vec::new();
-    if let Some(effects) = run_sidecar(world, &mounts, &environment) {
-        let places = effects.touched.written.iter().filter_map(|path| mounts.place_in_volume(path));
-        written.extend(places.filter_map(|(mount, inner)| world.mounts.path_of(text(mount, "/name"), &inner)));
+    if let Some(effects) = simulate_sidecar_once(world, &mounts, &environment) {
+        let places = effects.touched.written.iter().filter_map(|path| mounts.find_mount_and_path_in_volume(path));
+        written.extend(
+            places.filter_map(|(mount, inner)| {
+                world.mounts.container_path_of_volume_file(text_at(mount, "/name"), &inner)
+            }),
+        );
     } else {
         // The script is too large to simulate, so only its text is searched.
-        if !may_name_by_variable || world.assume(Assumption::NamedNowhere) {
-            shared.retain(|file| mentions_file(&words, &scripts, file));
+        if !may_name_by_variable || world.try_assume(ModelAssumption::NamedNowhere) {
+            shared.retain(|file| command_or_scripts_mention_file(&words, &scripts, file));
         }
         let places = shared.iter().filter_map(|file| file.split_once(':'));
-        written.extend(places.filter_map(|(volume, inner)| world.mounts.path_of(volume, inner)));
+        written.extend(places.filter_map(|(volume, inner)| world.mounts.container_path_of_volume_file(volume, inner)));
     }
-    let writer = format!("container {}", text(sidecar, "/name"));
+    let writer = format!("container {}", text_at(sidecar, "/name"));
     for path in written {
-        for command in &mut process.ways {
-            command.spoiled.push(ConcurrentWrite { path: path.clone(), writer: writer.clone() });
+        for command in &mut process.start_commands {
+            command.concurrent_writes.push(ConcurrentWrite { path: path.clone(), writer: writer.clone() });
         }
     }
 }
 
 /// Returns true if a container mounts the volume of a file, which is given as `volume:path`.
-fn mounts_volume_of(pod: &Pod, container: &Value, volume_and_path: &str) -> bool {
-    let mounts = list(container, "/volumeMounts");
+fn mounts_volume_of_file(pod: &PodContext, container: &Value, volume_and_path: &str) -> bool {
+    let mounts = array_at(container, "/volumeMounts");
     pod.meter.work(WORK_OF_FIELD * mounts.len());
     let volume = volume_and_path.split_once(':').map_or("", |(volume, _)| volume);
-    mounts.iter().any(|mount| text(mount, "/name") == volume)
+    mounts.iter().any(|mount| text_at(mount, "/name") == volume)
 }
 
 /// Returns true if a command or its scripts contain the base name of a file, which is given as `volume:path`.
-fn mentions_file(words: &[String], scripts: &[(&str, &str)], volume_and_path: &str) -> bool {
+fn command_or_scripts_mention_file(words: &[String], scripts: &[(&str, &str)], volume_and_path: &str) -> bool {
     let path = volume_and_path.split_once(':').map_or(volume_and_path, |(_, inner)| inner);
-    speaks_of(words, scripts, base_name(path))
+    command_or_scripts_contain(words, scripts, base_name(path))
 }

@@ -5,29 +5,29 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::container::ContainerWorld;
-use super::environment::{MAX_WORDS_BYTES, too_long};
-use super::first_start::{Volumes, follow_first_start};
-use super::way::{StartCommand, WayFiles};
+use super::container::ContainerContext;
+use super::environment::{MAX_TOTAL_BYTES, unknown_text_for_oversized_value};
+use super::first_start::{VolumesAfterInit, try_simulate_as_first_start};
+use super::way::{FilesAtStart, StartCommand};
 use crate::budget::estimate_bytes;
-use crate::kubernetes::{ObjectRef, Place, Pointer, json, list, text};
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
 use crate::needs::Needs;
 use crate::shell::{ANY_FILE, Invocation, Outcome, RunMode, Shared, Start, Text, World, base_name, is_server};
-use crate::workload::start::filesystem::{Found, Mounts};
+use crate::workload::start::filesystem::{ContainerMounts, MountLookup};
 
 /// The work and memory charged to the budget for each argument, beyond its characters. It covers parsing the argument
 /// into a directive.
-const WORK_OF_WORD: usize = 400;
+const COST_PER_ARGUMENT: usize = 400;
 
 /// The result of simulating a container's entrypoint: the program that it runs, and the commands that may start a
 /// server.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Process {
+pub(crate) struct ContainerProcess {
     /// The program and its arguments, without wrappers; empty if the image's default applies. With several start
     /// commands, this is the first. An unknown part of an argument is shown as `${…}`.
     pub(crate) argv: Vec<String>,
     /// True if a shell or script runs between the manifest's command and the program.
-    pub(crate) scripted: bool,
+    pub(crate) is_scripted: bool,
     /// True if the manifest sets `command`.
     pub(crate) has_command: bool,
     /// The missing input, if the startup could not be simulated.
@@ -39,49 +39,50 @@ pub(crate) struct Process {
     /// The missing input, if a script in another object could not be read. That script may start a server.
     pub(crate) unread: Option<Needs>,
     /// The position of `argv` in the manifest; `None` if the arguments come from a script.
-    pub(crate) written: Option<Written>,
+    pub(crate) argv_position: Option<ArgvPosition>,
     /// The place of the start script that was simulated.
     pub(crate) script_at: Option<Place>,
     /// The path of a start script that does not exist, if nothing else can start a server.
     pub(crate) missing_script: Option<String>,
     /// The programs that the script calls and that were not simulated.
-    pub(crate) runs: Vec<String>,
+    pub(crate) unknown_programs: Vec<String>,
     /// The possible commands that start a server. One of them runs.
-    pub(crate) ways: Vec<StartCommand>,
+    pub(crate) start_commands: Vec<StartCommand>,
     /// The missing input, if a command may reconfigure the running server.
-    pub(crate) changes: Option<Needs>,
+    pub(crate) runtime_config_changes: Option<Needs>,
     /// The files that a program other than the server reads. An overlay must not change them.
-    pub(crate) searched: BTreeSet<String>,
+    pub(crate) files_read_by_scripts: BTreeSet<String>,
 }
 
-impl Process {
+impl ContainerProcess {
     /// Estimates the memory that this value uses, in bytes.
-    pub(super) fn size(&self) -> usize {
+    pub(super) fn estimate_memory_bytes(&self) -> usize {
         let command_sizes =
-            self.ways.iter().map(|command| estimate_bytes(&(&command.argv, &command.files, &command.input)));
-        estimate_bytes(&(&self.argv, &self.runs, &self.searched)) + command_sizes.sum::<usize>()
+            self.start_commands.iter().map(|command| estimate_bytes(&(&command.argv, &command.files, &command.stdin)));
+        estimate_bytes(&(&self.argv, &self.unknown_programs, &self.files_read_by_scripts))
+            + command_sizes.sum::<usize>()
     }
 
     /// Returns true if a script starts the container, and every possible start command starts a Sentinel.
     pub(crate) fn starts_sentinel(&self) -> bool {
-        self.scripted && !self.ways.is_empty() && self.ways.iter().all(StartCommand::is_sentinel)
+        self.is_scripted && !self.start_commands.is_empty() && self.start_commands.iter().all(StartCommand::is_sentinel)
     }
 }
 
 /// The position of a process's arguments within a container's `command` followed by its `args`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Written {
+pub(crate) struct ArgvPosition {
     /// The number of manifest entries before the first argument, which belong to wrappers such as `tini --`.
     pub(crate) skipped: usize,
     /// The number of entries in `command`.
-    pub(crate) command: usize,
+    pub(crate) command_len: usize,
 }
 
-impl Written {
+impl ArgvPosition {
     /// Returns the field (`command` or `args`) and the index within it of the argument at `argv_index`.
-    pub(crate) fn place(self, argv_index: usize) -> (&'static str, usize) {
+    pub(crate) fn manifest_field_and_index(self, argv_index: usize) -> (&'static str, usize) {
         let at = argv_index + self.skipped;
-        at.checked_sub(self.command).map_or(("command", at), |at| ("args", at))
+        at.checked_sub(self.command_len).map_or(("command", at), |at| ("args", at))
     }
 }
 
@@ -89,22 +90,22 @@ impl Written {
 pub(crate) struct CommandLine {
     pub(crate) words: Vec<Text>,
     /// The number of leading `words` that come from `command`.
-    pub(crate) command: usize,
+    pub(crate) command_len: usize,
 }
 
 impl CommandLine {
-    pub(crate) fn read(world: &ContainerWorld) -> Self {
+    pub(crate) fn read_expanded(world: &ContainerContext) -> Self {
         let container = world.mounts.container;
-        let command = list(container, "/command").len();
-        let mut line = Self { words: Vec::new(), command };
+        let command = array_at(container, "/command").len();
+        let mut line = Self { words: Vec::new(), command_len: command };
         let mut bytes = 0;
-        for word in list(container, "/command").iter().chain(list(container, "/args")) {
-            let word = world.environment.read_word(word);
-            if !world.meter().keep(WORK_OF_WORD + word.size()) {
+        for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
+            let word = world.environment.expand_manifest_value(word);
+            if !world.meter().keep(COST_PER_ARGUMENT + word.size()) {
                 break; // The budget is spent, so the remaining arguments can't be used.
             }
             bytes += word.size();
-            line.words.push(if bytes > MAX_WORDS_BYTES { too_long() } else { word });
+            line.words.push(if bytes > MAX_TOTAL_BYTES { unknown_text_for_oversized_value() } else { word });
         }
         line
     }
@@ -114,9 +115,9 @@ impl CommandLine {
     fn read_unexpanded(container: &Value) -> Self {
         const MAX_WORDS: usize = 64;
         const MAX_BYTES: usize = 512;
-        let command = list(container, "/command").len();
+        let command = array_at(container, "/command").len();
         let mut words = Vec::new();
-        for word in list(container, "/command").iter().chain(list(container, "/args")) {
+        for word in array_at(container, "/command").iter().chain(array_at(container, "/args")) {
             let Some(word) = word.as_str().filter(|word| word.len() <= MAX_BYTES && words.len() < MAX_WORDS) else {
                 // Two unknown words are added, because a single one would be taken for an option's value.
                 words.extend([Text::any(Needs::Budget), Text::any(Needs::Budget)]);
@@ -124,13 +125,13 @@ impl CommandLine {
             };
             words.push(Text::from(word));
         }
-        Self { words, command }
+        Self { words, command_len: command }
     }
 
     /// Returns true if the image's entrypoint handles the arguments: there is no `command`, and `args` is empty or
     /// starts with an option or a configuration file.
-    pub(crate) fn is_for_image(&self) -> bool {
-        if self.command > 0 {
+    pub(crate) fn is_handled_by_image_entrypoint(&self) -> bool {
+        if self.command_len > 0 {
             return false;
         }
         match self.words.first() {
@@ -144,137 +145,165 @@ impl CommandLine {
 
 /// Simulates the entrypoint of the container at `container_at`. `volumes` contains the files that init containers
 /// wrote.
-pub(crate) fn follow_entrypoint(world: &ContainerWorld, volumes: &Volumes, container_at: &Pointer) -> Process {
+pub(crate) fn simulate_entrypoint(
+    world: &ContainerContext,
+    volumes: &VolumesAfterInit,
+    container_at: &Pointer,
+) -> ContainerProcess {
     let files = volumes.files.clone();
-    let mut command_line = CommandLine::read(world);
+    let mut command_line = CommandLine::read_expanded(world);
     if world.meter().is_spent() {
         command_line = CommandLine::read_unexpanded(world.mounts.container);
     }
-    let has_command = command_line.command > 0;
+    let has_command = command_line.command_len > 0;
     let directory = world.directory.map(str::to_owned);
-    if command_line.is_for_image() {
-        let written = Some(Written { skipped: 0, command: 0 });
-        let mut command = StartCommand::of_image(&command_line.words, files, directory);
+    if command_line.is_handled_by_image_entrypoint() {
+        let written = Some(ArgvPosition { skipped: 0, command_len: 0 });
+        let mut command = StartCommand::from_image_entrypoint_args(&command_line.words, files, directory);
         let argv = command.argv.clone();
-        let replaced = world.images.replaced_start(text(world.mounts.container, "/image"));
+        let replaced =
+            world.images.missing_input_if_args_replace_start_script(text_at(world.mounts.container, "/image"));
         if let Some(needs) = replaced
             && !command_line.words.is_empty()
         {
             command.argv.clear();
-            command.hidden = Some(Needs::thing(needs));
+            command.unknown_arguments = Some(Needs::thing(needs));
         }
-        return Process { argv, written, ways: vec![command], ..Process::default() };
+        return ContainerProcess {
+            argv,
+            argv_position: written,
+            start_commands: vec![command],
+            ..ContainerProcess::default()
+        };
     }
     if world.meter().is_spent() {
-        return read_unfollowed(&command_line, directory);
+        return guess_process_without_simulation(&command_line, directory);
     }
     let has_stdin = json::at(world.mounts.container, "/stdin") == Some(&Value::Bool(true));
     let mut invocation =
         Invocation { mode: RunMode::Entrypoint, words: command_line.words.clone(), directory, files, has_stdin };
-    let mut outcome = world.run(&invocation).outcome;
-    let may_be_kept = follow_first_start(world, volumes, &mut invocation, &mut outcome);
-    let mut commands = outcome.starts.iter().map(StartCommand::of_start);
-    if commands.any(|command| WayFiles { world, way: &command }.is_blurred()) {
+    let mut outcome = world.simulate_command(&invocation).outcome;
+    let may_be_kept = try_simulate_as_first_start(world, volumes, &mut invocation, &mut outcome);
+    let mut commands = outcome.starts.iter().map(StartCommand::from_script_start);
+    if commands.any(|command| FilesAtStart { world, start_command: &command }.is_config_unknown_due_to_branches()) {
         invocation.mode = RunMode::EntrypointByPaths;
-        outcome = world.meter().run_within_part(|| world.run(&invocation).outcome).unwrap_or(outcome);
+        outcome = world.meter().run_within_part(|| world.simulate_command(&invocation).outcome).unwrap_or(outcome);
     }
     if may_be_kept {
         // The script may keep an older copy of the configuration on a volume, and an overlay would not reach that copy.
         outcome.searched.insert(ANY_FILE.to_owned());
     }
-    Process { has_command, ..read_outcome(world, &command_line, outcome, container_at) }
+    ContainerProcess { has_command, ..build_process_from_outcome(world, &command_line, outcome, container_at) }
 }
 
 /// Returns the process of a sidecar whose script does not fit into the budget of sidecars.
-pub(super) fn read_too_large(world: &ContainerWorld, volumes: &Volumes, container_at: &Pointer) -> Process {
+pub(super) fn guess_process_of_oversized_sidecar(
+    world: &ContainerContext,
+    volumes: &VolumesAfterInit,
+    container_at: &Pointer,
+) -> ContainerProcess {
     let command_line = CommandLine::read_unexpanded(world.mounts.container);
-    if command_line.is_for_image() || world.meter().is_spent() {
-        return follow_entrypoint(world, volumes, container_at);
+    if command_line.is_handled_by_image_entrypoint() || world.meter().is_spent() {
+        return simulate_entrypoint(world, volumes, container_at);
     }
-    let process = read_unfollowed(&command_line, world.directory.map(str::to_owned));
-    Process { unseen: Some(Needs::Budget), is_unfinished: process.ways.is_empty(), ..process }
+    let process = guess_process_without_simulation(&command_line, world.directory.map(str::to_owned));
+    ContainerProcess { unseen: Some(Needs::Budget), is_unfinished: process.start_commands.is_empty(), ..process }
 }
 
 /// Guesses a container's process after the budget is spent. It counts as a server only if its first argument names one.
-fn read_unfollowed(command_line: &CommandLine, directory: Option<String>) -> Process {
-    let has_command = command_line.command > 0;
+fn guess_process_without_simulation(command_line: &CommandLine, directory: Option<String>) -> ContainerProcess {
+    let has_command = command_line.command_len > 0;
     if !command_line.words.first().and_then(Text::known).is_some_and(|program| is_server(base_name(program))) {
-        return Process { has_command, scripted: true, unseen: Some(Needs::Budget), ..Process::default() };
+        return ContainerProcess {
+            has_command,
+            is_scripted: true,
+            unseen: Some(Needs::Budget),
+            ..ContainerProcess::default()
+        };
     }
-    let command = StartCommand::of_image(&command_line.words, Shared::default(), directory);
-    let written = Some(Written { skipped: 0, command: command_line.command });
-    Process { argv: command.argv.clone(), has_command, written, ways: vec![command], ..Process::default() }
+    let command = StartCommand::from_image_entrypoint_args(&command_line.words, Shared::default(), directory);
+    let written = Some(ArgvPosition { skipped: 0, command_len: command_line.command_len });
+    ContainerProcess {
+        argv: command.argv.clone(),
+        has_command,
+        argv_position: written,
+        start_commands: vec![command],
+        ..ContainerProcess::default()
+    }
 }
 
 /// Converts the outcome of simulating a command line into the container's process.
-fn read_outcome(
-    world: &ContainerWorld,
+fn build_process_from_outcome(
+    world: &ContainerContext,
     command_line: &CommandLine,
     outcome: Outcome,
     container_at: &Pointer,
-) -> Process {
+) -> ContainerProcess {
     let has_program = !outcome.has_script && outcome.starts.is_empty();
     // A script that exhausts the budget, calls only known programs and names no server most likely monitors one.
     let is_watcher = !outcome.names_server && outcome.programs.is_empty();
     let starts_nothing = outcome.starts.is_empty() && outcome.hidden.is_empty() && outcome.programs.is_empty();
     let hidden = outcome.hidden.into_iter().find(|needs| !(is_watcher && *needs == Needs::Budget));
     let (unseen, unfollowed) = if has_program { (None, hidden) } else { (hidden, None) };
-    let mut process = Process {
-        scripted: outcome.has_script,
+    let mut process = ContainerProcess {
+        is_scripted: outcome.has_script,
         unseen,
         unfollowed,
         unread: outcome.unread,
         missing_script: if starts_nothing { outcome.missing_script } else { None },
-        runs: outcome.programs,
-        changes: outcome.changes,
-        searched: outcome.searched,
-        ..Process::default()
+        unknown_programs: outcome.programs,
+        runtime_config_changes: outcome.changes,
+        files_read_by_scripts: outcome.searched,
+        ..ContainerProcess::default()
     };
     if outcome.has_script {
-        process.script_at = script_place(world.mounts, command_line, outcome.scripts.last(), container_at);
+        process.script_at =
+            find_place_of_start_script(world.mounts, command_line, outcome.scripts.last(), container_at);
     }
     for start in &outcome.starts {
         if start.is_of_image {
-            process.runs.extend(start.words.first().and_then(Text::known).map(str::to_owned));
+            process.unknown_programs.extend(start.words.first().and_then(Text::known).map(str::to_owned));
         }
-        process.ways.push(StartCommand::of_start(start));
+        process.start_commands.push(StartCommand::from_script_start(start));
     }
-    if !process.ways.iter().all(StartCommand::is_sentinel) {
+    if !process.start_commands.iter().all(StartCommand::is_sentinel) {
         // A Sentinel that starts beside or instead of a server does not affect the server's configuration.
-        process.ways.retain(|command| !command.is_sentinel());
+        process.start_commands.retain(|command| !command.is_sentinel());
     }
-    match process.ways.first() {
-        Some(first) if !first.is_of_image => process.argv.clone_from(&first.argv),
-        _ if !outcome.has_script => process.argv = command_line.words.iter().map(super::way::shown).collect(),
+    match process.start_commands.first() {
+        Some(first) if !first.uses_image_script => process.argv.clone_from(&first.argv),
+        _ if !outcome.has_script => {
+            process.argv = command_line.words.iter().map(super::way::format_with_placeholders).collect()
+        }
         _ => {}
     }
-    if process.ways.is_empty() && process.scripted && process.unseen.is_none() {
-        process.unseen = process.runs.last().map(|program| Needs::answer("what {} starts").with(program));
+    if process.start_commands.is_empty() && process.is_scripted && process.unseen.is_none() {
+        process.unseen = process.unknown_programs.last().map(|program| Needs::answer("what {} starts").with(program));
     }
     if !outcome.has_script {
-        process.written = written_of(command_line, outcome.starts.first());
+        process.argv_position = locate_argv_in_manifest(command_line, outcome.starts.first());
     }
     process
 }
 
 /// Returns the position of a server's arguments in the manifest; `None` unless they are the end of the command line.
-fn written_of(command_line: &CommandLine, start: Option<&Start>) -> Option<Written> {
-    let Some(start) = start else { return Some(Written { skipped: 0, command: command_line.command }) };
+fn locate_argv_in_manifest(command_line: &CommandLine, start: Option<&Start>) -> Option<ArgvPosition> {
+    let Some(start) = start else { return Some(ArgvPosition { skipped: 0, command_len: command_line.command_len }) };
     let skipped = command_line.words.len().checked_sub(start.words.len())?;
     (command_line.words.get(skipped..)? == start.words.as_slice())
-        .then_some(Written { skipped, command: command_line.command })
+        .then_some(ArgvPosition { skipped, command_len: command_line.command_len })
 }
 
 /// Returns the place of the start script: the mounted file at `script_path`, else the inline script in `command` or
 /// `args`.
-fn script_place(
-    mounts: &Mounts,
+fn find_place_of_start_script(
+    mounts: &ContainerMounts,
     command_line: &CommandLine,
     script_path: Option<&String>,
     container_at: &Pointer,
 ) -> Option<Place> {
     if let Some(script_path) = script_path
-        && let Found::File(source) = mounts.find(script_path)
+        && let MountLookup::File(source) = mounts.look_up_path(script_path)
     {
         return Some(source.place);
     }
@@ -282,6 +311,7 @@ fn script_place(
         .words
         .iter()
         .position(|word| word.known().is_some_and(|word| word.contains(char::is_whitespace)))?;
-    let (list, index) = Written { skipped: 0, command: command_line.command }.place(inline);
+    let (list, index) =
+        ArgvPosition { skipped: 0, command_len: command_line.command_len }.manifest_field_and_index(inline);
     Some(Place::new(ObjectRef::of(mounts.pod.object), container_at.join(list).key(index)))
 }

@@ -4,82 +4,87 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::pod::{Pod, WORK_OF_FIELD};
-use crate::kubernetes::{Quantity, Seen, field, json, list, member, plain, text};
+use super::pod::{PodContext, WORK_OF_FIELD};
+use crate::kubernetes::{Quantity, Seen, array_at, json, json_member, scalar_to_string, string_in_map, text_at};
 use crate::needs::Needs;
 use crate::shell::{Shape, Text, Unknown};
-use crate::workload::assumption::{Assumption, Assumptions, is_credential};
+use crate::workload::assumption::{AssumptionTracker, ModelAssumption, is_credential_variable};
 
 /// The maximum size in bytes of one expanded argument or variable. Linux starts no program with a value of 128 KiB
 /// (`MAX_ARG_STRLEN`), and nested `$(VAR)` references can expand a few bytes to that size.
-const MAX_WORD_BYTES: usize = 32 << 10;
+const MAX_VALUE_BYTES: usize = 32 << 10;
 /// The work charged to the budget for reading one variable.
 const WORK_OF_VARIABLE: usize = 700;
 /// The memory charged to the budget for one variable, beyond its name and value.
-const VARIABLE: usize = 160;
+const BYTES_PER_VARIABLE: usize = 160;
 /// The maximum total size in bytes of a container's arguments, and separately of its variables.
-pub(super) const MAX_WORDS_BYTES: usize = 256 << 10;
+pub(super) const MAX_TOTAL_BYTES: usize = 256 << 10;
 
 /// The stand-in for an unknown password inside an argument or inline script, which can be parsed only if fully known.
 const ANY_PASSWORD: &str = "password";
 
 /// The environment of a container.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Environment {
+pub(crate) struct ContainerEnvironment {
     values: BTreeMap<String, Text>,
     /// The missing input, if a source that can't be read may define more variables.
-    hidden: Option<Needs>,
+    unreadable_source: Option<Needs>,
     /// True if the kubelet adds variables for the namespace's Services (`enableServiceLinks`).
-    has_services: bool,
-    assumptions: Assumptions,
+    has_service_links: bool,
+    assumptions: AssumptionTracker,
 }
 
-impl Environment {
+impl ContainerEnvironment {
     /// Reads a container's `envFrom` and then its `env`. A later definition of a variable overrides an earlier one.
-    pub(crate) fn read(pod: &Pod, container: &Value) -> Self {
+    pub(crate) fn from_container(pod: &PodContext, container: &Value) -> Self {
         let links = json::at(pod.template, "/spec/enableServiceLinks");
         let has_services = links != Some(&Value::Bool(false));
         let mut environment =
             Self { has_service_links: has_services, assumptions: pod.assumptions.clone(), ..Self::default() };
-        for from in list(container, "/envFrom") {
-            if !take_variable(pod, 0) {
-                environment.hide(pod, &Needs::Budget);
+        for from in array_at(container, "/envFrom") {
+            if !try_charge_budget_for_variable(pod, 0) {
+                environment.mark_all_values_unknown(pod, &Needs::Budget);
                 break;
             }
-            environment.add_source(pod, from);
+            environment.add_env_from_source(pod, from);
         }
         let mut bytes = 0;
-        for entry in list(container, "/env") {
-            if !take_variable(pod, 0) {
-                environment.hide(pod, &Needs::Budget);
+        for entry in array_at(container, "/env") {
+            if !try_charge_budget_for_variable(pod, 0) {
+                environment.mark_all_values_unknown(pod, &Needs::Budget);
                 break;
             }
-            let name = text(entry, "/name").to_owned();
-            let Some(value) = environment.value_of(pod, container, entry) else {
+            let name = text_at(entry, "/name").to_owned();
+            let Some(value) = environment.resolve_env_entry(pod, container, entry) else {
                 environment.values.remove(&name);
                 continue;
             };
             pod.meter.keep(value.size());
             bytes += value.size();
-            environment.values.insert(name, if bytes > MAX_WORDS_BYTES { too_long() } else { value });
+            environment
+                .values
+                .insert(name, if bytes > MAX_TOTAL_BYTES { unknown_text_for_oversized_value() } else { value });
         }
         environment
     }
 
     /// Returns the value of a variable; `None` if it is not declared or not fully known.
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+    pub(crate) fn get_known_value(&self, name: &str) -> Option<&str> {
         self.values.get(name)?.known()
     }
 
     /// Returns the value that the manifest gives a variable, or an unknown text if an unreadable source may set it;
     /// otherwise `None`.
-    pub(crate) fn given(&self, name: &str) -> Option<Text> {
-        self.values.get(name).cloned().or_else(|| self.hidden.is_some().then(|| Text::any(Needs::variable(name))))
+    pub(crate) fn value_from_manifest(&self, name: &str) -> Option<Text> {
+        self.values
+            .get(name)
+            .cloned()
+            .or_else(|| self.unreadable_source.is_some().then(|| Text::any(Needs::variable(name))))
     }
 
     /// Returns the value of a variable as scripts see it. An undeclared variable is unknown, since the image may set
     /// it.
-    pub(crate) fn text(&self, name: &str) -> Text {
+    pub(crate) fn value_seen_by_scripts(&self, name: &str) -> Text {
         if let Some(value) = self.values.get(name) {
             return value.clone();
         }
@@ -88,30 +93,30 @@ impl Environment {
             // `PATH` is taken to contain no spaces, since they would break every script that uses it unquoted.
             "PATH" => Shape::Field,
             // A Secret in `envFrom` either sets this password, which is one word, or leaves it unset.
-            _ if self.hidden.is_some() && is_password(name) => Shape::Field,
+            _ if self.unreadable_source.is_some() && is_password_variable(name) => Shape::Field,
             _ => Shape::Any,
         };
         Unknown::new(shape, Needs::variable(name)).into()
     }
 
     /// Returns true if the manifest declares a variable with this name.
-    pub(crate) fn contains_key(&self, name: &str) -> bool {
+    pub(crate) fn declares_variable(&self, name: &str) -> bool {
         self.values.contains_key(name)
     }
 
     /// Lists the names of the variables that the manifest declares.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn variable_names(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
     }
 
     /// Returns true if the manifest declares a variable, or if an unreadable source may declare it.
-    pub(crate) fn may_hold(&self, name: &str) -> bool {
-        self.values.contains_key(name) || self.hidden.is_some()
+    pub(crate) fn may_declare_variable(&self, name: &str) -> bool {
+        self.values.contains_key(name) || self.unreadable_source.is_some()
     }
 
     /// Expands an entry of `command` or `args`, or a variable's value. A boolean gives an unknown text: the API server
     /// rejects it, and YAML also parses `yes` and `no` as booleans, so the original spelling is lost.
-    pub(crate) fn read_word(&self, value: &Value) -> Text {
+    pub(crate) fn expand_manifest_value(&self, value: &Value) -> Text {
         match value {
             Value::Bool(_) => Unknown::new(
                 Shape::Word,
@@ -119,13 +124,13 @@ impl Environment {
                     .because("a value is an unquoted boolean; put it in quotes"),
             )
             .into(),
-            value => self.expand(&plain(value)),
+            value => self.expand_variable_references(&scalar_to_string(value)),
         }
     }
 
     /// Expands `$(NAME)` as Kubernetes does in `command`, `args` and `env`. A reference to an undeclared variable stays
     /// as written.
-    pub(crate) fn expand(&self, unexpanded: &str) -> Text {
+    pub(crate) fn expand_variable_references(&self, unexpanded: &str) -> Text {
         let mut expanded = Text::default();
         let mut bytes = unexpanded.len();
         let mut rest = unexpanded;
@@ -148,10 +153,10 @@ impl Environment {
                 rest = after_dollar;
                 continue;
             };
-            let value = self.reference(name);
+            let value = self.resolve_variable_reference(name);
             bytes += value.size();
-            if bytes > MAX_WORD_BYTES {
-                return too_long();
+            if bytes > MAX_VALUE_BYTES {
+                return unknown_text_for_oversized_value();
             }
             expanded.push(&value);
             rest = after;
@@ -160,12 +165,12 @@ impl Environment {
         expanded
     }
 
-    fn reference(&self, name: &str) -> Text {
+    fn resolve_variable_reference(&self, name: &str) -> Text {
         let is_password = match self.values.get(name) {
             Some(value) => value.known().is_none() && value.shape() == Shape::Token,
-            None => self.hidden.is_some() && is_password(name),
+            None => self.unreadable_source.is_some() && is_password_variable(name),
         };
-        if is_password && self.assumptions.assume(Assumption::Password) {
+        if is_password && self.assumptions.try_assume(ModelAssumption::Password) {
             return Text::from(ANY_PASSWORD);
         }
         if let Some(value) = self.values.get(name) {
@@ -173,9 +178,9 @@ impl Environment {
         }
         let is_name =
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte));
-        match &self.hidden {
+        match &self.unreadable_source {
             Some(needs) if is_name => Text::any(needs.clone()),
-            None if is_name && self.has_services && is_of_service(name) => {
+            None if is_name && self.has_service_links && is_service_link_variable(name) => {
                 Unknown::new(Shape::Word, Needs::variable(name)).into()
             }
             _ => Text::from(format!("$({name})")),
@@ -183,83 +188,89 @@ impl Environment {
     }
 
     /// Adds the variables that an `envFrom` entry takes from a ConfigMap or Secret.
-    fn add_source(&mut self, pod: &Pod, env_from: &Value) {
-        let name = text(env_from, "/configMapRef/name");
-        let secret = text(env_from, "/secretRef/name");
+    fn add_env_from_source(&mut self, pod: &PodContext, env_from: &Value) {
+        let name = text_at(env_from, "/configMapRef/name");
+        let secret = text_at(env_from, "/secretRef/name");
         let optional = json::at(env_from, "/configMapRef/optional") == Some(&Value::Bool(true));
         if name.is_empty() {
             if !secret.is_empty() {
-                self.hide(pod, &Needs::thing("Secret {}, which Plimsoll does not read").with(secret));
+                self.mark_all_values_unknown(
+                    pod,
+                    &Needs::thing("Secret {}, which Plimsoll does not read").with(secret),
+                );
             }
             return;
         }
-        let config_map = match pod.config_map(name) {
+        let config_map = match pod.look_up_config_map(name) {
             Seen::Found(config_map) => config_map,
             Seen::Absent if optional => return,
-            Seen::Absent | Seen::Unknown(_) => return self.hide(pod, &Needs::object(pod.config_map_ref(name))),
-        };
-        let prefix = text(env_from, "/prefix");
-        for (key, value) in config_map.get("data").and_then(Value::as_object).into_iter().flatten() {
-            if !take_variable(pod, prefix.len() + key.len()) {
-                return self.hide(pod, &Needs::Budget);
+            Seen::Absent | Seen::Unknown(_) => {
+                return self.mark_all_values_unknown(pod, &Needs::object(pod.config_map_ref(name)));
             }
-            self.values.insert(format!("{prefix}{key}"), pod.read_text(value.as_str().unwrap_or_default()));
+        };
+        let prefix = text_at(env_from, "/prefix");
+        for (key, value) in config_map.get("data").and_then(Value::as_object).into_iter().flatten() {
+            if !try_charge_budget_for_variable(pod, prefix.len() + key.len()) {
+                return self.mark_all_values_unknown(pod, &Needs::Budget);
+            }
+            self.values.insert(format!("{prefix}{key}"), pod.to_cached_shell_text(value.as_str().unwrap_or_default()));
         }
     }
 
     /// Marks all variables so far as unknown, because an unreadable source may override any of them.
-    fn hide(&mut self, pod: &Pod, needs: &Needs) {
+    fn mark_all_values_unknown(&mut self, pod: &PodContext, needs: &Needs) {
         pod.meter.work(WORK_OF_FIELD * self.values.len());
         let hidden = Text::any(needs.clone());
         for value in self.values.values_mut() {
             value.clone_from(&hidden);
         }
-        self.hidden.get_or_insert_with(|| needs.clone());
+        self.unreadable_source.get_or_insert_with(|| needs.clone());
     }
 
     /// Returns true if a variable that is set from a Secret is a password, and so counts as one shell word.
-    fn is_one_word(&self, name: &str, secret_key_ref: &Value) -> bool {
-        if is_password(name) && member(secret_key_ref, "optional") != Some(&Value::Bool(true)) {
+    fn is_single_word_password(&self, name: &str, secret_key_ref: &Value) -> bool {
+        if is_password_variable(name) && json_member(secret_key_ref, "optional") != Some(&Value::Bool(true)) {
             return true;
         }
-        is_credential(name, text(secret_key_ref, "/key")) && self.assumptions.assume(Assumption::Password)
+        is_credential_variable(name, text_at(secret_key_ref, "/key"))
+            && self.assumptions.try_assume(ModelAssumption::Password)
     }
 
     /// Resolves the value of an `env` entry; `None` if the entry refers to an optional key that is absent.
-    fn value_of(&self, pod: &Pod, container: &Value, entry: &Value) -> Option<Text> {
-        if let Some(value) = member(entry, "value").filter(|value| !value.is_null()) {
-            return Some(self.read_word(value));
+    fn resolve_env_entry(&self, pod: &PodContext, container: &Value, entry: &Value) -> Option<Text> {
+        if let Some(value) = json_member(entry, "value").filter(|value| !value.is_null()) {
+            return Some(self.expand_manifest_value(value));
         }
-        let from = member(entry, "valueFrom").filter(|from| !from.is_null());
+        let from = json_member(entry, "valueFrom").filter(|from| !from.is_null());
         let Some(from) = from else { return Some(Text::default()) };
-        let name = text(entry, "/name");
+        let name = text_at(entry, "/name");
         let hidden = || Text::any(Needs::variable(name));
-        if let Some(key) = member(from, "configMapKeyRef") {
-            let optional = member(key, "optional") == Some(&Value::Bool(true));
-            return match pod.config_map(text(key, "/name")) {
-                Seen::Found(config_map) => match field(config_map, "/data", text(key, "/key")) {
-                    Some(value) => Some(pod.read_text(value)),
+        if let Some(key) = json_member(from, "configMapKeyRef") {
+            let optional = json_member(key, "optional") == Some(&Value::Bool(true));
+            return match pod.look_up_config_map(text_at(key, "/name")) {
+                Seen::Found(config_map) => match string_in_map(config_map, "/data", text_at(key, "/key")) {
+                    Some(value) => Some(pod.to_cached_shell_text(value)),
                     None if optional => None,
                     None => Some(hidden()),
                 },
                 Seen::Absent if optional => None,
                 Seen::Absent | Seen::Unknown(_) => {
-                    Some(Text::any(Needs::object(pod.config_map_ref(text(key, "/name")))))
+                    Some(Text::any(Needs::object(pod.config_map_ref(text_at(key, "/name")))))
                 }
             };
         }
-        if let Some(key) = member(from, "secretKeyRef").filter(|key| self.is_one_word(name, key)) {
-            let needs = Needs::thing("the value of {}, which is in Secret {}").with(name).with(text(key, "/name"));
+        if let Some(key) = json_member(from, "secretKeyRef").filter(|key| self.is_single_word_password(name, key)) {
+            let needs = Needs::thing("the value of {}, which is in Secret {}").with(name).with(text_at(key, "/name"));
             return Some(Unknown::new(Shape::Token, needs).into());
         }
-        if let Some(resource) = member(from, "resourceFieldRef") {
+        if let Some(resource) = json_member(from, "resourceFieldRef") {
             return Some(
-                resource_field(container, resource)
+                resolve_memory_limit_ref(container, resource)
                     .unwrap_or_else(|| Unknown::new(Shape::Word, Needs::variable(name)).into()),
             );
         }
         if let Some(path) = json::at(from, "/fieldRef/fieldPath").and_then(Value::as_str) {
-            return Some(pod_field(pod, path).unwrap_or_else(|| {
+            return Some(resolve_label_or_annotation_ref(pod, path).unwrap_or_else(|| {
                 let shape = match path {
                     // A label's value can't contain spaces, but it may be empty or missing.
                     _ if path.starts_with("metadata.labels['") => Shape::Field,
@@ -274,12 +285,12 @@ impl Environment {
 }
 
 /// Charges the budget for one variable. Returns false if the budget is spent.
-fn take_variable(pod: &Pod, name_len: usize) -> bool {
-    pod.meter.work(WORK_OF_VARIABLE) && pod.meter.keep(VARIABLE + name_len)
+fn try_charge_budget_for_variable(pod: &PodContext, name_len: usize) -> bool {
+    pod.meter.work(WORK_OF_VARIABLE) && pod.meter.keep(BYTES_PER_VARIABLE + name_len)
 }
 
 /// Returns the unknown text that replaces arguments or variables that are too long to start a program with.
-pub(super) fn too_long() -> Text {
+pub(super) fn unknown_text_for_oversized_value() -> Text {
     Text::any(
         Needs::thing("arguments and variables that are short enough for a program")
             .because("the arguments and variables are too long to start a program"),
@@ -288,35 +299,39 @@ pub(super) fn too_long() -> Text {
 
 /// Returns true if a variable is named like a password. A password is taken to be one word, or the server would not
 /// start.
-fn is_password(name: &str) -> bool {
+fn is_password_variable(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     name.contains("PASSWORD") || name.contains("PASSWD") || ["PASS", "PW", "AUTH"].iter().any(|end| name.ends_with(end))
 }
 
 /// Returns true if the kubelet may add a variable with this name for a Service.
-fn is_of_service(name: &str) -> bool {
+fn is_service_link_variable(name: &str) -> bool {
     let is_upper = name.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_');
     is_upper && (name.contains("_SERVICE_") || name.ends_with("_PORT") || name.contains("_PORT_"))
 }
 
 /// Resolves a `fieldRef` to a label or annotation of the Pod template; `None` for any other field.
-fn pod_field(pod: &Pod, field_path: &str) -> Option<Text> {
+fn resolve_label_or_annotation_ref(pod: &PodContext, field_path: &str) -> Option<Text> {
     let (map, key) = field_path.split_once("['")?;
     let key = key.strip_suffix("']")?;
     let at = format!("/{}", map.replace('.', "/"));
-    field(pod.template, &at, key).map(Text::from)
+    string_in_map(pod.template, &at, key).map(Text::from)
 }
 
 /// Resolves a `resourceFieldRef` to the container's own `limits.memory`, divided and rounded up as the kubelet does.
-fn resource_field(container: &Value, field_ref: &Value) -> Option<Text> {
-    let own_name = text(container, "/name");
-    let referenced_name = text(field_ref, "/containerName");
-    if text(field_ref, "/resource") != "limits.memory" || !(referenced_name.is_empty() || referenced_name == own_name) {
+fn resolve_memory_limit_ref(container: &Value, field_ref: &Value) -> Option<Text> {
+    let own_name = text_at(container, "/name");
+    let referenced_name = text_at(field_ref, "/containerName");
+    if text_at(field_ref, "/resource") != "limits.memory"
+        || !(referenced_name.is_empty() || referenced_name == own_name)
+    {
         return None;
     }
-    let limit = plain(json::at(container, "/resources/limits/memory")?);
+    let limit = scalar_to_string(json::at(container, "/resources/limits/memory")?);
     let limit = Quantity::parse(&limit).ok()?.bytes()?;
-    let divisor = match member(field_ref, "divisor").map(plain).filter(|divisor| !divisor.is_empty() && divisor != "0")
+    let divisor = match json_member(field_ref, "divisor")
+        .map(scalar_to_string)
+        .filter(|divisor| !divisor.is_empty() && divisor != "0")
     {
         None => 1,
         Some(divisor) => Quantity::parse(&divisor).ok()?.bytes()?,

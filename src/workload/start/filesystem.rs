@@ -7,13 +7,13 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::environment::Environment;
-use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
-use super::user::User;
-use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, field, json, list, member, text};
+use super::environment::ContainerEnvironment;
+use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
+use super::user::ContainerUser;
+use crate::kubernetes::{ObjectRef, Place, Pointer, Seen, array_at, json, json_member, string_in_map, text_at};
 use crate::needs::Needs;
 use crate::shell::normalise;
-use crate::workload::placeholder::is_to_be_filled_in;
+use crate::workload::placeholder::is_template_placeholder;
 
 /// The fields of a projected source that name a file whose content the kubelet supplies.
 const KUBELET_FILES: [&str; 5] = [
@@ -26,7 +26,7 @@ const KUBELET_FILES: [&str; 5] = [
 
 /// The content of a mounted file, with the place that it comes from.
 #[derive(Debug, Clone)]
-pub(crate) struct Source<'a> {
+pub(crate) struct MountedFileText<'a> {
     /// The ConfigMap key or annotation that contains the file's text.
     pub(crate) place: Place,
     /// The file's text. It is borrowed unless it was decoded from `binaryData`.
@@ -35,8 +35,8 @@ pub(crate) struct Source<'a> {
 
 /// The result of looking up a path in a container's mounts.
 #[derive(Debug, Clone)]
-pub(crate) enum Found<'a> {
-    File(Source<'a>),
+pub(crate) enum MountLookup<'a> {
+    File(MountedFileText<'a>),
     Missing,
     Folder,
     /// The path can't be resolved without this missing input.
@@ -44,11 +44,11 @@ pub(crate) enum Found<'a> {
 }
 
 /// The volume mounts of one container, through which its files are looked up.
-pub(crate) struct Mounts<'a> {
-    pub(crate) pod: &'a Pod<'a>,
+pub(crate) struct ContainerMounts<'a> {
+    pub(crate) pod: &'a PodContext<'a>,
     pub(crate) container: &'a Value,
     /// The user that runs the container's commands.
-    pub(super) user: User,
+    pub(super) user: ContainerUser,
     /// The container's mounts, in the order of `volumeMounts`.
     entries: Vec<MountEntry<'a>>,
 }
@@ -63,28 +63,40 @@ struct MountEntry<'a> {
     sub_path: Option<String>,
 }
 
-impl<'a> Mounts<'a> {
+impl<'a> ContainerMounts<'a> {
     /// Reads a container's mounts as the manifest declares them, before any start script runs.
-    pub(crate) fn of_manifest(pod: &'a Pod<'a>, container: &'a Value, environment: &Environment) -> Self {
+    pub(crate) fn from_manifest(
+        pod: &'a PodContext<'a>,
+        container: &'a Value,
+        environment: &ContainerEnvironment,
+    ) -> Self {
         let mut entries = Vec::new();
-        for mount in list(container, "/volumeMounts") {
+        for mount in array_at(container, "/volumeMounts") {
             pod.meter.keep(WORK_OF_FIELD);
-            let expression = text(mount, "/subPathExpr");
+            let expression = text_at(mount, "/subPathExpr");
             let sub_path = if expression.is_empty() {
-                Some(text(mount, "/subPath").to_owned())
+                Some(text_at(mount, "/subPath").to_owned())
             } else if pod.meter.is_spent() {
                 None
             } else {
-                environment.expand(expression).known().filter(|path| pod.meter.keep(path.len())).map(str::to_owned)
+                environment
+                    .expand_variable_references(expression)
+                    .known()
+                    .filter(|path| pod.meter.keep(path.len()))
+                    .map(str::to_owned)
             };
             let sub_path = sub_path.map(|path| path.trim_matches('/').to_owned());
-            entries.push(MountEntry { mount_path: text(mount, "/mountPath").trim_end_matches('/'), mount, sub_path });
+            entries.push(MountEntry {
+                mount_path: text_at(mount, "/mountPath").trim_end_matches('/'),
+                mount,
+                sub_path,
+            });
         }
-        Self { pod, container, user: User::of_container(pod.template, container), entries }
+        Self { pod, container, user: ContainerUser::from_security_context(pod.template, container), entries }
     }
 
     /// Returns true if a volume is mounted at or below `folder`.
-    pub(crate) fn are_below(&self, folder: &str) -> bool {
+    pub(crate) fn has_mount_at_or_below(&self, folder: &str) -> bool {
         self.entries.iter().any(|entry| {
             let rest = entry.mount_path.strip_prefix(folder.trim_end_matches('/'));
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -93,8 +105,8 @@ impl<'a> Mounts<'a> {
 
     /// Returns the mount that contains `path`, and the corresponding path within the volume. `None` if the path is on
     /// no volume, or if the mount's `subPathExpr` is unknown.
-    pub(crate) fn place_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
-        let (index, mount, rest) = self.mount(path)?;
+    pub(crate) fn find_mount_and_path_in_volume(&self, path: &str) -> Option<(&'a Value, String)> {
+        let (index, mount, rest) = self.find_mount_containing(path)?;
         let sub_path = &self.entries.get(index)?.sub_path;
         let inner = match (sub_path.as_deref()?, rest) {
             ("", rest) => rest.to_owned(),
@@ -106,14 +118,14 @@ impl<'a> Mounts<'a> {
 
     /// Returns true if `path` is one of the kubelet's symlinks into `..data`. These exist if a ConfigMap, Secret or
     /// similar volume is mounted without a `subPath`.
-    pub(crate) fn is_link(&self, path: &str) -> bool {
-        let Some((index, mount, rest)) = self.mount(path) else { return false };
+    pub(crate) fn is_kubelet_symlink(&self, path: &str) -> bool {
+        let Some((index, mount, rest)) = self.find_mount_containing(path) else { return false };
         let is_whole = self.entries.get(index).is_some_and(|entry| entry.sub_path.as_deref() == Some(""));
-        is_whole && !rest.is_empty() && !rest.contains('/') && self.is_of_object(mount)
+        is_whole && !rest.is_empty() && !rest.contains('/') && self.mounts_api_object_volume(mount)
     }
 
     /// Returns the mount that contains `path`: its index, its `volumeMounts` entry, and the rest of the path below it.
-    pub(crate) fn mount<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
+    pub(crate) fn find_mount_containing<'p>(&self, path: &'p str) -> Option<(usize, &'a Value, &'p str)> {
         self.pod.meter.work(WORK_OF_FIELD / 4 * self.entries.len() + path.len());
         let mut longest = 0;
         let mut best_match = None;
@@ -130,51 +142,51 @@ impl<'a> Mounts<'a> {
     }
 
     /// Returns the Pod's volume with this name.
-    pub(crate) fn volume(&self, name: &str) -> Option<&'a Value> {
-        self.pod.volume(name)
+    pub(crate) fn volume_by_name(&self, name: &str) -> Option<&'a Value> {
+        self.pod.volume_by_name(name)
     }
 
     /// Looks up the file or folder that the mounts provide at `path`.
-    pub(crate) fn find(&self, path: &str) -> Found<'a> {
+    pub(crate) fn look_up_path(&self, path: &str) -> MountLookup<'a> {
         if !self.pod.meter.work(WORK_OF_LOOKUP) {
-            return Found::Unknown(Needs::Budget);
+            return MountLookup::Unknown(Needs::Budget);
         }
         let path = normalise(path);
-        let Some((mount, inner)) = self.place_in_volume(&path) else {
-            let is_mounted = self.mount(&path).is_some();
+        let Some((mount, inner)) = self.find_mount_and_path_in_volume(&path) else {
+            let is_mounted = self.find_mount_containing(&path).is_some();
             let needs = if is_mounted {
                 Needs::thing("{}, whose subPathExpr is not known")
             } else {
                 Needs::thing("{}, which is in the image or is created at startup")
             };
-            return Found::Unknown(needs.with(&*path));
+            return MountLookup::Unknown(needs.with(&*path));
         };
-        let name = text(mount, "/name");
+        let name = text_at(mount, "/name");
         if self.pod.has_claim_template(name) {
-            return Found::Unknown(
+            return MountLookup::Unknown(
                 Needs::thing("{}, which is on the volume of claim template {}").with(&*path).with(name),
             );
         }
-        let Some(volume) = self.volume(name) else {
-            return Found::Unknown(
+        let Some(volume) = self.volume_by_name(name) else {
+            return MountLookup::Unknown(
                 Needs::thing("volume {}, which the Pod template does not have")
                     .because("the Pod template has no volume {}")
                     .with(name),
             );
         };
-        if let Some(source) = member(volume, "configMap").filter(|source| !source.is_null()) {
-            return self.find_in_config_map(text(source, "/name"), source, &inner);
+        if let Some(source) = json_member(volume, "configMap").filter(|source| !source.is_null()) {
+            return self.find_in_config_map(text_at(source, "/name"), source, &inner);
         }
-        if let Some(projected) = member(volume, "projected").filter(|projected| !projected.is_null()) {
-            return self.find_in_projected(projected, &inner);
+        if let Some(projected) = json_member(volume, "projected").filter(|projected| !projected.is_null()) {
+            return self.find_in_projected_volume(projected, &inner);
         }
-        let secret = text(volume, "/secret/secretName");
+        let secret = text_at(volume, "/secret/secretName");
         if !secret.is_empty() {
             let needs = Needs::thing("{}, which is in Secret {}");
             let needs = needs.because("{} comes from Secret {}, which Plimsoll does not read");
-            return Found::Unknown(needs.with(&*path).with(secret));
+            return MountLookup::Unknown(needs.with(&*path).with(secret));
         }
-        Found::Unknown(
+        MountLookup::Unknown(
             Needs::thing("{}, which is in volume {}")
                 .because("{} is in volume {}, whose content is unknown")
                 .with(&*path)
@@ -184,16 +196,16 @@ impl<'a> Mounts<'a> {
 
     /// Describes the ConfigMap key that should provide the file at `path` but does not exist, and lists the existing
     /// keys.
-    pub(crate) fn missing_key(&self, path: &str) -> Option<Needs> {
+    pub(crate) fn describe_missing_config_map_key(&self, path: &str) -> Option<Needs> {
         /// The maximum number of existing keys that the message lists.
         const MAX_NAMED: usize = 3;
-        let (mount, inner) = self.place_in_volume(path)?;
-        let source = member(self.volume(text(mount, "/name"))?, "configMap")?;
-        let name = text(source, "/name");
-        let config_map = self.pod.config_map(name).found()?;
-        let item = list(source, "/items").iter().find(|item| text(item, "/path") == inner);
-        let key = item.map_or(inner.as_str(), |item| text(item, "/key"));
-        let maps = ["data", "binaryData"].map(|field| member(config_map, field).and_then(Value::as_object));
+        let (mount, inner) = self.find_mount_and_path_in_volume(path)?;
+        let source = json_member(self.volume_by_name(text_at(mount, "/name"))?, "configMap")?;
+        let name = text_at(source, "/name");
+        let config_map = self.pod.look_up_config_map(name).found()?;
+        let item = array_at(source, "/items").iter().find(|item| text_at(item, "/path") == inner);
+        let key = item.map_or(inner.as_str(), |item| text_at(item, "/key"));
+        let maps = ["data", "binaryData"].map(|field| json_member(config_map, field).and_then(Value::as_object));
         let existing_keys: Vec<&str> =
             maps.into_iter().flatten().flat_map(|map| map.keys()).map(String::as_str).collect();
         if key.is_empty() || existing_keys.contains(&key) {
@@ -215,9 +227,11 @@ impl<'a> Mounts<'a> {
     }
 
     /// Returns the path in the container at which a file of a volume appears; `None` if the file is not mounted.
-    pub(crate) fn path_of(&self, volume_name: &str, path_in_volume: &str) -> Option<String> {
+    pub(crate) fn container_path_of_volume_file(&self, volume_name: &str, path_in_volume: &str) -> Option<String> {
         for MountEntry { mount_path, mount, sub_path } in &self.entries {
-            let Some(sub_path) = sub_path.as_deref().filter(|_| text(mount, "/name") == volume_name) else { continue };
+            let Some(sub_path) = sub_path.as_deref().filter(|_| text_at(mount, "/name") == volume_name) else {
+                continue;
+            };
             let Some(rest) = path_in_volume.strip_prefix(sub_path) else { continue };
             if sub_path.is_empty() || rest.is_empty() || rest.starts_with('/') {
                 return Some(normalise(&format!("{mount_path}/{rest}")).into_owned());
@@ -228,60 +242,64 @@ impl<'a> Mounts<'a> {
 
     /// Returns true if `path` is on no volume, or in an emptyDir that no init container mounts. No earlier container
     /// can have written there.
-    pub(crate) fn is_own_volume(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.mount(path) else { return true };
-        let name = text(mount, "/name");
-        self.count_mounts();
-        let is_empty_dir = self.volume(name).is_some_and(|volume| member(volume, "emptyDir").is_some());
-        let mut earlier = list(self.pod.template, "/spec/initContainers").iter();
+    pub(crate) fn is_untouched_by_init_containers(&self, path: &str) -> bool {
+        let Some((_, mount, _)) = self.find_mount_containing(path) else { return true };
+        let name = text_at(mount, "/name");
+        self.charge_budget_for_mount_scan();
+        let is_empty_dir = self.volume_by_name(name).is_some_and(|volume| json_member(volume, "emptyDir").is_some());
+        let mut earlier = array_at(self.pod.template, "/spec/initContainers").iter();
         is_empty_dir
-            && !earlier
-                .any(|container| list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == name))
+            && !earlier.any(|container| {
+                array_at(container, "/volumeMounts").iter().any(|mount| text_at(mount, "/name") == name)
+            })
     }
 
     /// Returns true if `path` is in an emptyDir.
-    pub(crate) fn is_empty_dir(&self, path: &str) -> bool {
-        let volume = self.mount(path).and_then(|(_, mount, _)| self.volume(text(mount, "/name")));
-        volume.is_some_and(|volume| member(volume, "emptyDir").is_some())
+    pub(crate) fn is_in_empty_dir_volume(&self, path: &str) -> bool {
+        let volume =
+            self.find_mount_containing(path).and_then(|(_, mount, _)| self.volume_by_name(text_at(mount, "/name")));
+        volume.is_some_and(|volume| json_member(volume, "emptyDir").is_some())
     }
 
     /// Returns true if `path` is in an emptyDir that no other container mounts.
-    pub(crate) fn is_private_volume(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.mount(path) else { return false };
-        let name = text(mount, "/name");
-        self.count_mounts();
+    pub(crate) fn is_in_unshared_empty_dir(&self, path: &str) -> bool {
+        let Some((_, mount, _)) = self.find_mount_containing(path) else { return false };
+        let name = text_at(mount, "/name");
+        self.charge_budget_for_mount_scan();
         let mut users = 0;
         for containers in ["/spec/containers", "/spec/initContainers"] {
-            for container in list(self.pod.template, containers) {
-                users += usize::from(list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == name));
+            for container in array_at(self.pod.template, containers) {
+                users += usize::from(
+                    array_at(container, "/volumeMounts").iter().any(|mount| text_at(mount, "/name") == name),
+                );
             }
         }
-        users == 1 && self.volume(name).is_some_and(|volume| member(volume, "emptyDir").is_some())
+        users == 1 && self.volume_by_name(name).is_some_and(|volume| json_member(volume, "emptyDir").is_some())
     }
 
     /// Charges the budget for scanning the mounts of all containers.
-    fn count_mounts(&self) {
+    fn charge_budget_for_mount_scan(&self) {
         for containers in ["/spec/containers", "/spec/initContainers"] {
-            for container in list(self.pod.template, containers) {
-                self.pod.meter.work(WORK_OF_FIELD * (1 + list(container, "/volumeMounts").len()));
+            for container in array_at(self.pod.template, containers) {
+                self.pod.meter.work(WORK_OF_FIELD * (1 + array_at(container, "/volumeMounts").len()));
             }
         }
     }
 
     /// Lists the file names in a folder at which a whole ConfigMap is mounted; `None` for any other folder.
-    pub(crate) fn list(&self, folder: &str) -> Option<Vec<String>> {
+    pub(crate) fn list_config_map_folder(&self, folder: &str) -> Option<Vec<String>> {
         let folder = normalise(folder);
-        let (mount, path_in_volume) = self.place_in_volume(&folder)?;
-        let volume = self.volume(text(mount, "/name"))?;
-        let source = member(volume, "configMap").filter(|_| path_in_volume.is_empty())?;
-        let items = list(source, "/items");
+        let (mount, path_in_volume) = self.find_mount_and_path_in_volume(&folder)?;
+        let volume = self.volume_by_name(text_at(mount, "/name"))?;
+        let source = json_member(volume, "configMap").filter(|_| path_in_volume.is_empty())?;
+        let items = array_at(source, "/items");
         if !self.pod.meter.work(4 * WORK_OF_FIELD * items.len()) {
             return None;
         }
         if !items.is_empty() {
-            return Some(items.iter().map(|item| text(item, "/path").to_owned()).collect());
+            return Some(items.iter().map(|item| text_at(item, "/path").to_owned()).collect());
         }
-        match self.pod.config_map(text(source, "/name")) {
+        match self.pod.look_up_config_map(text_at(source, "/name")) {
             Seen::Found(config_map) => {
                 let mut names = Vec::new();
                 for data in ["/data", "/binaryData"] {
@@ -297,124 +315,127 @@ impl<'a> Mounts<'a> {
         }
     }
 
-    fn find_in_config_map(&self, name: &str, source: &Value, path_in_volume: &str) -> Found<'a> {
+    fn find_in_config_map(&self, name: &str, source: &Value, path_in_volume: &str) -> MountLookup<'a> {
         // The kubelet makes each file a symlink to the file of the same name in `..data`.
         let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
-        let key = key_of(source, path_in_volume);
-        self.pod.meter.work(WORK_OF_FIELD * list(source, "/items").len());
-        let optional = member(source, "optional") == Some(&Value::Bool(true));
-        let config_map = match self.pod.config_map(name) {
+        let key = config_map_key_for_path(source, path_in_volume);
+        self.pod.meter.work(WORK_OF_FIELD * array_at(source, "/items").len());
+        let optional = json_member(source, "optional") == Some(&Value::Bool(true));
+        let config_map = match self.pod.look_up_config_map(name) {
             Seen::Found(config_map) => config_map,
-            Seen::Absent if optional => return Found::Missing,
+            Seen::Absent if optional => return MountLookup::Missing,
             Seen::Absent => {
-                return Found::Unknown(Needs::absent(self.pod.config_map_ref(name)));
+                return MountLookup::Unknown(Needs::absent(self.pod.config_map_ref(name)));
             }
-            Seen::Unknown(_) => return Found::Unknown(Needs::object(self.pod.config_map_ref(name))),
+            Seen::Unknown(_) => return MountLookup::Unknown(Needs::object(self.pod.config_map_ref(name))),
         };
         if path_in_volume.is_empty() {
-            return Found::Folder;
+            return MountLookup::Folder;
         }
         if path_in_volume.starts_with("..") {
-            return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
+            return MountLookup::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
         }
-        let Some(key) = key else { return Found::Missing };
-        if let Some(text) = field(config_map, "/data", key) {
+        let Some(key) = key else { return MountLookup::Missing };
+        if let Some(text) = string_in_map(config_map, "/data", key) {
             let place = Place::new(self.pod.config_map_ref(name), Pointer::new("/data").key(key));
-            return Found::File(Source { place, text: Cow::Borrowed(text) });
+            return MountLookup::File(MountedFileText { place, text: Cow::Borrowed(text) });
         }
-        if let Some(encoded) = field(config_map, "/binaryData", key) {
+        if let Some(encoded) = string_in_map(config_map, "/binaryData", key) {
             self.pod.meter.work(encoded.len());
-            if let Some(text) = decode(encoded) {
+            if let Some(text) = decode_base64_text(encoded) {
                 let place = Place::new(self.pod.config_map_ref(name), Pointer::new("/binaryData").key(key));
-                return Found::File(Source { place, text: Cow::Owned(text) });
+                return MountLookup::File(MountedFileText { place, text: Cow::Owned(text) });
             }
-            return Found::Unknown(
+            return MountLookup::Unknown(
                 Needs::thing("binaryData key {} of {}").with(key).with(Needs::object(self.pod.config_map_ref(name))),
             );
         }
-        Found::Missing
+        MountLookup::Missing
     }
 
-    fn find_in_projected(&self, projected: &Value, path_in_volume: &str) -> Found<'a> {
+    fn find_in_projected_volume(&self, projected: &Value, path_in_volume: &str) -> MountLookup<'a> {
         if path_in_volume.is_empty() {
-            return Found::Folder;
+            return MountLookup::Folder;
         }
         // If paths collide, the last source wins, as observed with a real kubelet.
-        for source in list(projected, "/sources").iter().rev() {
+        for source in array_at(projected, "/sources").iter().rev() {
             if !self.pod.meter.work(WORK_OF_LOOKUP) {
-                return Found::Unknown(Needs::Budget);
+                return MountLookup::Unknown(Needs::Budget);
             }
-            if let Some(config_map) = member(source, "configMap") {
-                match self.find_in_config_map(text(config_map, "/name"), config_map, path_in_volume) {
-                    Found::Missing => {}
+            if let Some(config_map) = json_member(source, "configMap") {
+                match self.find_in_config_map(text_at(config_map, "/name"), config_map, path_in_volume) {
+                    MountLookup::Missing => {}
                     lookup => return lookup,
                 }
             }
-            let items = list(source, "/downwardAPI/items");
+            let items = array_at(source, "/downwardAPI/items");
             self.pod.meter.work(WORK_OF_FIELD * items.len());
             for item in items {
-                if text(item, "/path") == path_in_volume {
-                    return self.find_annotation(text(item, "/fieldRef/fieldPath"));
+                if text_at(item, "/path") == path_in_volume {
+                    return self.find_projected_annotation(text_at(item, "/fieldRef/fieldPath"));
                 }
             }
-            if let Some(secret) = member(source, "secret").filter(|secret| !text(secret, "/name").is_empty()) {
-                self.pod.meter.work(WORK_OF_FIELD * list(secret, "/items").len());
-                if self.pod.secrets_hide_volumes || may_give(secret, path_in_volume) {
+            if let Some(secret) = json_member(source, "secret").filter(|secret| !text_at(secret, "/name").is_empty()) {
+                self.pod.meter.work(WORK_OF_FIELD * array_at(secret, "/items").len());
+                if self.pod.secrets_hide_volumes || may_secret_provide_path(secret, path_in_volume) {
                     let needs = Needs::thing("Secret {}, which Plimsoll does not read");
-                    return Found::Unknown(needs.with(text(secret, "/name")));
+                    return MountLookup::Unknown(needs.with(text_at(secret, "/name")));
                 }
             }
-            if KUBELET_FILES.iter().any(|at| may_be_at(text(source, at), path_in_volume)) {
-                return Found::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
+            if KUBELET_FILES.iter().any(|at| may_be_at_or_below_path(text_at(source, at), path_in_volume)) {
+                return MountLookup::Unknown(Needs::thing("{}, which the kubelet makes").with(path_in_volume));
             }
         }
-        Found::Missing
+        MountLookup::Missing
     }
 
     /// Looks up the Pod field that a downward API item projects. Only annotations are resolved, since only they contain
     /// configuration.
-    fn find_annotation(&self, field_path: &str) -> Found<'a> {
+    fn find_projected_annotation(&self, field_path: &str) -> MountLookup<'a> {
         let key = field_path.strip_prefix("metadata.annotations['").and_then(|rest| rest.strip_suffix("']"));
-        let Some(key) = key else { return Found::Unknown(Needs::thing("the Pod's {}").with(field_path)) };
-        match field(self.pod.template, "/metadata/annotations", key) {
+        let Some(key) = key else { return MountLookup::Unknown(Needs::thing("the Pod's {}").with(field_path)) };
+        match string_in_map(self.pod.template, "/metadata/annotations", key) {
             Some(text) => {
                 let at = self.pod.template_at.join("metadata/annotations").key(key);
-                Found::File(Source { place: Place::new(ObjectRef::of(self.pod.object), at), text: Cow::Borrowed(text) })
+                MountLookup::File(MountedFileText {
+                    place: Place::new(ObjectRef::of(self.pod.object), at),
+                    text: Cow::Borrowed(text),
+                })
             }
-            None => Found::Missing,
+            None => MountLookup::Missing,
         }
     }
 }
 
 /// Returns true if a projected Secret may provide a file or folder at a path. Without `items`, the Secret may have any
 /// key.
-fn may_give(secret: &Value, path_in_volume: &str) -> bool {
-    let items = list(secret, "/items");
+fn may_secret_provide_path(secret: &Value, path_in_volume: &str) -> bool {
+    let items = array_at(secret, "/items");
     // The kubelet's folders, whose names start with `..`, contain the files of all sources.
     let path_in_volume = path_in_volume.strip_prefix("..data/").unwrap_or(path_in_volume);
     path_in_volume.starts_with("..")
         || (items.is_empty() && !path_in_volume.contains('/'))
-        || items.iter().any(|item| may_be_at(text(item, "/path"), path_in_volume))
+        || items.iter().any(|item| may_be_at_or_below_path(text_at(item, "/path"), path_in_volume))
 }
 
 /// Returns true if `projected_path` may equal `path_in_volume` or lie below it.
-fn may_be_at(projected_path: &str, path_in_volume: &str) -> bool {
+fn may_be_at_or_below_path(projected_path: &str, path_in_volume: &str) -> bool {
     let rest = projected_path.trim_start_matches("./").strip_prefix(path_in_volume);
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || is_to_be_filled_in(projected_path)
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || is_template_placeholder(projected_path)
 }
 
 /// Decodes a `binaryData` value; `None` unless it is base64 of UTF-8 text.
-fn decode(encoded: &str) -> Option<String> {
+fn decode_base64_text(encoded: &str) -> Option<String> {
     let encoded: String = encoded.split_ascii_whitespace().collect();
     String::from_utf8(STANDARD.decode(encoded).ok()?).ok()
 }
 
 /// Returns the ConfigMap key that a ConfigMap volume would mount at a path, honouring `items`.
-fn key_of<'s>(volume_source: &'s Value, path_in_volume: &'s str) -> Option<&'s str> {
-    let items = list(volume_source, "/items");
+fn config_map_key_for_path<'s>(volume_source: &'s Value, path_in_volume: &'s str) -> Option<&'s str> {
+    let items = array_at(volume_source, "/items");
     if items.is_empty() {
         return (!path_in_volume.contains('/')).then_some(path_in_volume);
     }
-    let item = items.iter().find(|item| text(item, "/path").trim_start_matches("./") == path_in_volume);
-    item.map(|item| text(item, "/key"))
+    let item = items.iter().find(|item| text_at(item, "/path").trim_start_matches("./") == path_in_volume);
+    item.map(|item| text_at(item, "/key"))
 }

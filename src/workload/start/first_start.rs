@@ -5,74 +5,78 @@
 //! volume may contain older files. Init containers and Sentinels need no assumption for an emptyDir, which their
 //! [`ContainerContext`] treats as empty.
 
-use super::container::ContainerWorld;
-use crate::kubernetes::text;
+use super::container::ContainerContext;
+use crate::kubernetes::text_at;
 use crate::shell::{AtPath, Files, Invocation, Outcome, Shared, World, base_name};
-use crate::workload::assumption::Assumption;
+use crate::workload::assumption::ModelAssumption;
 
 /// The volumes of a Pod, as init containers left them.
 #[derive(Default)]
-pub(crate) struct Volumes {
+pub(crate) struct VolumesAfterInit {
     pub(super) files: Shared<Files>,
     /// The names of the volumes into which an init container may have written anything.
-    pub(super) unseen: Vec<String>,
+    pub(super) with_unknown_content: Vec<String>,
 }
 
 /// Simulates a script again as on the Pod's first start. If only that makes a configuration file known, replaces
 /// `invocation` and `outcome` with the new ones and returns true.
-pub(super) fn follow_first_start(
-    world: &ContainerWorld,
-    volumes: &Volumes,
+pub(super) fn try_simulate_as_first_start(
+    world: &ContainerContext,
+    volumes: &VolumesAfterInit,
     invocation: &mut Invocation,
     outcome: &mut Outcome,
 ) -> bool {
-    if !world.mounts.pod.assumptions.are_allowed() {
+    if !world.mounts.pod.assumptions.allows_assumptions() {
         return false;
     }
-    let wanted: Vec<&String> = list_made_configuration(outcome)
-        .filter(|path| !is_read(world, outcome, path) && may_lack(world, volumes, path))
+    let wanted: Vec<&String> = list_config_files_created_if_absent(outcome)
+        .filter(|path| {
+            !is_file_known_at_server_start(world, outcome, path) && may_be_absent_on_first_start(world, volumes, path)
+        })
         .collect();
     if wanted.is_empty() {
         return false;
     }
     let mut first = invocation.clone();
-    for path in outcome.made.iter().filter(|path| may_lack(world, volumes, path)) {
+    for path in outcome.made.iter().filter(|path| may_be_absent_on_first_start(world, volumes, path)) {
         first.files.lack(path, world);
     }
-    let Some(first_outcome) = world.meter().run_within_part(|| world.run(&first).outcome) else { return false };
+    let Some(first_outcome) = world.meter().run_within_part(|| world.simulate_command(&first).outcome) else {
+        return false;
+    };
     if first_outcome.hidden.len() > outcome.hidden.len()
-        || !wanted.iter().any(|path| is_read(world, &first_outcome, path))
+        || !wanted.iter().any(|path| is_file_known_at_server_start(world, &first_outcome, path))
     {
         return false;
     }
     (*invocation, *outcome) = (first, first_outcome);
-    world.assume(Assumption::FirstStart)
+    world.try_assume(ModelAssumption::FirstStart)
 }
 
 /// Lists the configuration files that a script creates if they are absent. A Cluster's `nodes.conf` is skipped, since
 /// it contains no directives.
-pub(super) fn list_made_configuration(outcome: &Outcome) -> impl Iterator<Item = &String> {
+pub(super) fn list_config_files_created_if_absent(outcome: &Outcome) -> impl Iterator<Item = &String> {
     outcome.made.iter().filter(|path| path.ends_with(".conf") && base_name(path) != "nodes.conf")
 }
 
 /// Returns true if the file at `path` is known whenever the script starts a server. If the script starts no server, the
 /// files at its end are checked.
-fn is_read(world: &ContainerWorld, outcome: &Outcome, path: &str) -> bool {
+fn is_file_known_at_server_start(world: &ContainerContext, outcome: &Outcome, path: &str) -> bool {
     let mut ends: Vec<&Shared<Files>> = outcome.starts.iter().map(|start| &start.files).collect();
     if ends.is_empty() {
         ends.extend(&outcome.files);
     }
-    !ends.is_empty() && ends.iter().all(|files| matches!(files.look(path, world), AtPath::File(_)))
+    !ends.is_empty() && ends.iter().all(|files| matches!(files.look_up_path(path, world), AtPath::File(_)))
 }
 
 /// Returns true if `path` is on a volume, and only an earlier start of the Pod may have created it.
-fn may_lack(world: &ContainerWorld, volumes: &Volumes, path: &str) -> bool {
-    let Some((_, mount, _)) = world.mounts.mount(path) else { return false };
+fn may_be_absent_on_first_start(world: &ContainerContext, volumes: &VolumesAfterInit, path: &str) -> bool {
+    let Some((_, mount, _)) = world.mounts.find_mount_containing(path) else { return false };
     // If a server looks for a file in an unshared emptyDir, the file comes from elsewhere, such as an injected
     // container.
     !world.is_given(path)
-        && !world.mounts.is_private_volume(path)
-        && !volumes.unseen.iter().any(|volume| volume == text(mount, "/name"))
+        && !world.mounts.is_in_unshared_empty_dir(path)
+        && !volumes.with_unknown_content.iter().any(|volume| volume == text_at(mount, "/name"))
         && volumes.files.is_untouched(path, world)
-        && matches!(world.look(path), AtPath::Unknown(_))
+        && matches!(world.look_up_path(path), AtPath::Unknown(_))
 }

@@ -2,43 +2,43 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::text;
+use crate::kubernetes::text_at;
 use crate::shell::{Known, Shape, Text};
 
 /// The built-in knowledge about container images and the scripts in them.
-pub(crate) trait Images: Sync {
+pub(crate) trait ImageKnowledge: Sync {
     /// Returns the working directory of an image, which applies if the manifest sets no `workingDir`.
-    fn working_directory(&self, image: &str) -> Option<&'static str>;
+    fn default_working_directory(&self, image: &str) -> Option<&'static str>;
 
     /// Describes the missing input for an image whose start script is replaced by `args`; `None` for other images.
-    fn replaced_start(&self, image: &str) -> Option<&'static str>;
+    fn missing_input_if_args_replace_start_script(&self, image: &str) -> Option<&'static str>;
 
     /// Returns the directives of a configuration file that ships in the image, limited to those that rules read.
-    fn directives_of_file(&self, image: &str, path: &str) -> Option<&'static str>;
+    fn directives_of_bundled_config(&self, image: &str, path: &str) -> Option<&'static str>;
 
     /// Returns true if a container's image has no configuration and no variables other than those that Plimsoll knows.
-    fn is_known(&self, container: &Value) -> bool;
+    fn has_fully_known_image(&self, container: &Value) -> bool;
 
     /// Returns true if an image is known to have no file or folder at `path`.
-    fn lacks(&self, image: &str, path: &str) -> bool;
+    fn lacks_path(&self, image: &str, path: &str) -> bool;
 
     /// Returns true if `path` is in a folder that is empty until this container's own startup writes to it.
-    fn is_fresh_folder(&self, container: &Value, path: &str) -> bool;
+    fn is_in_initially_empty_folder(&self, container: &Value, path: &str) -> bool;
 
     /// Returns true if an image is known to set no variable with this name.
     fn lacks_variable(&self, image: &str, name: &str) -> bool;
 
     /// Returns the characters that a variable of the image's scripts can contain, regardless of its source.
-    fn shape_of_variable(&self, container: &Value, name: &str) -> Shape;
+    fn possible_characters_of_variable(&self, container: &Value, name: &str) -> Shape;
 
     /// Returns the effect of a program or shell function in the container's image; `None` if it is unknown.
-    fn known_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known>;
+    fn effect_of_image_command(&self, container: &Value, name: &str, arguments: &[Text]) -> Option<Known>;
 }
 
 /// Returns a container's working directory: its `workingDir`, else the image's default; `None` if unknown.
-pub(super) fn directory_of<'a>(container: &'a Value, images: &dyn Images) -> Option<&'a str> {
-    match text(container, "/workingDir") {
-        "" => images.working_directory(text(container, "/image")),
+pub(super) fn resolve_working_directory<'a>(container: &'a Value, images: &dyn ImageKnowledge) -> Option<&'a str> {
+    match text_at(container, "/workingDir") {
+        "" => images.default_working_directory(text_at(container, "/image")),
         directory => directory.starts_with('/').then_some(directory),
     }
 }

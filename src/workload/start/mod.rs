@@ -4,15 +4,15 @@
 
 use serde_json::Value;
 
-use self::container::ContainerWorld;
-use self::entrypoint::Process;
-use self::environment::Environment;
-use self::filesystem::{Found, Mounts, Source};
-use self::images::{Images, directory_of};
-use self::pod::Pod;
-use self::prepared::Prepared;
-use self::sidecar::says_sentinel;
-use self::way::{StartCommand, WayFiles};
+use self::container::ContainerContext;
+use self::entrypoint::ContainerProcess;
+use self::environment::ContainerEnvironment;
+use self::filesystem::{ContainerMounts, MountLookup, MountedFileText};
+use self::images::{ImageKnowledge, resolve_working_directory};
+use self::pod::PodContext;
+use self::prepared::PodAfterInit;
+use self::sidecar::looks_like_sentinel_container;
+use self::way::{FilesAtStart, StartCommand};
 use crate::kubernetes::Pointer;
 use crate::shell::AtPath;
 
@@ -37,68 +37,76 @@ pub(crate) mod way;
 /// The simulated startup of one container, from which its configuration, storage and topology are read.
 pub(crate) struct Startup<'a> {
     /// The Pod template that contains the container.
-    pub(crate) pod: &'a Pod<'a>,
+    pub(crate) pod: &'a PodContext<'a>,
     /// The container as declared.
     pub(crate) container: &'a Value,
     /// The container's path in the object.
     pub(crate) at: Pointer,
     /// The container's environment variables, as far as they can be read.
-    pub(crate) environment: Environment,
+    pub(crate) environment: ContainerEnvironment,
     /// The process that the container runs.
-    pub(crate) process: Process,
+    pub(crate) process: ContainerProcess,
     /// The container's files as the manifest mounts them.
-    pub(crate) mounts: Mounts<'a>,
+    pub(crate) mounts: ContainerMounts<'a>,
     /// The built-in knowledge about container images.
-    images: &'static dyn Images,
+    images: &'static dyn ImageKnowledge,
 }
 
 impl<'a> Startup<'a> {
     /// Returns true if the server can write to `path`; `None` if that depends on the permissions in the image.
-    pub(crate) fn may_write(&self, path: &str) -> Option<bool> {
+    pub(crate) fn can_write_to_path(&self, path: &str) -> Option<bool> {
         self.mounts.is_writable(path, self.images)
     }
 
     /// Simulates the startup of the container at the path `at`. `prepared` contains the files that init containers
     /// wrote.
-    pub(crate) fn follow(pod: &'a Pod<'a>, at: Pointer, container: &'a Value, prepared: &Prepared) -> Self {
+    pub(crate) fn simulate_container(
+        pod: &'a PodContext<'a>,
+        at: Pointer,
+        container: &'a Value,
+        prepared: &PodAfterInit,
+    ) -> Self {
         let images = prepared.images;
-        let environment = Environment::read(pod, container);
-        let mounts = Mounts::of_manifest(pod, container, &environment);
-        if reinitializer::is_reinitializer(pod, container) {
-            let process = Process { scripted: true, has_command: true, ..Process::default() };
+        let environment = ContainerEnvironment::from_container(pod, container);
+        let mounts = ContainerMounts::from_manifest(pod, container, &environment);
+        if reinitializer::only_reruns_init_script(pod, container) {
+            let process = ContainerProcess { is_scripted: true, has_command: true, ..ContainerProcess::default() };
             return Self { pod, container, at, environment, process, mounts, images };
         }
-        let world = ContainerWorld {
+        let world = ContainerContext {
             mounts: &mounts,
             environment: &environment,
-            directory: directory_of(container, images),
-            keeps_files: says_sentinel(container),
+            directory: resolve_working_directory(container, images),
+            ignores_files_of_earlier_starts: looks_like_sentinel_container(container),
             is_init: false,
             images,
         };
-        let mut process = if prepared.main.as_ref() == Some(&at) {
-            follow_process(&world, prepared, &at)
+        let mut process = if prepared.main_container.as_ref() == Some(&at) {
+            simulate_process_with_sentinel_retry(&world, prepared, &at)
         } else {
-            let process = pod.run_apart(|| follow_process(&world, prepared, &at), Process::size);
-            process.unwrap_or_else(|| entrypoint::read_too_large(&world, &prepared.volumes, &at))
+            let process = pod.run_on_sidecar_budget(
+                || simulate_process_with_sentinel_retry(&world, prepared, &at),
+                ContainerProcess::estimate_memory_bytes,
+            );
+            process.unwrap_or_else(|| entrypoint::guess_process_of_oversized_sidecar(&world, &prepared.volumes, &at))
         };
-        concurrent_writers::follow_beside(&world, &mut process);
-        process.is_unfinished |= pod.meter.is_spent() && process.ways.is_empty();
+        concurrent_writers::apply_effects_of_hooks_and_sidecars(&world, &mut process);
+        process.is_unfinished |= pod.meter.is_spent() && process.start_commands.is_empty();
         Self { pod, container, at, environment, process, mounts, images }
     }
 
     /// Returns the working directory before any script runs: `workingDir`, else the image's default; `None` if unknown.
-    pub(crate) fn directory(&self) -> Option<&'a str> {
-        directory_of(self.container, self.images)
+    pub(crate) fn initial_working_directory(&self) -> Option<&'a str> {
+        resolve_working_directory(self.container, self.images)
     }
 
     /// Returns the files, variables and image against which this container's scripts are simulated.
-    pub(crate) fn world(&self) -> ContainerWorld<'_, 'a> {
-        ContainerWorld {
+    pub(crate) fn to_container_context(&self) -> ContainerContext<'_, 'a> {
+        ContainerContext {
             mounts: &self.mounts,
             environment: &self.environment,
-            directory: self.directory(),
-            keeps_files: self.process.starts_sentinel(),
+            directory: self.initial_working_directory(),
+            ignores_files_of_earlier_starts: self.process.starts_sentinel(),
             is_init: false,
             images: self.images,
         }
@@ -106,18 +114,22 @@ impl<'a> Startup<'a> {
 
     /// Returns the mounted file that the file at `path` begins with when `start_command` runs, such as the original of
     /// a copy.
-    pub(crate) fn source_of(&self, start_command: &StartCommand, path: &str) -> Option<Source<'a>> {
-        let origin = self.origin_of(start_command, path)?;
-        match self.mounts.find(&origin) {
-            Found::File(source) => Some(source),
-            Found::Missing | Found::Folder | Found::Unknown(_) => None,
+    pub(crate) fn find_mounted_original_of_file(
+        &self,
+        start_command: &StartCommand,
+        path: &str,
+    ) -> Option<MountedFileText<'a>> {
+        let origin = self.find_original_path_of_file(start_command, path)?;
+        match self.mounts.look_up_path(&origin) {
+            MountLookup::File(source) => Some(source),
+            MountLookup::Missing | MountLookup::Folder | MountLookup::Unknown(_) => None,
         }
     }
 
     /// Returns the path of the mounted file that the file at `path` begins with when `start_command` runs.
-    pub(crate) fn origin_of(&self, start_command: &StartCommand, path: &str) -> Option<String> {
-        let world = self.world();
-        match (WayFiles { world: &world, start_command }).look(path) {
+    pub(crate) fn find_original_path_of_file(&self, start_command: &StartCommand, path: &str) -> Option<String> {
+        let world = self.to_container_context();
+        match (FilesAtStart { world: &world, start_command }).look_up_path(path) {
             AtPath::File(content) => content.origin.as_deref().map(str::to_owned),
             AtPath::Missing | AtPath::Folder | AtPath::Unknown(_) => None,
         }
@@ -125,14 +137,18 @@ impl<'a> Startup<'a> {
 }
 
 /// Simulates a container's command. Repeats the simulation if the first guess, Sentinel or not, proves wrong.
-fn follow_process(world: &ContainerWorld, prepared: &Prepared, container_at: &Pointer) -> Process {
-    let process = entrypoint::follow_entrypoint(world, &prepared.volumes, container_at);
+fn simulate_process_with_sentinel_retry(
+    world: &ContainerContext,
+    prepared: &PodAfterInit,
+    container_at: &Pointer,
+) -> ContainerProcess {
+    let process = entrypoint::simulate_entrypoint(world, &prepared.volumes, container_at);
     let keeps_files = process.starts_sentinel();
-    if keeps_files == world.keeps_files {
+    if keeps_files == world.ignores_files_of_earlier_starts {
         return process;
     }
-    entrypoint::follow_entrypoint(
-        &ContainerWorld { ignores_files_of_earlier_starts: keeps_files, ..*world },
+    entrypoint::simulate_entrypoint(
+        &ContainerContext { ignores_files_of_earlier_starts: keeps_files, ..*world },
         &prepared.volumes,
         container_at,
     )

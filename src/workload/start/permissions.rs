@@ -2,78 +2,81 @@
 
 use serde_json::Value;
 
-use super::filesystem::Mounts;
-use super::images::Images;
-use crate::kubernetes::{list, member, text};
+use super::filesystem::ContainerMounts;
+use super::images::ImageKnowledge;
+use crate::kubernetes::{array_at, json_member, text_at};
 
 /// The folders of an image that every user may write to.
-const FOR_ALL: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
+const WORLD_WRITABLE_FOLDERS: [&str; 3] = ["/tmp", "/var/tmp", "/dev/shm"];
 
 /// The execute bits of a file mode.
 const EXECUTABLE: i64 = 0o111;
 
-impl Mounts<'_> {
+impl ContainerMounts<'_> {
     /// Returns true if `path` is on a mount that the container can't change: a volume built from API objects, or a
     /// read-only volume.
-    pub(crate) fn is_given(&self, path: &str) -> bool {
-        let Some((_, mount, _)) = self.mount(path) else { return false };
-        is_read_only(mount) || self.is_of_object(mount) || self.is_read_only_volume(mount)
+    pub(crate) fn is_on_read_only_mount(&self, path: &str) -> bool {
+        let Some((_, mount, _)) = self.find_mount_containing(path) else { return false };
+        has_read_only_flag(mount) || self.mounts_api_object_volume(mount) || self.is_read_only_volume(mount)
     }
 
     /// Returns true if a mount's volume is read-only in itself, regardless of the mount's `readOnly`.
     fn is_read_only_volume(&self, mount: &Value) -> bool {
-        let volume = self.volume(text(mount, "/name")).and_then(Value::as_object);
-        volume.into_iter().flatten().any(|(kind, source)| kind == "image" || is_read_only(source))
+        let volume = self.volume_by_name(text_at(mount, "/name")).and_then(Value::as_object);
+        volume.into_iter().flatten().any(|(kind, source)| kind == "image" || has_read_only_flag(source))
     }
 
     /// Returns the container's `runAsUser`; `None` if it is unset or root.
-    pub(crate) fn plain_user(&self) -> Option<i64> {
-        self.user.plain
+    pub(crate) fn non_root_uid(&self) -> Option<i64> {
+        self.user.non_root_uid
     }
 
     /// Returns true if a mount's volume is a ConfigMap, Secret, projected or downward API volume.
-    pub(crate) fn is_of_object(&self, mount: &Value) -> bool {
-        self.volume(text(mount, "/name")).is_some_and(is_object_volume)
+    pub(crate) fn mounts_api_object_volume(&self, mount: &Value) -> bool {
+        self.volume_by_name(text_at(mount, "/name")).is_some_and(is_api_object_volume)
     }
 
     /// Returns true if the container's commands can write to `path`; `None` if that depends on the permissions in the
     /// image.
-    pub(crate) fn is_writable(&self, path: &str, images: &dyn Images) -> Option<bool> {
-        if self.mount(path).is_some() {
+    pub(crate) fn is_writable(&self, path: &str, images: &dyn ImageKnowledge) -> Option<bool> {
+        if self.find_mount_containing(path).is_some() {
             // File ownership on a volume is ignored: a server that can't write to its volume does not start anyway.
-            return Some(!self.is_given(path));
+            return Some(!self.is_on_read_only_mount(path));
         }
         let is_below = |folder: &str| is_in_folder(path, folder);
         if self.user.has_read_only_root {
             return Some(["/dev", "/proc"].into_iter().any(is_below));
         }
-        (self.user.plain.is_none() || FOR_ALL.into_iter().any(is_below) || self.is_server_path(path, images))
-            .then_some(true)
+        (self.user.non_root_uid.is_none()
+            || WORLD_WRITABLE_FOLDERS.into_iter().any(is_below)
+            || self.is_in_image_folder_for_server(path, images))
+        .then_some(true)
     }
 
     /// Returns true if `path` is in a folder that the image provides for the server.
-    fn is_server_path(&self, path: &str, images: &dyn Images) -> bool {
-        let directory = images.working_directory(text(self.container, "/image"));
-        directory.is_some_and(|folder| is_in_folder(path, folder)) || images.is_fresh_folder(self.container, path)
+    fn is_in_image_folder_for_server(&self, path: &str, images: &dyn ImageKnowledge) -> bool {
+        let directory = images.default_working_directory(text_at(self.container, "/image"));
+        directory.is_some_and(|folder| is_in_folder(path, folder))
+            || images.is_in_initially_empty_folder(self.container, path)
     }
 
     /// Returns false if `path` is a ConfigMap's file whose mode has no execute bit, and true for any other path.
     pub(crate) fn is_executable(&self, path: &str) -> bool {
-        let Some((mount, inner)) = self.place_in_volume(path) else { return true };
-        let source = self.volume(text(mount, "/name")).and_then(|volume| member(volume, "configMap"));
+        let Some((mount, inner)) = self.find_mount_and_path_in_volume(path) else { return true };
+        let source = self.volume_by_name(text_at(mount, "/name")).and_then(|volume| json_member(volume, "configMap"));
         let Some(source) = source.filter(|source| !source.is_null()) else { return true };
-        let item = list(source, "/items").iter().find(|item| text(item, "/path") == inner);
-        let mode = item.and_then(|item| member(item, "mode")).or_else(|| member(source, "defaultMode"));
+        let item = array_at(source, "/items").iter().find(|item| text_at(item, "/path") == inner);
+        let mode = item.and_then(|item| json_member(item, "mode")).or_else(|| json_member(source, "defaultMode"));
         // The default mode is 0644, which is not executable.
         mode.and_then(Value::as_i64).is_some_and(|mode| mode & EXECUTABLE != 0)
     }
 }
 
 /// Returns true if the files of a volume come from API objects.
-fn is_object_volume(volume: &Value) -> bool {
+fn is_api_object_volume(volume: &Value) -> bool {
     ["configMap", "secret", "projected", "downwardAPI"]
         .iter()
-        .any(|kind| member(volume, kind).is_some_and(|source| !source.is_null()))
+        .any(|kind| json_member(volume, kind).is_some_and(|source| !source.is_null()))
 }
 
 fn is_in_folder(path: &str, folder: &str) -> bool {
@@ -81,6 +84,6 @@ fn is_in_folder(path: &str, folder: &str) -> bool {
 }
 
 /// Returns true if a mount or a volume source has `readOnly: true`.
-fn is_read_only(mount_or_source: &Value) -> bool {
-    member(mount_or_source, "readOnly") == Some(&Value::Bool(true))
+fn has_read_only_flag(mount_or_source: &Value) -> bool {
+    json_member(mount_or_source, "readOnly") == Some(&Value::Bool(true))
 }

@@ -9,11 +9,12 @@ use serde_json::Value;
 use super::script_cache::ScriptCache;
 use crate::budget::Meter;
 use crate::kubernetes::{
-    Inventory, Kind, KindRole, Lookup, ObjectRef, Pointer, Recorder, Seen, is_made_from_another, json, list, text,
+    Inventory, Kind, KindRole, Lookup, LookupRecorder, ObjectRef, Pointer, Seen, array_at,
+    is_controlled_by_deployment_or_custom_resource, json, text_at,
 };
 use crate::needs::Needs;
 use crate::shell::{Effects, Text};
-use crate::workload::assumption::Assumptions;
+use crate::workload::assumption::AssumptionTracker;
 
 /// The work charged to the budget for reading one field of an object.
 pub(super) const WORK_OF_FIELD: usize = 32;
@@ -21,10 +22,10 @@ pub(super) const WORK_OF_FIELD: usize = 32;
 pub(super) const WORK_OF_LOOKUP: usize = 500;
 
 /// The size in bytes up to which a text is copied on each read instead of being cached.
-const SMALL: usize = 256;
+const MAX_UNCACHED_TEXT_BYTES: usize = 256;
 
 /// A Pod template with the inventory, budget and caches that the analyses of all its containers share.
-pub(crate) struct Pod<'a> {
+pub(crate) struct PodContext<'a> {
     /// The workload object that contains the Pod template.
     pub(crate) object: &'a Value,
     pub(crate) namespace: &'a str,
@@ -36,13 +37,13 @@ pub(crate) struct Pod<'a> {
     /// The indices of the object's claim templates, by name.
     pub(crate) claim_templates: BTreeMap<&'a str, usize>,
     /// The other known objects. Each look-up is recorded as a dependency of the model.
-    pub(crate) inventory: &'a Recorder<'a>,
+    pub(crate) inventory: &'a LookupRecorder<'a>,
     /// The cache of simulated scripts, if the caller provides one.
-    pub(super) scripts: Option<&'a ScriptCache>,
+    pub(super) script_cache: Option<&'a ScriptCache>,
     /// The work and memory budget for building this model.
     pub(crate) meter: Meter,
     /// The assumptions used so far for this model, if assumptions are allowed.
-    pub(crate) assumptions: Assumptions,
+    pub(crate) assumptions: AssumptionTracker,
     /// True if a projected Secret hides every file of the sources before it, as it does under rulesets before 0.7.
     pub(crate) secrets_hide_volumes: bool,
     /// The long texts that were already read, keyed by memory address, since containers share files.
@@ -51,34 +52,34 @@ pub(crate) struct Pod<'a> {
     pub(super) effects: RefCell<HashMap<*const Value, Option<Rc<Effects>>>>,
 }
 
-impl<'a> Pod<'a> {
+impl<'a> PodContext<'a> {
     /// Returns the Pod template of a workload. `None` for other kinds, and for an object that a controller created from
     /// another, such as a Deployment's ReplicaSet.
-    pub(crate) fn of_workload(
+    pub(crate) fn from_workload_object(
         object: &'a Value,
-        inventory: &'a Recorder<'a>,
+        inventory: &'a LookupRecorder<'a>,
         scripts: Option<&'a ScriptCache>,
     ) -> Option<Self> {
         let kind = Kind::of(&ObjectRef::of(object))?;
-        if kind.role == KindRole::Controller && is_made_from_another(object) {
+        if kind.role == KindRole::Controller && is_controlled_by_deployment_or_custom_resource(object) {
             return None;
         }
         let template_at = Pointer::new(kind.template?);
         let template = template_at.find(object)?;
         // Reversed, so that the first of each name stays.
-        let volumes = list(template, "/spec/volumes").iter().rev();
-        let claims = list(object, "/spec/volumeClaimTemplates").iter().enumerate().rev();
+        let volumes = array_at(template, "/spec/volumes").iter().rev();
+        let claims = array_at(object, "/spec/volumeClaimTemplates").iter().enumerate().rev();
         Some(Self {
             object,
-            namespace: text(object, "/metadata/namespace"),
+            namespace: text_at(object, "/metadata/namespace"),
             template,
             template_at,
-            volumes: volumes.map(|volume| (text(volume, "/name"), volume)).collect(),
-            claim_templates: claims.map(|(index, claim)| (text(claim, "/metadata/name"), index)).collect(),
+            volumes: volumes.map(|volume| (text_at(volume, "/name"), volume)).collect(),
+            claim_templates: claims.map(|(index, claim)| (text_at(claim, "/metadata/name"), index)).collect(),
             inventory,
-            scripts,
+            script_cache: scripts,
             meter: Meter::new(inventory.budget()),
-            assumptions: Assumptions::default(),
+            assumptions: AssumptionTracker::default(),
             secrets_hide_volumes: false,
             texts: RefCell::default(),
             effects: RefCell::default(),
@@ -86,7 +87,7 @@ impl<'a> Pod<'a> {
     }
 
     /// Returns a copy for a second analysis, which uses `assumptions` and has its own budget.
-    pub(crate) fn with_assumptions(&self, assumptions: Assumptions) -> Self {
+    pub(crate) fn with_assumptions(&self, assumptions: AssumptionTracker) -> Self {
         Self {
             template_at: self.template_at.clone(),
             volumes: self.volumes.clone(),
@@ -101,26 +102,30 @@ impl<'a> Pod<'a> {
 
     /// Returns a copy in which a projected Secret hides the files of earlier sources, as under rulesets before 0.7.
     /// `None` if the Pod projects no Secret.
-    pub(crate) fn hidden_by_secrets(&self) -> Option<Self> {
-        let mut sources = self.volumes.values().flat_map(|volume| list(volume, "/projected/sources"));
+    pub(crate) fn with_secrets_hiding_projected_files(&self) -> Option<Self> {
+        let mut sources = self.volumes.values().flat_map(|volume| array_at(volume, "/projected/sources"));
         let has_secret = !self.secrets_hide_volumes && sources.any(|source| source["secret"].is_object());
         has_secret.then(|| Self {
             secrets_hide_volumes: true,
-            ..self.with_assumptions(Assumptions::default()).without_cache()
+            ..self.with_assumptions(AssumptionTracker::default()).without_script_cache()
         })
     }
 
     /// Runs a sidecar's simulation on a separate budget, by [`Meter::run_apart`]. The texts that it caches are dropped
     /// afterwards.
-    pub(super) fn run_apart<T>(&self, run: impl FnOnce() -> T, result_size: impl FnOnce(&T) -> usize) -> Option<T> {
+    pub(super) fn run_on_sidecar_budget<T>(
+        &self,
+        run: impl FnOnce() -> T,
+        result_size: impl FnOnce(&T) -> usize,
+    ) -> Option<T> {
         let texts = self.texts.take();
-        let result = self.meter.run_apart(run, result_size);
+        let result = self.meter.run_on_sidecar_budget(run, result_size);
         self.texts.replace(texts);
         result
     }
 
-    pub(crate) fn without_cache(self) -> Self {
-        Self { scripts: None, ..self }
+    pub(crate) fn without_script_cache(self) -> Self {
+        Self { script_cache: None, ..self }
     }
 
     /// Returns true if an annotation asks a webhook to inject files or variables into the Pod, such as
@@ -142,8 +147,8 @@ impl<'a> Pod<'a> {
     pub(crate) fn list_containers(&self) -> Vec<(Pointer, &'a Value)> {
         let mut containers = Vec::new();
         for (field, is_init) in [("/spec/containers", false), ("/spec/initContainers", true)] {
-            for (index, container) in list(self.template, field).iter().enumerate() {
-                let keeps_running = !is_init || text(container, "/restartPolicy") == "Always";
+            for (index, container) in array_at(self.template, field).iter().enumerate() {
+                let keeps_running = !is_init || text_at(container, "/restartPolicy") == "Always";
                 if keeps_running && container.is_object() {
                     containers.push((self.template_at.join(field).key(index), container));
                 }
@@ -153,7 +158,7 @@ impl<'a> Pod<'a> {
     }
 
     /// Returns the volume with this name.
-    pub(crate) fn volume(&self, name: &str) -> Option<&'a Value> {
+    pub(crate) fn volume_by_name(&self, name: &str) -> Option<&'a Value> {
         self.volumes.get(name).copied()
     }
 
@@ -164,7 +169,7 @@ impl<'a> Pod<'a> {
 
     /// Converts a string from an object into the shell interpreter's `Text`, which is unknown if the memory budget is
     /// spent.
-    pub(crate) fn read_text(&self, text: &'a str) -> Text {
+    pub(crate) fn to_cached_shell_text(&self, text: &'a str) -> Text {
         let mut texts = self.texts.borrow_mut();
         if let Some(known) = texts.get(&text.as_ptr()).filter(|known| known.size() == text.len()) {
             return known.clone();
@@ -173,7 +178,7 @@ impl<'a> Pod<'a> {
             return Text::any(Needs::Budget);
         }
         let converted = Text::from(text);
-        if text.len() > SMALL {
+        if text.len() > MAX_UNCACHED_TEXT_BYTES {
             texts.insert(text.as_ptr(), converted.clone());
         }
         converted
@@ -185,7 +190,7 @@ impl<'a> Pod<'a> {
     }
 
     /// Looks up the named ConfigMap in the Pod's namespace.
-    pub(crate) fn config_map(&self, name: &str) -> Seen<&'a Value> {
+    pub(crate) fn look_up_config_map(&self, name: &str) -> Seen<&'a Value> {
         self.inventory.first(&Lookup::Object(self.config_map_ref(name)))
     }
 }

@@ -5,36 +5,39 @@ use std::borrow::Cow;
 use memchr::memmem;
 use serde_json::Value;
 
-use super::pod::{Pod, WORK_OF_FIELD, WORK_OF_LOOKUP};
+use super::pod::{PodContext, WORK_OF_FIELD, WORK_OF_LOOKUP};
 use crate::budget::Meter;
-use crate::kubernetes::{said, text};
+use crate::kubernetes::{iter_strings_at, text_at};
 use crate::shell::is_unrelated;
 
 /// The number of bytes that can be searched for one unit of the work budget.
-pub(super) const SEARCHED: usize = 4;
+pub(super) const BYTES_SEARCHED_PER_WORK: usize = 4;
 /// The fixed work charged to the budget for each search, regardless of the text's length.
-const WORK_OF_FIND: usize = 200;
+const WORK_OF_SEARCH: usize = 200;
 
-pub(crate) fn said_by(pod: &Pod, container: &Value) -> Vec<String> {
-    take_words(pod, said(container, "/command").chain(said(container, "/args")))
+pub(crate) fn read_command_and_args(pod: &PodContext, container: &Value) -> Vec<String> {
+    collect_words_within_budget(pod, iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args")))
 }
 
 /// Collects a command's words until the memory budget is spent.
-pub(super) fn take_words<'w>(pod: &Pod, words: impl Iterator<Item = Cow<'w, str>>) -> Vec<String> {
+pub(super) fn collect_words_within_budget<'w>(
+    pod: &PodContext,
+    words: impl Iterator<Item = Cow<'w, str>>,
+) -> Vec<String> {
     words.take_while(|word| pod.meter.lend(WORK_OF_FIELD + word.len())).map(Cow::into_owned).collect()
 }
 
-pub(super) fn mentions_name(command_words: &[String], needle: &str) -> bool {
+pub(super) fn any_word_contains(command_words: &[String], needle: &str) -> bool {
     command_words.iter().any(|word| word.contains(needle))
 }
 
 /// Returns true if a script contains `config set`, in any case and quoting, or a client library's `config_set(` or
 /// `configSet(`.
-pub(super) fn says_config_set(script: &str, meter: &Meter) -> bool {
+pub(super) fn mentions_config_set(script: &str, meter: &Meter) -> bool {
     let text = script.as_bytes();
     let positions = memmem::find_iter(text, b"onfig").chain(memmem::find_iter(text, b"ONFIG"));
     // Most scripts don't contain "config" at all, so the search starts from that word.
-    positions.take_while(|_| meter.work(WORK_OF_FIND)).any(|at| {
+    positions.take_while(|_| meter.work(WORK_OF_SEARCH)).any(|at| {
         let rest = script.get(at + "onfig".len()..).unwrap_or_default();
         let next = rest.trim_start_matches(|letter: char| !letter.is_ascii_alphanumeric());
         let Some((word, setting)) = next.split_at_checked("set".len()) else { return false };
@@ -47,27 +50,28 @@ pub(super) fn says_config_set(script: &str, meter: &Meter) -> bool {
 
 /// Lists the name and text of each file, other than `*.conf`, in the Pod's ConfigMap volumes. Only ConfigMaps that the
 /// inventory already has are used; this causes no look-up.
-pub(super) fn scripts_of<'a>(pod: &Pod<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
+pub(super) fn list_config_map_scripts<'a>(pod: &PodContext<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
     let volumes = pod.volumes.values().take_while(|_| pod.meter.work(WORK_OF_FIELD));
-    let names = volumes.map(|volume| text(volume, "/configMap/name"));
+    let names = volumes.map(|volume| text_at(volume, "/configMap/name"));
     let maps = names
         .filter(|name| !name.is_empty() && pod.meter.work(WORK_OF_LOOKUP))
-        .filter_map(|name| pod.inventory.peek(pod.config_map_ref(name))?.get("data")?.as_object());
-    let files = maps.flatten().take_while(|_| pod.meter.work(WORK_OF_FIND));
+        .filter_map(|name| pod.inventory.peek_object(pod.config_map_ref(name))?.get("data")?.as_object());
+    let files = maps.flatten().take_while(|_| pod.meter.work(WORK_OF_SEARCH));
     let files = files.filter_map(|(name, script)| Some((name.as_str(), script.as_str()?)));
-    files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / SEARCHED))
+    files.filter(|(name, script)| !name.ends_with(".conf") && pod.meter.work(script.len() / BYTES_SEARCHED_PER_WORK))
 }
 
 /// Returns the name and text of each ConfigMap script that a command names, directly or through other scripts.
-pub(crate) fn scripts_behind<'a>(pod: &Pod<'a>, command_words: &[String]) -> Vec<(&'a str, &'a str)> {
-    let search: usize = command_words.iter().map(|word| WORK_OF_FIELD + word.len() / SEARCHED).sum();
-    let mut remaining: Vec<(&str, &str)> = scripts_of(pod).take_while(|_| pod.meter.work(search)).collect();
+pub(crate) fn find_scripts_called_by<'a>(pod: &PodContext<'a>, command_words: &[String]) -> Vec<(&'a str, &'a str)> {
+    let search: usize = command_words.iter().map(|word| WORK_OF_FIELD + word.len() / BYTES_SEARCHED_PER_WORK).sum();
+    let mut remaining: Vec<(&str, &str)> =
+        list_config_map_scripts(pod).take_while(|_| pod.meter.work(search)).collect();
     let mut called: Vec<(&str, &str)> =
-        remaining.extract_if(.., |(name, _)| mentions_name(command_words, name)).collect();
+        remaining.extract_if(.., |(name, _)| any_word_contains(command_words, name)).collect();
     let mut next_index = 0;
     while let Some((_, script)) = called.get(next_index) {
         next_index += 1;
-        if !pod.meter.work(remaining.len() * (WORK_OF_FIND + script.len() / SEARCHED)) {
+        if !pod.meter.work(remaining.len() * (WORK_OF_SEARCH + script.len() / BYTES_SEARCHED_PER_WORK)) {
             break;
         }
         called.extend(remaining.extract_if(.., |(name, _)| script.contains(*name)));
@@ -90,7 +94,7 @@ mod tests {
             "c.ConfigSet(ctx, a)",
             "$redis->config('SET', 'a', 1)",
         ] {
-            assert!(says_config_set(script, &Meter::default()), "{script}");
+            assert!(mentions_config_set(script, &Meter::default()), "{script}");
         }
         for script in [
             "redis-cli config get save",
@@ -102,7 +106,7 @@ mod tests {
             "redis-cli config set notify-keyspace-events Ex",
             "r.config_set('timeout', 0)",
         ] {
-            assert!(!says_config_set(script, &Meter::default()), "{script}");
+            assert!(!mentions_config_set(script, &Meter::default()), "{script}");
         }
     }
 }

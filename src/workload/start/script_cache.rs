@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::transcript::{Transcriber, Transcript};
+use super::transcript::{QueryLog, QueryRecorder};
 use crate::budget::{Cost, estimate_bytes};
 use crate::shell::{Effects, Invocation, World};
 
@@ -29,7 +29,7 @@ struct CachedRun {
     /// Namespaces share no runs, because response times would reveal to one tenant which scripts another tenant runs.
     namespace: String,
     invocation: Invocation,
-    transcript: Transcript,
+    transcript: QueryLog,
     effects: Effects,
     cost: Cost,
     bytes: usize,
@@ -38,36 +38,43 @@ struct CachedRun {
 impl ScriptCache {
     /// Returns the effects of a command in a container of `namespace`. The command is simulated only if no cached run
     /// is valid.
-    pub(super) fn run(&self, namespace: &str, invocation: &Invocation, world: &dyn World) -> Effects {
+    pub(super) fn simulate_or_reuse(&self, namespace: &str, invocation: &Invocation, world: &dyn World) -> Effects {
         let meter = world.meter();
-        for run in self.find_runs(namespace, invocation) {
-            if meter.reuse(run.cost, || run.transcript.holds_in(world)) {
-                self.put_first(&run);
+        for run in self.find_cached_runs(namespace, invocation) {
+            if meter.reuse(run.cost, || run.transcript.has_same_results_in(world)) {
+                self.insert_as_most_recent(&run);
                 return run.effects.clone();
             }
         }
-        let transcriber = Transcriber::new(world);
+        let transcriber = QueryRecorder::new(world);
         let (effects, cost) = meter.measure(|| invocation.run_in(&transcriber));
         if meter.is_spent() || cost.work < MIN_WORK {
             return effects;
         }
-        let Some(transcript) = transcriber.into_transcript() else { return effects };
+        let Some(transcript) = transcriber.into_query_log() else { return effects };
         let bytes = transcript.bytes + estimate_bytes(&(namespace, invocation, &effects));
         if bytes <= MAX_RUN_BYTES {
             let (namespace, invocation, effects) = (namespace.to_owned(), invocation.clone(), effects.clone());
-            self.put_first(&Arc::new(CachedRun { namespace, invocation, transcript, effects, cost, bytes }));
+            self.insert_as_most_recent(&Arc::new(CachedRun {
+                namespace,
+                invocation,
+                transcript,
+                effects,
+                cost,
+                bytes,
+            }));
         }
         effects
     }
 
-    fn find_runs(&self, namespace: &str, invocation: &Invocation) -> Vec<Arc<CachedRun>> {
+    fn find_cached_runs(&self, namespace: &str, invocation: &Invocation) -> Vec<Arc<CachedRun>> {
         let runs = self.lock();
         let matching = runs.iter().filter(|run| run.namespace == namespace && run.invocation == *invocation);
         matching.take(MAX_TRIED).cloned().collect()
     }
 
     /// Adds a run or moves it to the front, and evicts the least recently used runs if the cache is full.
-    fn put_first(&self, run: &Arc<CachedRun>) {
+    fn insert_as_most_recent(&self, run: &Arc<CachedRun>) {
         let mut runs = self.lock();
         runs.retain(|other| !Arc::ptr_eq(other, run));
         runs.push_front(Arc::clone(run));
@@ -92,9 +99,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::kubernetes::{Recorder, Snapshot};
-    use crate::workload::read::{follow_startups, read_workload};
-    use crate::workload::start::pod::Pod;
+    use crate::kubernetes::{LookupRecorder, Snapshot};
+    use crate::workload::read::{build_model_with_fallbacks, simulate_container_startups};
+    use crate::workload::start::pod::PodContext;
 
     /// Returns a Pod whose script is long enough to be cached, and passes `$M` as the server's maxmemory.
     fn pod_running(script: &str) -> Value {
@@ -122,9 +129,9 @@ mod tests {
                 json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}),
             ));
         }
-        let recorder = Recorder::new(&snapshot);
-        let pod = Pod::of_workload(object, &recorder, scripts).unwrap();
-        format!("{:?}", read_workload(&pod, follow_startups(&pod)))
+        let recorder = LookupRecorder::new(&snapshot);
+        let pod = PodContext::from_workload_object(object, &recorder, scripts).unwrap();
+        format!("{:?}", build_model_with_fallbacks(&pod, simulate_container_startups(&pod)))
     }
 
     #[test]

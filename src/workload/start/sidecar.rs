@@ -3,9 +3,9 @@
 
 use serde_json::Value;
 
-use super::pod::Pod;
-use super::pod_scripts::{said_by, scripts_behind};
-use crate::kubernetes::{Pointer, list, said, text};
+use super::pod::PodContext;
+use super::pod_scripts::{find_scripts_called_by, read_command_and_args};
+use crate::kubernetes::{Pointer, array_at, iter_strings_at, text_at};
 use crate::shell::mentions_server;
 use crate::workload::image::image_name;
 
@@ -14,28 +14,28 @@ const MAX_SEARCHED: usize = 16;
 
 /// Returns the path of the first container that looks like a server, else of the first container. A wrong guess only
 /// changes which budget a container is charged to.
-pub(super) fn find_main_container(pod: &Pod) -> Option<Pointer> {
+pub(super) fn guess_server_container(pod: &PodContext) -> Option<Pointer> {
     let containers = pod.list_containers();
     let mut searched = containers.iter().take(if containers.len() > 1 { MAX_SEARCHED } else { 0 });
-    let server = searched.find(|(_, container)| says_server(pod, container));
+    let server = searched.find(|(_, container)| looks_like_server_container(pod, container));
     server.or(containers.first()).map(|(at, _)| at.clone())
 }
 
-fn says_server(pod: &Pod, container: &Value) -> bool {
-    if text(container, "/name").contains("sentinel") {
+fn looks_like_server_container(pod: &PodContext, container: &Value) -> bool {
+    if text_at(container, "/name").contains("sentinel") {
         return false;
     }
-    let has_redis_image = matches!(image_name(text(container, "/image")), "redis" | "valkey" | "keydb");
-    let command_words = said_by(pod, container);
+    let has_redis_image = matches!(image_name(text_at(container, "/image")), "redis" | "valkey" | "keydb");
+    let command_words = read_command_and_args(pod, container);
     let runs_image = command_words.first().is_none_or(|first| first.starts_with('-') || first.ends_with(".conf"));
-    (has_redis_image && runs_image && list(container, "/command").is_empty())
+    (has_redis_image && runs_image && array_at(container, "/command").is_empty())
         || command_words.iter().any(|word| mentions_server(word))
-        || scripts_behind(pod, &command_words).iter().any(|(_, script)| mentions_server(script))
+        || find_scripts_called_by(pod, &command_words).iter().any(|(_, script)| mentions_server(script))
 }
 
 /// Returns true if a container's name or command mentions Sentinel. The container is then first simulated as a
 /// Sentinel.
-pub(super) fn says_sentinel(container: &Value) -> bool {
-    let mut words = said(container, "/command").chain(said(container, "/args"));
-    text(container, "/name").contains("sentinel") || words.any(|word| word.contains("sentinel"))
+pub(super) fn looks_like_sentinel_container(container: &Value) -> bool {
+    let mut words = iter_strings_at(container, "/command").chain(iter_strings_at(container, "/args"));
+    text_at(container, "/name").contains("sentinel") || words.any(|word| word.contains("sentinel"))
 }

@@ -16,49 +16,49 @@ type Check = Box<dyn Fn(&dyn World) -> bool + Send + Sync>;
 
 /// The queries about its container that one script run made, with their results.
 #[derive(Default)]
-pub(super) struct Transcript {
+pub(super) struct QueryLog {
     checks: Vec<Check>,
     /// The estimated memory that the log uses.
     pub(super) bytes: usize,
 }
 
-impl Transcript {
+impl QueryLog {
     /// Returns true if `world` gives the recorded results. The queries are repeated in the script's order and stop at
     /// the first difference, so they cause no look-up that the script would not cause.
-    pub(super) fn holds_in(&self, world: &dyn World) -> bool {
+    pub(super) fn has_same_results_in(&self, world: &dyn World) -> bool {
         self.checks.iter().all(|check| check(world))
     }
 }
 
 /// A `World` that forwards each query to another `World` and records the result.
-pub(super) struct Transcriber<'a> {
+pub(super) struct QueryRecorder<'a> {
     world: &'a dyn World,
     /// The queries so far; `None` once the log exceeds `MAX_BYTES`.
-    transcript: RefCell<Option<Transcript>>,
+    log: RefCell<Option<QueryLog>>,
     /// The arguments that were already recorded, by method name, since scripts repeat their queries.
-    asked: RefCell<BTreeMap<&'static str, BTreeSet<String>>>,
+    recorded_arguments: RefCell<BTreeMap<&'static str, BTreeSet<String>>>,
 }
 
-impl<'a> Transcriber<'a> {
+impl<'a> QueryRecorder<'a> {
     pub(super) fn new(world: &'a dyn World) -> Self {
-        Self { world, transcript: RefCell::new(Some(Transcript::default())), asked: RefCell::default() }
+        Self { world, log: RefCell::new(Some(QueryLog::default())), recorded_arguments: RefCell::default() }
     }
 
     /// Returns the recorded queries; `None` if the log grew too large.
-    pub(super) fn into_transcript(self) -> Option<Transcript> {
-        self.transcript.into_inner()
+    pub(super) fn into_query_log(self) -> Option<QueryLog> {
+        self.log.into_inner()
     }
 
-    fn ask<T>(&self, method: &'static str, argument: &str, query: fn(&dyn World, &str) -> T) -> T
+    fn query_and_record<T>(&self, method: &'static str, argument: &str, query: fn(&dyn World, &str) -> T) -> T
     where
         T: Clone + Eq + Hash + Send + Sync + 'static,
     {
         let answer = query(self.world, argument);
-        let mut recorded = self.asked.borrow_mut();
+        let mut recorded = self.recorded_arguments.borrow_mut();
         let arguments = recorded.entry(method).or_default();
         if self.is_recording() && !arguments.contains(argument) {
             arguments.insert(argument.to_owned());
-            self.record((argument.to_owned(), answer.clone()), move |world, (argument, answer)| {
+            self.add_check_to_log((argument.to_owned(), answer.clone()), move |world, (argument, answer)| {
                 query(world, argument) == *answer
             });
         }
@@ -66,92 +66,94 @@ impl<'a> Transcriber<'a> {
     }
 
     fn is_recording(&self) -> bool {
-        self.transcript.borrow().is_some()
+        self.log.borrow().is_some()
     }
 
-    fn record<T>(&self, entry: T, check: impl Fn(&dyn World, &T) -> bool + Send + Sync + 'static)
+    fn add_check_to_log<T>(&self, entry: T, check: impl Fn(&dyn World, &T) -> bool + Send + Sync + 'static)
     where
         T: Hash + Send + Sync + 'static,
     {
-        let Some(mut transcript) = self.transcript.take() else { return };
+        let Some(mut transcript) = self.log.take() else { return };
         transcript.bytes += size_of::<(Check, T)>() + estimate_bytes(&entry);
         transcript.checks.push(Box::new(move |world| check(world, &entry)));
-        self.transcript.replace((transcript.bytes <= MAX_BYTES).then_some(transcript));
+        self.log.replace((transcript.bytes <= MAX_BYTES).then_some(transcript));
     }
 }
 
 // The lint ensures that every `World` method is overridden, since a default method would not be recorded.
 #[deny(clippy::missing_trait_methods)]
-impl World for Transcriber<'_> {
+impl World for QueryRecorder<'_> {
     fn meter(&self) -> &Meter {
         self.world.meter()
     }
 
-    fn look(&self, path: &str) -> AtPath {
-        self.ask("look", path, |world, path| world.look(path))
+    fn look_up_path(&self, path: &str) -> AtPath {
+        self.query_and_record("look", path, |world, path| world.look_up_path(path))
     }
 
     fn list(&self, folder: &str) -> Option<Vec<String>> {
-        self.ask("list", folder, |world, folder| world.list(folder))
+        self.query_and_record("list", folder, |world, folder| world.list(folder))
     }
 
     fn is_given(&self, path: &str) -> bool {
-        self.ask("is_given", path, |world, path| world.is_given(path))
+        self.query_and_record("is_given", path, |world, path| world.is_given(path))
     }
 
     fn is_link(&self, path: &str) -> bool {
-        self.ask("is_link", path, |world, path| world.is_link(path))
+        self.query_and_record("is_link", path, |world, path| world.is_link(path))
     }
 
     fn is_writable(&self, path: &str) -> Option<bool> {
-        self.ask("is_writable", path, |world, path| world.is_writable(path))
+        self.query_and_record("is_writable", path, |world, path| world.is_writable(path))
     }
 
     fn is_executable(&self, path: &str) -> bool {
-        self.ask("is_executable", path, |world, path| world.is_executable(path))
+        self.query_and_record("is_executable", path, |world, path| world.is_executable(path))
     }
 
     fn locate(&self, path: &str) -> String {
-        self.ask("locate", path, |world, path| world.locate(path))
+        self.query_and_record("locate", path, |world, path| world.locate(path))
     }
 
     fn look_at_location(&self, location: &str) -> AtPath {
-        self.ask("look_at_location", location, |world, location| world.look_at_location(location))
+        self.query_and_record("look_at_location", location, |world, location| world.look_at_location(location))
     }
 
     fn variable(&self, name: &str) -> Text {
-        self.ask("variable", name, |world, name| world.variable(name))
+        self.query_and_record("variable", name, |world, name| world.variable(name))
     }
 
     fn lacks_variable(&self, name: &str) -> bool {
-        self.ask("lacks_variable", name, |world, name| world.lacks_variable(name))
+        self.query_and_record("lacks_variable", name, |world, name| world.lacks_variable(name))
     }
 
     fn assumes_unset(&self, name: &str) -> bool {
-        self.ask("assumes_unset", name, |world, name| world.assumes_unset(name))
+        self.query_and_record("assumes_unset", name, |world, name| world.assumes_unset(name))
     }
 
     fn assumes_link_is_copy(&self) -> bool {
-        self.ask("assumes_link_is_copy", "", |world, _| world.assumes_link_is_copy())
+        self.query_and_record("assumes_link_is_copy", "", |world, _| world.assumes_link_is_copy())
     }
 
     fn assumes_one_address(&self) -> bool {
-        self.ask("assumes_one_address", "", |world, _| world.assumes_one_address())
+        self.query_and_record("assumes_one_address", "", |world, _| world.assumes_one_address())
     }
 
     fn assumes_one_line(&self, line_start: &str) -> bool {
-        self.ask("assumes_one_line", line_start, |world, line_start| world.assumes_one_line(line_start))
+        self.query_and_record("assumes_one_line", line_start, |world, line_start| world.assumes_one_line(line_start))
     }
 
     fn shape_of_variable(&self, name: &str) -> Shape {
-        self.ask("shape_of_variable", name, |world, name| world.shape_of_variable(name))
+        self.query_and_record("shape_of_variable", name, |world, name| world.shape_of_variable(name))
     }
 
     fn known_command(&self, name: &str, arguments: &[Text]) -> Option<Known> {
         let answer = self.world.known_command(name, arguments);
         if self.is_recording() {
             let entry = (name.to_owned(), arguments.to_vec(), answer.clone());
-            self.record(entry, |world, (name, arguments, answer)| world.known_command(name, arguments) == *answer);
+            self.add_check_to_log(entry, |world, (name, arguments, answer)| {
+                world.known_command(name, arguments) == *answer
+            });
         }
         answer
     }

@@ -5,18 +5,18 @@ use serde_json::Value;
 use crate::kubernetes::json;
 
 /// The user that runs a container's commands, according to the `securityContext`.
-pub(super) struct User {
+pub(super) struct ContainerUser {
     /// The `runAsUser`; `None` if it is root, or if it is unset and the image's default user applies.
-    pub(super) plain: Option<i64>,
+    pub(super) non_root_uid: Option<i64>,
     /// True if `readOnlyRootFilesystem` is set, so that only volumes are writable.
     pub(super) has_read_only_root: bool,
 }
 
-impl User {
-    pub(super) fn of_container(template: &Value, container: &Value) -> Self {
+impl ContainerUser {
+    pub(super) fn from_security_context(template: &Value, container: &Value) -> Self {
         let own = json::at(container, "/securityContext/runAsUser").and_then(Value::as_i64);
         let user = own.or_else(|| json::at(template, "/spec/securityContext/runAsUser").and_then(Value::as_i64));
         let read_only = json::at(container, "/securityContext/readOnlyRootFilesystem");
-        Self { plain: user.filter(|user| *user != 0), has_read_only_root: read_only == Some(&Value::Bool(true)) }
+        Self { non_root_uid: user.filter(|user| *user != 0), has_read_only_root: read_only == Some(&Value::Bool(true)) }
     }
 }

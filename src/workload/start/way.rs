@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::container::ContainerWorld;
-use crate::kubernetes::text;
+use super::container::ContainerContext;
+use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::{self, FileSeen, UnseenPart};
 use crate::shell::{After, AtPath, Content, Files, Piece, Shape, Shared, Start, Text, World};
@@ -18,21 +18,21 @@ pub(crate) struct StartCommand {
     /// unknown part is shown as `${…}`.
     pub(crate) argv: Vec<String>,
     /// The missing input, if unknown arguments may follow `argv`.
-    pub(crate) hidden: Option<Needs>,
+    pub(crate) unknown_arguments: Option<Needs>,
     /// The container's files, as the start scripts left them.
     pub(crate) files: Shared<Files>,
     /// The files that another process writes while the server starts.
-    pub(crate) spoiled: Vec<ConcurrentWrite>,
+    pub(crate) concurrent_writes: Vec<ConcurrentWrite>,
     /// The working directory, if known.
     pub(crate) directory: Option<String>,
     /// The server's standard input, if known.
-    pub(crate) input: Option<String>,
+    pub(crate) stdin: Option<String>,
     /// The script's behaviour after it has started the server.
     pub(crate) after: After,
     /// The missing input, if the first argument, which names the configuration file, is unknown.
     pub(crate) unknown_file: Option<Needs>,
     /// True if a start script in the image builds the final command line.
-    pub(crate) is_of_image: bool,
+    pub(crate) uses_image_script: bool,
 }
 
 /// A file that another process writes while the server starts, so that its content is unknown.
@@ -45,23 +45,27 @@ pub(crate) struct ConcurrentWrite {
 
 impl StartCommand {
     /// Returns the start command for the image's own entrypoint with these arguments.
-    pub(super) fn of_image(arguments: &[Text], files: Shared<Files>, directory: Option<String>) -> Self {
-        let (argv, hidden) = render_arguments(arguments, &[], true);
+    pub(super) fn from_image_entrypoint_args(
+        arguments: &[Text],
+        files: Shared<Files>,
+        directory: Option<String>,
+    ) -> Self {
+        let (argv, hidden) = render_argv_until_ambiguous(arguments, &[], true);
         Self { argv, unknown_arguments: hidden, files, directory, ..Self::default() }
     }
 
     /// Returns the start command for a server that a simulated script starts.
-    pub(super) fn of_start(start: &Start) -> Self {
+    pub(super) fn from_script_start(start: &Start) -> Self {
         let words = start.words.get(usize::from(start.is_of_image)..).unwrap_or_default();
-        let (argv, hidden) = render_arguments(words, &start.optional, start.is_of_image);
+        let (argv, hidden) = render_argv_until_ambiguous(words, &start.optional, start.is_of_image);
         Self {
             argv,
-            is_of_image: start.is_of_image,
-            hidden: hidden.or_else(|| start.rest.clone()),
+            uses_image_script: start.is_of_image,
+            unknown_arguments: hidden.or_else(|| start.rest.clone()),
             files: start.files.clone(),
-            spoiled: Vec::new(),
+            concurrent_writes: Vec::new(),
             directory: start.directory.clone(),
-            input: start.input.as_ref().and_then(Text::known).map(str::to_owned),
+            stdin: start.input.as_ref().and_then(Text::known).map(str::to_owned),
             after: start.after,
             unknown_file: words
                 .get(usize::from(!start.is_of_image))
@@ -79,7 +83,7 @@ impl StartCommand {
 
 /// Renders a command's arguments up to the first unknown word that could be an option, and returns the missing input
 /// for the rest. An unknown word directly after an option is taken as that option's value.
-fn render_arguments(
+fn render_argv_until_ambiguous(
     words: &[Text],
     conditional_groups: &[(usize, Arc<[Text]>)],
     is_without_program: bool,
@@ -88,9 +92,9 @@ fn render_arguments(
     for index in 0..=words.len() {
         let word = words.get(index);
         for (_, group) in conditional_groups.iter().filter(|(before, _)| *before == index) {
-            if let Some(value) = missing_value(group, word, &argv) {
-                argv.push(shown(value));
-            } else if !add_optional(group, word, &mut argv) {
+            if let Some(value) = find_required_option_value(group, word, &argv) {
+                argv.push(format_with_placeholders(value));
+            } else if !try_append_conditional_options(group, word, &mut argv) {
                 let needs = group.iter().find_map(Text::unknown).map(|unknown| unknown.needs.clone());
                 return (argv, Some(needs.unwrap_or(Needs::branch("adds words"))));
             }
@@ -109,14 +113,18 @@ fn render_arguments(
         if !(word.shape() == Shape::Word || is_file || is_value || starts_known || is_one_word) {
             return (argv, Some(unknown.needs.clone()));
         }
-        argv.push(shown(word));
+        argv.push(format_with_placeholders(word));
     }
     (argv, None)
 }
 
 /// Returns a conditional word as certain if the preceding option lacks a value without it, since no server would start
 /// then.
-fn missing_value<'t>(conditional_words: &'t [Text], next_word: Option<&Text>, argv: &[String]) -> Option<&'t Text> {
+fn find_required_option_value<'t>(
+    conditional_words: &'t [Text],
+    next_word: Option<&Text>,
+    argv: &[String],
+) -> Option<&'t Text> {
     let [word] = conditional_words else { return None };
     let at = argv.iter().rposition(|word| word.starts_with("--"))?;
     let values = argv.len() - 1 - at;
@@ -128,7 +136,11 @@ fn missing_value<'t>(conditional_words: &'t [Text], next_word: Option<&Text>, ar
 
 /// Appends options that a script passes only on some branches, each with an unknown value. Returns false if such an
 /// option could be the previous option's value, or could take the next word as its own value.
-fn add_optional(conditional_words: &[Text], next_word: Option<&Text>, argv: &mut Vec<String>) -> bool {
+fn try_append_conditional_options(
+    conditional_words: &[Text],
+    next_word: Option<&Text>,
+    argv: &mut Vec<String>,
+) -> bool {
     let is_option = |word: &Text| word.known().is_some_and(|word| word.starts_with("--") && !word.contains(' '));
     let awaits_value = argv.last().is_some_and(|last| last.starts_with("--"));
     if awaits_value || !conditional_words.first().is_some_and(is_option) || !next_word.is_none_or(is_option) {
@@ -142,7 +154,7 @@ fn add_optional(conditional_words: &[Text], next_word: Option<&Text>, argv: &mut
 }
 
 /// Formats a text with a `${…}` placeholder for each unknown part.
-pub(crate) fn shown(text: &Text) -> String {
+pub(crate) fn format_with_placeholders(text: &Text) -> String {
     let mut shown = String::new();
     for piece in text.pieces() {
         match piece {
@@ -157,62 +169,73 @@ pub(crate) fn shown(text: &Text) -> String {
 }
 
 /// The files that a server finds at the moment when one start command runs.
-pub(crate) struct WayFiles<'w, 's, 'a> {
-    pub(crate) world: &'w ContainerWorld<'s, 'a>,
-    pub(crate) way: &'w StartCommand,
+pub(crate) struct FilesAtStart<'w, 's, 'a> {
+    pub(crate) world: &'w ContainerContext<'s, 'a>,
+    pub(crate) start_command: &'w StartCommand,
 }
 
-impl WayFiles<'_, '_, '_> {
+impl FilesAtStart<'_, '_, '_> {
     /// Looks up the file or folder at `path`. A file that another process writes concurrently is unknown.
-    pub(crate) fn look(&self, path: &str) -> AtPath {
+    pub(crate) fn look_up_path(&self, path: &str) -> AtPath {
         if redis::has_placeholder(path.as_bytes()) && path.contains("${") {
-            let is_first = self.way.argv.get(usize::from(!self.way.is_of_image)).is_some_and(|first| first == path);
-            let needs = self.way.unknown_file.clone().filter(|needs| is_first && matches!(needs, Needs::Branch(_)));
+            let is_first = self
+                .start_command
+                .argv
+                .get(usize::from(!self.start_command.uses_image_script))
+                .is_some_and(|first| first == path);
+            let needs =
+                self.start_command.unknown_file.clone().filter(|needs| is_first && matches!(needs, Needs::Branch(_)));
             return AtPath::Unknown(needs.unwrap_or_else(|| Needs::thing("the file {}").with(path)));
         }
-        if let Some(ConcurrentWrite { writer, .. }) = self.way.spoiled.iter().find(|write| write.path == path) {
+        if let Some(ConcurrentWrite { writer, .. }) =
+            self.start_command.concurrent_writes.iter().find(|write| write.path == path)
+        {
             return AtPath::Unknown(Needs::thing("the text of {}, which {} writes").with(path).with(writer));
         }
-        self.way.files.look(path, self.world)
+        self.start_command.files.look_up_path(path, self.world)
     }
 
     /// Reads a file for the redis.conf parser. The error names the missing input.
-    fn read_text(&self, path: &str) -> Result<FileSeen, Needs> {
-        match self.look(path) {
+    fn read_config_file(&self, path: &str) -> Result<FileSeen, Needs> {
+        match self.look_up_path(path) {
             // The budget is charged twice, because the text is copied again when it is joined with other files.
             AtPath::File(content) if !self.world.meter().lend(2 * content.size()) => Err(Needs::Budget),
-            AtPath::File(content) => Ok(FileSeen::Text(render_content(&content, self.world)?.into_bytes())),
+            AtPath::File(content) => {
+                Ok(FileSeen::Text(render_config_with_placeholders(&content, self.world)?.into_bytes()))
+            }
             AtPath::Missing => Ok(FileSeen::Missing),
             AtPath::Folder => Ok(FileSeen::Folder),
-            AtPath::Unknown(needs) => self.read_image_file(path).ok_or(needs),
+            AtPath::Unknown(needs) => self.read_config_bundled_in_image(path).ok_or(needs),
         }
     }
 
     /// Returns the known directives of a file in the image, unless a mount hides the file or a script has changed it.
     /// Simulated scripts never see this summary.
-    fn read_image_file(&self, path: &str) -> Option<FileSeen> {
-        let ContainerWorld { images, mounts, .. } = self.world;
-        let directives = images.directives_of_file(text(mounts.container, "/image"), path)?;
-        let is_untouched = mounts.mount(path).is_none() && self.look(path) == self.world.look(path);
+    fn read_config_bundled_in_image(&self, path: &str) -> Option<FileSeen> {
+        let ContainerContext { images, mounts, .. } = self.world;
+        let directives = images.directives_of_bundled_config(text_at(mounts.container, "/image"), path)?;
+        let is_untouched =
+            mounts.find_mount_containing(path).is_none() && self.look_up_path(path) == self.world.look_up_path(path);
         is_untouched.then(|| FileSeen::Text(directives.as_bytes().to_vec()))
     }
 
     /// Returns true if the server's options or its configuration file are unknown because of branches in the start
     /// script.
-    pub(crate) fn is_blurred(&self) -> bool {
-        let file = self.way.argv.get(1).filter(|word| word.starts_with('/'));
-        matches!(self.way.hidden, Some(Needs::Branch(_))) || file.is_some_and(|path| self.is_blurred_file(path))
+    pub(crate) fn is_config_unknown_due_to_branches(&self) -> bool {
+        let file = self.start_command.argv.get(1).filter(|word| word.starts_with('/'));
+        matches!(self.start_command.unknown_arguments, Some(Needs::Branch(_)))
+            || file.is_some_and(|path| self.is_file_unknown_due_to_branches(path))
     }
 
     /// Returns true if a configuration file can't be read because of branches in the start script.
-    pub(super) fn is_blurred_file(&self, path: &str) -> bool {
-        matches!(self.read_text(path), Err(Needs::Branch(_)))
+    pub(super) fn is_file_unknown_due_to_branches(&self, path: &str) -> bool {
+        matches!(self.read_config_file(path), Err(Needs::Branch(_)))
     }
 
     /// Returns the missing input for a part of the configuration that the redis.conf parser could not read.
-    pub(crate) fn needs(&self, unseen: &redis::Unseen) -> Needs {
+    pub(crate) fn describe_missing_input(&self, unseen: &redis::Unseen) -> Needs {
         match unseen.what {
-            UnseenPart::File => self.read_text(&unseen.path).err().unwrap_or(Needs::Budget),
+            UnseenPart::File => self.read_config_file(&unseen.path).err().unwrap_or(Needs::Budget),
             UnseenPart::Input => Needs::answer("what is on standard input"),
             UnseenPart::Names => Needs::thing("the files of {}").with(&unseen.path),
             UnseenPart::Include => Needs::thing("the final text of this include"),
@@ -226,7 +249,7 @@ impl WayFiles<'_, '_, '_> {
     /// Returns true if a file exists at `path`. An unreadable path on a read-only mount, such as a Secret, counts as
     /// existing.
     pub(crate) fn has_file(&self, path: &str) -> bool {
-        match self.look(path) {
+        match self.look_up_path(path) {
             AtPath::File(_) => true,
             AtPath::Unknown(_) => self.world.is_given(path),
             AtPath::Missing | AtPath::Folder => false,
@@ -234,9 +257,9 @@ impl WayFiles<'_, '_, '_> {
     }
 }
 
-impl redis::Files for WayFiles<'_, '_, '_> {
+impl redis::Files for FilesAtStart<'_, '_, '_> {
     fn read(&self, path: &str) -> FileSeen {
-        self.read_text(path).unwrap_or(FileSeen::Unknown)
+        self.read_config_file(path).unwrap_or(FileSeen::Unknown)
     }
 
     fn list(&self, folder: &str) -> Option<Vec<String>> {
@@ -250,7 +273,7 @@ impl redis::Files for WayFiles<'_, '_, '_> {
 
 /// Renders a file for the redis.conf parser. An unknown value, and the value of a line that only some branches write,
 /// become `${…}`. Returns the missing input if it is uncertain which directives the file contains.
-fn render_content(content: &Content, world: &ContainerWorld) -> Result<String, Needs> {
+fn render_config_with_placeholders(content: &Content, world: &ContainerContext) -> Result<String, Needs> {
     const NEEDS: Needs = Needs::branch("writes a line");
     let mut text = String::new();
     let mut follows_uncertain = false;
@@ -263,17 +286,17 @@ fn render_content(content: &Content, world: &ContainerWorld) -> Result<String, N
         }
         follows_uncertain = !part.is_certain;
         if part.is_certain {
-            render_part(&part.text, &mut text, world)?;
+            append_unconditional_text(&part.text, &mut text, world)?;
             continue;
         }
         for line in part.text.lines().ok_or(NEEDS)? {
-            render_uncertain(&line, &mut text).ok_or(NEEDS)?;
+            append_conditional_directive(&line, &mut text).ok_or(NEEDS)?;
         }
     }
     Ok(text)
 }
 
-fn render_part(part: &Text, rendered: &mut String, world: &ContainerWorld) -> Result<(), Needs> {
+fn append_unconditional_text(part: &Text, rendered: &mut String, world: &ContainerContext) -> Result<(), Needs> {
     for piece in part.pieces() {
         match piece {
             Piece::Known(known) => rendered.push_str(known),
@@ -283,7 +306,7 @@ fn render_part(part: &Text, rendered: &mut String, world: &ContainerWorld) -> Re
                 if !names_directive || (unknown.shape.may_break() && !world.assumes_one_line(line)) {
                     return Err(unknown.needs.clone());
                 }
-                rendered.push_str(&shown(&unknown.clone().into()));
+                rendered.push_str(&format_with_placeholders(&unknown.clone().into()));
             }
         }
     }
@@ -292,7 +315,7 @@ fn render_part(part: &Text, rendered: &mut String, world: &ContainerWorld) -> Re
 
 /// Appends a line that only some branches write, as its directive with an unknown value. Returns `None` if the
 /// directive is unknown or does more than set a value, as `include` does.
-fn render_uncertain(line: &Text, rendered: &mut String) -> Option<()> {
+fn append_conditional_directive(line: &Text, rendered: &mut String) -> Option<()> {
     let start = line.known_start().trim_start();
     if (start.is_empty() && line.known().is_some()) || start.starts_with('#') {
         return Some(());

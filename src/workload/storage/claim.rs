@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Pointer, json, list, text};
-use crate::workload::long_names::shorten_name;
+use crate::kubernetes::{ObjectRef, Pointer, array_at, json, text_at};
+use crate::workload::long_names::truncate_long_name;
 use crate::workload::resources::Amount;
 
 /// The longest `accessModes` list that is read. Only four modes exist, so a longer list is ignored.
@@ -24,13 +24,13 @@ pub struct Claim {
 
 impl Claim {
     /// Reads a claim from its `spec`. `capacity` is the `status.capacity.storage` of a bound claim.
-    pub(super) fn read(object: ObjectRef, spec_at: &Pointer, spec: &Value, capacity: Option<&Value>) -> Self {
+    pub(super) fn from_spec(object: ObjectRef, spec_at: &Pointer, spec: &Value, capacity: Option<&Value>) -> Self {
         let storage_at = spec_at.join("resources/requests/storage");
-        let capacity = capacity.and_then(|capacity| Amount::read(capacity, storage_at.clone()));
-        let requested =
-            json::at(spec, "/resources/requests/storage").and_then(|requested| Amount::read(requested, storage_at));
-        let modes = Some(list(spec, "/accessModes")).filter(|modes| modes.len() <= MAX_MODES).unwrap_or_default();
-        let class = text(spec, "/storageClassName");
+        let capacity = capacity.and_then(|capacity| Amount::parse_quantity(capacity, storage_at.clone()));
+        let requested = json::at(spec, "/resources/requests/storage")
+            .and_then(|requested| Amount::parse_quantity(requested, storage_at));
+        let modes = Some(array_at(spec, "/accessModes")).filter(|modes| modes.len() <= MAX_MODES).unwrap_or_default();
+        let class = text_at(spec, "/storageClassName");
         Self {
             object,
             // On a tie, `max_by_key` returns the last amount, which is the request as the user wrote it.
@@ -39,16 +39,16 @@ impl Claim {
                 .iter()
                 .filter_map(Value::as_str)
                 .filter(|mode| !mode.is_empty())
-                .map(shorten_name)
+                .map(truncate_long_name)
                 .collect(),
-            storage_class: (!class.is_empty()).then(|| shorten_name(class)),
+            storage_class: (!class.is_empty()).then(|| truncate_long_name(class)),
         }
     }
 
     /// Reads a PersistentVolumeClaim object.
-    pub(super) fn read_object(claim: &Value) -> Self {
+    pub(super) fn from_claim_object(claim: &Value) -> Self {
         let spec = claim.get("spec").unwrap_or(&Value::Null);
-        Self::read(ObjectRef::of(claim), &Pointer::new("/spec"), spec, json::at(claim, "/status/capacity/storage"))
+        Self::from_spec(ObjectRef::of(claim), &Pointer::new("/spec"), spec, json::at(claim, "/status/capacity/storage"))
     }
 
     /// Returns true if only one node, or only one Pod, may write to the claim at a time.

@@ -1,49 +1,48 @@
 //! Finds the directory of the RDB and AOF files: the `dir` directive, else a known image's working directory or
 //! configured default. For any other image, the directory is unknown.
 
-use crate::kubernetes::text;
+use crate::kubernetes::text_at;
 use crate::needs::Needs;
 use crate::redis::has_placeholder;
 use crate::shell::normalise;
-use crate::workload::config::load::distinguish_ways;
-use crate::workload::config::read::Read;
+use crate::workload::config::load::missing_input_to_choose_path;
+use crate::workload::config::read::ConfigReading;
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
 use crate::workload::image::image_name;
 use crate::workload::start::Startup;
 
 /// Reads the data directory of one server. `reading` is the configuration that the server loads.
-pub(super) fn read_directory(startup: &Startup, reading: &Read) -> Fact<String> {
+pub(super) fn read_data_directory(startup: &Startup, reading: &ConfigReading) -> Fact<String> {
     if let Some(needs) = &reading.config.unseen {
         return Fact::Unknown(needs.clone());
     }
-    if !reading.are_alike(|loaded| loaded.directory.clone()) {
-        return Fact::Unknown(distinguish_ways(&reading.ways));
+    if !reading.is_same_on_all_paths(|loaded| loaded.directory.clone()) {
+        return Fact::Unknown(missing_input_to_choose_path(&reading.path_configs));
     }
-    let Some(loaded) = reading.loaded() else { return Fact::Unset };
+    let Some(loaded) = reading.first_path_config() else { return Fact::Unset };
     let written = loaded.last("dir").and_then(|dir| dir.words.first()?.text());
     let directory = match (written, &loaded.directory) {
         (Some(written), Some(_)) if has_placeholder(written.as_bytes()) => {
             return Fact::Unknown(Needs::directive("dir"));
         }
         (Some(written), Some(directory)) => {
-            let is_seen = written.starts_with('/') || working_directory(startup).is_some();
+            let is_seen = written.starts_with('/') || common_working_directory(startup).is_some();
             is_seen.then(|| directory.clone())
         }
-        _ => {
-            working_directory(startup).or_else(|| flavours::data_directory(startup).filter(|_| loaded.files.is_empty()))
-        }
+        _ => common_working_directory(startup)
+            .or_else(|| flavours::find_default_data_directory(startup).filter(|_| loaded.files.is_empty())),
     };
     if let Some(directory) = directory {
         return Fact::Set(normalise(&directory).into_owned());
     }
-    let image = image_name(text(startup.container, "/image"));
+    let image = image_name(text_at(startup.container, "/image"));
     Fact::Unknown(Needs::thing("the directory in which image {} starts its server").with(image))
 }
 
 /// Returns the server's working directory at startup, if all start commands have the same.
-fn working_directory(startup: &Startup) -> Option<String> {
-    let mut directories = startup.process.ways.iter().map(|command| &command.directory);
+fn common_working_directory(startup: &Startup) -> Option<String> {
+    let mut directories = startup.process.start_commands.iter().map(|command| &command.directory);
     let first = directories.next()?.clone()?;
     directories.all(|other| other.as_deref() == Some(first.as_str())).then_some(first)
 }

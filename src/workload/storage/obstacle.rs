@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::{Volume, VolumeSource};
-use crate::kubernetes::{list, member, text};
+use crate::kubernetes::{array_at, json_member, text_at};
 use crate::workload::fact::Fact;
 use crate::workload::flavours;
 use crate::workload::start::Startup;
@@ -25,38 +25,43 @@ pub enum Obstacle {
 }
 
 /// Returns the reason why a server can't write to its data directory; `None` if no reason is known.
-pub(super) fn find_obstacle(startup: &Startup, directory: &Fact<String>, volume: &Fact<Volume>) -> Option<Obstacle> {
+pub(super) fn find_why_directory_is_unwritable(
+    startup: &Startup,
+    directory: &Fact<String>,
+    volume: &Fact<Volume>,
+) -> Option<Obstacle> {
     let directory = directory.value()?;
     if volume.is_unknown() {
         return None;
     }
-    if startup.may_write(directory) == Some(false) {
+    if startup.can_write_to_path(directory) == Some(false) {
         return Some(if volume.is_unset() { Obstacle::ReadOnlyRoot } else { Obstacle::ReadOnlyMount });
     }
-    let user = startup.mounts.plain_user().or_else(|| user_of_entrypoint(startup, directory))?;
+    let user = startup.mounts.non_root_uid().or_else(|| uid_if_entrypoint_skips_chown(startup, directory))?;
     let volume = volume.value()?;
     let is_claim = matches!(
         volume.source,
         VolumeSource::ClaimTemplate(_) | VolumeSource::Claim(_, _) | VolumeSource::EphemeralClaim(_)
     );
-    (is_claim && !is_handed_over(startup, &volume.name)).then_some(Obstacle::OwnedByRoot { user })
+    (is_claim && !may_change_volume_owner(startup, &volume.name)).then_some(Obstacle::OwnedByRoot { user })
 }
 
 /// Returns the UID that the image's entrypoint switches to, if the entrypoint leaves the data directory owned by root.
 /// That happens only at the root of a volume, which contains `lost+found`.
-fn user_of_entrypoint(startup: &Startup, directory: &str) -> Option<i64> {
-    let (_, mount, rest) = startup.mounts.mount(directory)?;
-    let is_root_of_volume = [rest, text(mount, "/subPath"), text(mount, "/subPathExpr")] == [""; 3];
-    if is_root_of_volume { flavours::user_without_volume(startup) } else { None }
+fn uid_if_entrypoint_skips_chown(startup: &Startup, directory: &str) -> Option<i64> {
+    let (_, mount, rest) = startup.mounts.find_mount_containing(directory)?;
+    let is_root_of_volume = [rest, text_at(mount, "/subPath"), text_at(mount, "/subPathExpr")] == [""; 3];
+    if is_root_of_volume { flavours::find_uid_used_without_volume_chown(startup) } else { None }
 }
 
 /// Returns true if the Pod sets `fsGroup`, or if another container mounts the volume and so may change its owner.
-fn is_handed_over(startup: &Startup, volume_name: &str) -> bool {
-    let spec = member(startup.pod.template, "spec");
-    let has_group =
-        spec.and_then(|spec| member(member(spec, "securityContext")?, "fsGroup")).is_some_and(|group| !group.is_null());
+fn may_change_volume_owner(startup: &Startup, volume_name: &str) -> bool {
+    let spec = json_member(startup.pod.template, "spec");
+    let has_group = spec
+        .and_then(|spec| json_member(json_member(spec, "securityContext")?, "fsGroup"))
+        .is_some_and(|group| !group.is_null());
     let others =
-        ["/initContainers", "/containers"].into_iter().flat_map(|at| spec.map_or(&[][..], |spec| list(spec, at)));
+        ["/initContainers", "/containers"].into_iter().flat_map(|at| spec.map_or(&[][..], |spec| array_at(spec, at)));
     has_group
         || others
             .filter(|other| !std::ptr::eq(*other, startup.container))
@@ -64,5 +69,5 @@ fn is_handed_over(startup: &Startup, volume_name: &str) -> bool {
 }
 
 fn mounts_volume(container: &Value, volume_name: &str) -> bool {
-    list(container, "/volumeMounts").iter().any(|mount| text(mount, "/name") == volume_name)
+    array_at(container, "/volumeMounts").iter().any(|mount| text_at(mount, "/name") == volume_name)
 }

@@ -25,7 +25,7 @@ pub enum Topology {
 
 impl Topology {
     /// Returns the topology with the highest precedence: Cluster, then Sentinel, replication and standalone.
-    pub(crate) fn strongest(topologies: impl Iterator<Item = Self>) -> Option<Self> {
+    pub(crate) fn pick_highest_precedence(topologies: impl Iterator<Item = Self>) -> Option<Self> {
         const FROM_STRONGEST: [Topology; 4] =
             [Topology::Cluster, Topology::Sentinel, Topology::Replication, Topology::Standalone];
         let candidates: Vec<Self> = topologies.collect();
@@ -79,10 +79,10 @@ pub struct WatchedMaster {
     /// The number of Sentinels that have to agree that the master is down.
     pub quorum: Setting<u64>,
     /// The number of Sentinels outside this workload that the configuration lists for this master.
-    pub(crate) named: u64,
+    pub(crate) other_sentinels_in_config: u64,
     /// The number of Sentinels in other workloads that monitor this master; `None` if such a workload's Pod count is
     /// unknown.
-    pub(crate) fellows: Option<u64>,
+    pub(crate) sentinels_in_other_workloads: Option<u64>,
 }
 
 impl Sentinels {
@@ -91,7 +91,7 @@ impl Sentinels {
     pub fn known_for(&self, master: &WatchedMaster) -> Option<u64> {
         // The Sentinels listed in the configuration may be those of the other workloads, so the two counts are not
         // added.
-        Some(self.count?.saturating_add(master.named.max(master.fellows?)))
+        Some(self.count?.saturating_add(master.other_sentinels_in_config.max(master.sentinels_in_other_workloads?)))
     }
 
     /// Returns the smallest number of Sentinels known to monitor any one master.

@@ -3,20 +3,21 @@
 use super::{Sentinels, Topology, WatchedMaster};
 use crate::needs::Needs;
 use crate::redis::{Applied, has_placeholder};
-use crate::workload::config::load::{LoadedWay, distinguish_ways};
-use crate::workload::config::read::Read;
+use crate::workload::config::load::{ExecutionPathConfig, missing_input_to_choose_path};
+use crate::workload::config::read::ConfigReading;
 use crate::workload::fact::{Fact, Setting};
 use crate::workload::flavours;
 use crate::workload::start::Startup;
 
 /// Returns the topology that one server container implies. `reading` is the configuration that the server loads.
-pub(crate) fn read_server_topology(startup: &Startup, reading: &Read) -> Topology {
-    let from_flavour = flavours::topology(startup);
-    if reading.ways.iter().any(enables_cluster) || from_flavour == Some(Topology::Cluster) {
+pub(crate) fn read_server_topology(startup: &Startup, reading: &ConfigReading) -> Topology {
+    let from_flavour = flavours::infer_topology_from_image_and_env(startup);
+    if reading.path_configs.iter().any(enables_cluster_mode) || from_flavour == Some(Topology::Cluster) {
         return Topology::Cluster;
     }
-    let is_replica = reading.ways.iter().any(|config| config.loaded.last("replicaof").is_some_and(names_master))
-        || startup.process.ways.iter().any(|command| follows_by_option(&command.argv));
+    let is_replica =
+        reading.path_configs.iter().any(|config| config.loaded.last("replicaof").is_some_and(replicaof_names_master))
+            || startup.process.start_commands.iter().any(|command| has_replicaof_option_with_master(&command.argv));
     match from_flavour {
         _ if is_replica => Topology::Replication,
         Some(topology) => topology,
@@ -25,28 +26,28 @@ pub(crate) fn read_server_topology(startup: &Startup, reading: &Read) -> Topolog
     }
 }
 
-fn names_master(applied: &Applied) -> bool {
-    !is_no_one(applied.words.iter().map(|word| word.text().unwrap_or_default()))
+fn replicaof_names_master(applied: &Applied) -> bool {
+    !is_replicaof_no_one(applied.words.iter().map(|word| word.text().unwrap_or_default()))
 }
 
 /// Returns true if the last `--replicaof` of a command line names a master.
-fn follows_by_option(argv: &[String]) -> bool {
+fn has_replicaof_option_with_master(argv: &[String]) -> bool {
     let is_option = |word: &String| ["--replicaof", "--slaveof"].iter().any(|name| word.eq_ignore_ascii_case(name));
     let Some(at) = argv.iter().rposition(is_option) else { return false };
     // The server splits a single value, as in `--replicaof "no one"`.
-    !is_no_one(argv.iter().skip(at + 1).flat_map(|word| word.split_ascii_whitespace()))
+    !is_replicaof_no_one(argv.iter().skip(at + 1).flat_map(|word| word.split_ascii_whitespace()))
 }
 
 /// Returns true for the values of `replicaof` that make a server a master.
-fn is_no_one<'w>(mut words: impl Iterator<Item = &'w str>) -> bool {
+fn is_replicaof_no_one<'w>(mut words: impl Iterator<Item = &'w str>) -> bool {
     ["no", "one"].iter().all(|expected| words.next().is_some_and(|word| word.eq_ignore_ascii_case(expected)))
 }
 
-fn enables_cluster(config: &LoadedWay) -> bool {
-    config.loaded.last("cluster-enabled").is_some_and(is_yes)
+fn enables_cluster_mode(config: &ExecutionPathConfig) -> bool {
+    config.loaded.last("cluster-enabled").is_some_and(is_set_to_yes)
 }
 
-fn is_yes(applied: &Applied) -> bool {
+fn is_set_to_yes(applied: &Applied) -> bool {
     applied.words.first().and_then(|word| word.text()).is_some_and(|word| word.eq_ignore_ascii_case("yes"))
 }
 
@@ -54,14 +55,15 @@ fn is_yes(applied: &Applied) -> bool {
 const MAX_MASTERS: usize = 256;
 
 /// Builds the model of a workload's Sentinels from the configuration of its first Sentinel container.
-pub(crate) fn read_sentinels(workload_name: &str, sentinel_count: Option<u64>, reading: &Read) -> Sentinels {
-    let masters = reading.ways.first().map(|first| read_masters(workload_name, first)).unwrap_or_default();
-    let is_alike = reading.are_alike(|loaded| {
+pub(crate) fn read_sentinels(workload_name: &str, sentinel_count: Option<u64>, reading: &ConfigReading) -> Sentinels {
+    let masters =
+        reading.path_configs.first().map(|first| read_monitored_masters(workload_name, first)).unwrap_or_default();
+    let is_alike = reading.is_same_on_all_paths(|loaded| {
         let monitors = loaded.sentinel_monitors().into_iter();
         monitors.map(|monitor| (monitor.name, monitor.quorum)).collect::<Vec<_>>()
     });
     let quorum = match (&reading.config.unseen, masters.first()) {
-        (_, Some(_)) if !is_alike => Fact::Unknown(distinguish_ways(&reading.ways)),
+        (_, Some(_)) if !is_alike => Fact::Unknown(missing_input_to_choose_path(&reading.path_configs)),
         (None, Some(master)) => Fact::Set(master.quorum.clone()),
         (Some(needs), _) => Fact::Unknown(needs.clone()),
         (None, None) => Fact::Unknown(Needs::thing("the `sentinel monitor` line, which is written at startup")),
@@ -69,26 +71,28 @@ pub(crate) fn read_sentinels(workload_name: &str, sentinel_count: Option<u64>, r
     Sentinels { count: sentinel_count, quorum, masters }
 }
 
-fn read_masters(workload_name: &str, config: &LoadedWay) -> Vec<WatchedMaster> {
+fn read_monitored_masters(workload_name: &str, config: &ExecutionPathConfig) -> Vec<WatchedMaster> {
     let known = config.loaded.known_sentinels();
     let mut masters = Vec::new();
     for monitor in config.loaded.sentinel_monitors().into_iter().take(MAX_MASTERS) {
-        let origin = config.places.of_origin(&monitor.origin);
+        let origin = config.places.place_of_directive(&monitor.origin);
         let hosts = known.get(&monitor.name).into_iter().flatten();
-        let others = hosts.filter(|host| !has_placeholder(host.as_bytes()) && !is_pod_of(workload_name, host)).count();
+        let others = hosts
+            .filter(|host| !has_placeholder(host.as_bytes()) && !is_host_a_pod_of_workload(workload_name, host))
+            .count();
         masters.push(WatchedMaster {
             name: monitor.name,
             host: monitor.host,
             quorum: Setting { value: u64::from(monitor.quorum), origin },
-            named: u64::try_from(others).unwrap_or(u64::MAX),
-            fellows: Some(0),
+            other_sentinels_in_config: u64::try_from(others).unwrap_or(u64::MAX),
+            sentinels_in_other_workloads: Some(0),
         });
     }
     masters
 }
 
 /// Returns true if a host is named like a Pod of the workload: `cart-0` or `cart-0.cart.shop.svc` for `cart`.
-fn is_pod_of(workload_name: &str, host: &str) -> bool {
+fn is_host_a_pod_of_workload(workload_name: &str, host: &str) -> bool {
     host.strip_prefix(workload_name).is_some_and(|rest| rest.starts_with('-'))
 }
 

@@ -2,7 +2,7 @@
 
 use crate::redis::has_placeholder;
 use crate::workload::config::Config;
-use crate::workload::config::load::LoadedWay;
+use crate::workload::config::load::ExecutionPathConfig;
 use crate::workload::model::{Container, Workload};
 
 use super::Topology;
@@ -10,15 +10,15 @@ use super::Topology;
 impl Config {
     /// Lists the master's host for each possible start command; `None` for a command that starts the server as a
     /// master.
-    pub(crate) fn master_hosts(&self) -> impl Iterator<Item = Option<&str>> {
+    pub(crate) fn master_host_per_start_command(&self) -> impl Iterator<Item = Option<&str>> {
         self.directives
-            .ways
+            .path_configs
             .iter()
-            .map(|loaded_config| master_host(loaded_config).or(self.master_from_environment.as_deref()))
+            .map(|loaded_config| read_replicaof_host(loaded_config).or(self.master_from_environment.as_deref()))
     }
 }
 
-fn master_host(loaded_config: &LoadedWay) -> Option<&str> {
+fn read_replicaof_host(loaded_config: &ExecutionPathConfig) -> Option<&str> {
     let host = loaded_config.loaded.last("replicaof")?.words.first()?.text()?;
     (!host.eq_ignore_ascii_case("no")).then_some(host)
 }
@@ -26,30 +26,34 @@ fn master_host(loaded_config: &LoadedWay) -> Option<&str> {
 impl Workload {
     /// Returns true if a server starts as a replica, or may become a replica in a failover.
     pub(crate) fn may_be_replica(&self, server: &Container) -> bool {
-        let follows = server.config.as_ref().is_some_and(|config| config.master_hosts().any(|host| host.is_some()));
+        let follows = server
+            .config
+            .as_ref()
+            .is_some_and(|config| config.master_host_per_start_command().any(|host| host.is_some()));
         follows || self.sentinels.is_some() || self.topology == Topology::Cluster
     }
 
     /// Returns true if a server always starts as a replica of another workload, and no known Sentinel may promote it.
-    pub(crate) fn is_plain_replica(&self, server: &Container) -> bool {
+    pub(crate) fn is_permanent_replica_of_other_workload(&self, server: &Container) -> bool {
         if self.topology != Topology::Replication {
             return false;
         }
         let Some(config) = &server.config else { return false };
-        config.master_hosts().all(|host| host.is_some_and(|host| !self.is_own_pod(host)))
+        config.master_host_per_start_command().all(|host| host.is_some_and(|host| !self.is_host_of_own_pod(host)))
     }
 
     /// Returns true if the servers replicate from a master, and neither the master's host nor an announced address may
     /// be a Pod's DNS name under `service`.
-    pub(crate) fn follows_without_pod_names(&self, service: &str) -> bool {
+    pub(crate) fn replicates_without_pod_dns_names(&self, service: &str) -> bool {
         let mut follows = false;
         for config in self.servers().filter_map(|server| server.config.as_ref()) {
             let announced = config.directive("replica-announce-ip");
-            if announced.is_unknown() || announced.value().is_some_and(|host| may_be_pod_name(&host.value, service)) {
+            if announced.is_unknown() || announced.value().is_some_and(|host| may_be_pod_dns_name(&host.value, service))
+            {
                 return false;
             }
-            for host in config.master_hosts().flatten() {
-                if may_be_pod_name(host, service) {
+            for host in config.master_host_per_start_command().flatten() {
+                if may_be_pod_dns_name(host, service) {
                     return false;
                 }
                 follows = true;
@@ -58,27 +62,27 @@ impl Workload {
         follows
     }
 
-    pub(crate) fn is_own_pod(&self, host: &str) -> bool {
+    pub(crate) fn is_host_of_own_pod(&self, host: &str) -> bool {
         let first = host.split('.').next().unwrap_or_default();
-        set_of_pod(first) == Some(&self.object.name)
+        stateful_set_name_of_pod(first) == Some(&self.object.name)
     }
 }
 
 /// Returns the StatefulSet's name within a Pod's name: `cart` for `cart-0`.
-pub(super) fn set_of_pod(pod_name: &str) -> Option<&str> {
+pub(super) fn stateful_set_name_of_pod(pod_name: &str) -> Option<&str> {
     let (set, ordinal) = pod_name.rsplit_once('-')?;
     ordinal.parse::<u32>().is_ok().then_some(set)
 }
 
 /// Returns true if a host may be `<pod>.<service>` once its placeholders are filled in.
-fn may_be_pod_name(host: &str, service: &str) -> bool {
+fn may_be_pod_dns_name(host: &str, service: &str) -> bool {
     let mut labels = host.split('.');
     let first = labels.next().unwrap_or_default();
-    let is_under_service = labels.next().is_some_and(|second| second == service || is_open(second));
-    is_open(first) || (set_of_pod(first).is_some() && is_under_service)
+    let is_under_service = labels.next().is_some_and(|second| second == service || may_contain_placeholder(second));
+    may_contain_placeholder(first) || (stateful_set_name_of_pod(first).is_some() && is_under_service)
 }
 
-fn is_open(dns_label: &str) -> bool {
+fn may_contain_placeholder(dns_label: &str) -> bool {
     // The host was split at dots, so a label may contain only part of a placeholder.
     has_placeholder(dns_label.as_bytes()) || dns_label.contains(['{', '<', '$'])
 }

@@ -22,14 +22,14 @@ pub(crate) struct Change<'a> {
 
 /// Returns the text of a document with the changes applied. Fails if a changed value is shared through an anchor.
 pub(crate) fn edit_document(text: &str, changes: &[Change]) -> Result<String, EditError> {
-    let Outline { root, aliased_anchors: aliased } = Outline::read(text).ok_or(EditError::Layout)?;
+    let Outline { root, aliased_anchors: aliased } = Outline::parse(text).ok_or(EditError::Layout)?;
     edit_tree(text, &root, Some(aliased), changes)
 }
 
 /// Works like [`edit_document`], but also edits a value that has an anchor, so that its aliases change too. An alias
 /// that is itself edited is replaced by the full value.
 pub(crate) fn edit_with_aliases(text: &str, changes: &[Change]) -> Result<String, EditError> {
-    let root = Outline::read(text).ok_or(EditError::Layout)?.root;
+    let root = Outline::parse(text).ok_or(EditError::Layout)?.root;
     edit_tree(text, &root, None, changes)
 }
 

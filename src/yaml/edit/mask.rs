@@ -12,7 +12,7 @@ use super::node::{Node, Outline, Scalar, Shape};
 /// Rewrites each scalar of the text to the value that `redact` gives it. Writes `placeholder` if that can't be done
 /// line by line. Returns `None` if the text is not exactly one document.
 pub(crate) fn mask_document(text: &str, placeholder: &str, redact: fn(&Value) -> Value) -> Option<String> {
-    let root = Outline::read(text)?.root;
+    let root = Outline::parse(text)?.root;
     let redacted = redact(&to_value(&root));
     let mut mask = Mask { text, placeholder, secret_anchors: BTreeSet::new(), splices: Vec::new() };
     // An anchor may be visited before the alias that marks it as secret, so a second pass may be needed.

@@ -54,7 +54,7 @@ pub(super) struct Outline<'a> {
 
 impl<'a> Outline<'a> {
     /// Parses `text`; `None` unless the text is exactly one valid document.
-    pub(super) fn read(text: &'a str) -> Option<Self> {
+    pub(super) fn parse(text: &'a str) -> Option<Self> {
         let mut reader = Reader { text, events: Events::of(text), aliased: BTreeSet::new(), end: 0 };
         let first = reader.events.first()?;
         let root = reader.read_node(first, 0)?;

@@ -69,7 +69,7 @@ async fn acquire_lease_and_maintain_certificate(lease: &mut Lease, term: LeaderT
     lease.acquire().await;
     tokio::select! {
         () = term.run() => {}
-        () = lease.hold() => {}
+        () = lease.renew_until_lost() => {}
     }
 }
 

@@ -17,8 +17,8 @@ use tokio::task::JoinSet;
 
 use super::issue::SecretChange;
 use super::state::{StoredSecret, Webhook};
-use crate::cluster::{ApiError, Observed, answer_within, observed_channel, watch_kind};
-use crate::kubernetes::{list, text};
+use crate::cluster::{ApiError, KindWatchState, await_request_with_timeout, create_watch_state_channel, watch_kind};
+use crate::kubernetes::{array_at, text_at};
 
 /// The timeout for one request to the API server.
 const API_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -92,7 +92,7 @@ impl CertificateClient {
     }
 
     pub(super) async fn read_secret(&self) -> Result<StoredSecret, RequestError> {
-        let secret = answer_within(API_REQUEST_TIMEOUT, self.secrets.get(&self.names.secret)).await;
+        let secret = await_request_with_timeout(API_REQUEST_TIMEOUT, self.secrets.get(&self.names.secret)).await;
         Ok(to_stored_secret(&secret.map_err(|error| self.secret_error("get", error))?))
     }
 
@@ -101,7 +101,7 @@ impl CertificateClient {
     pub(super) async fn read_webhook_configurations(&self) -> Result<Vec<WebhookConfiguration>, RequestError> {
         let mut configurations = Vec::new();
         for (api, kind) in self.configurations.iter().zip(CONFIGURATION_KINDS) {
-            let object = answer_within(API_REQUEST_TIMEOUT, api.get_opt(&self.names.configuration)).await;
+            let object = await_request_with_timeout(API_REQUEST_TIMEOUT, api.get_opt(&self.names.configuration)).await;
             configurations.push(match object.map_err(|error| self.configuration_error("get", kind, error))? {
                 Some(object) => to_webhook_configuration(&object),
                 None => WebhookConfiguration { resource_version: String::new(), webhooks: Vec::new() },
@@ -118,8 +118,11 @@ impl CertificateClient {
             change.annotations.into_iter().map(|(key, value)| (key.to_owned(), value.into())).collect();
         let metadata = json!({"resourceVersion": secret.resource_version, "annotations": annotations});
         let patch = Patch::Merge(json!({"metadata": metadata, "data": data}));
-        let written =
-            answer_within(API_REQUEST_TIMEOUT, self.secrets.patch(&self.names.secret, &patch_params(), &patch)).await;
+        let written = await_request_with_timeout(
+            API_REQUEST_TIMEOUT,
+            self.secrets.patch(&self.names.secret, &patch_params(), &patch),
+        )
+        .await;
         written.map(drop).map_err(|error| self.secret_error("patch", error))
     }
 
@@ -143,7 +146,8 @@ impl CertificateClient {
             let patch = json!({"metadata": {"resourceVersion": configuration.resource_version}, "webhooks": webhooks});
             let (params, patch) = (patch_params(), Patch::Strategic(patch));
             if let Err(error) =
-                answer_within(API_REQUEST_TIMEOUT, api.patch(&self.names.configuration, &params, &patch)).await
+                await_request_with_timeout(API_REQUEST_TIMEOUT, api.patch(&self.names.configuration, &params, &patch))
+                    .await
             {
                 result = Err(self.configuration_error("patch", kind, error));
             }
@@ -165,8 +169,8 @@ impl CertificateClient {
 #[derive(Clone)]
 pub(crate) struct CertificateWatch {
     pub(super) api: CertificateClient,
-    secret: Receiver<Observed<StoredSecret>>,
-    configurations: [Receiver<Observed<WebhookConfiguration>>; 2],
+    secret: Receiver<KindWatchState<StoredSecret>>,
+    configurations: [Receiver<KindWatchState<WebhookConfiguration>>; 2],
     _tasks: Arc<JoinSet<()>>,
 }
 
@@ -175,11 +179,11 @@ impl CertificateWatch {
     pub(crate) fn start(client: Client, names: CertificateNames) -> Self {
         let objects = CertificateClient::new(client, names);
         let mut tasks = JoinSet::new();
-        let (sender, secret) = observed_channel();
+        let (sender, secret) = create_watch_state_channel();
         let config = watch_config_for_name(&objects.names.secret);
         tasks.spawn(watch_kind(objects.secrets.clone(), config, sender, |secret| Some(to_stored_secret(secret))));
         let configurations = objects.configurations.clone().map(|api| {
-            let (sender, receiver) = observed_channel();
+            let (sender, receiver) = create_watch_state_channel();
             let config = watch_config_for_name(&objects.names.configuration);
             tasks.spawn(watch_kind(api, config, sender, |object| Some(to_webhook_configuration(object))));
             receiver
@@ -229,8 +233,8 @@ impl CertificateWatch {
     }
 }
 
-fn watch_error<T>(observed: &Observed<T>) -> Option<ApiError> {
-    observed.trouble.as_ref().map(|_| observed.refusal.map_or(ApiError::Unreachable, ApiError::Answered))
+fn watch_error<T>(observed: &KindWatchState<T>) -> Option<ApiError> {
+    observed.watch_error.as_ref().map(|_| observed.refusal_status.map_or(ApiError::Unreachable, ApiError::Answered))
 }
 
 /// Returns a watch configuration that selects one object by name. An RBAC rule with `resourceNames` allows a list or
@@ -254,9 +258,9 @@ fn to_stored_secret(secret: &Secret) -> StoredSecret {
 
 fn to_webhook_configuration(object: &DynamicObject) -> WebhookConfiguration {
     let mut webhooks = Vec::new();
-    for webhook in list(&object.data, "/webhooks") {
-        let ca_bundle = STANDARD.decode(text(webhook, "/clientConfig/caBundle")).unwrap_or_default();
-        webhooks.push(Webhook { name: text(webhook, "/name").to_owned(), ca_bundle });
+    for webhook in array_at(&object.data, "/webhooks") {
+        let ca_bundle = STANDARD.decode(text_at(webhook, "/clientConfig/caBundle")).unwrap_or_default();
+        webhooks.push(Webhook { name: text_at(webhook, "/name").to_owned(), ca_bundle });
     }
     WebhookConfiguration { resource_version: object.resource_version().unwrap_or_default(), webhooks }
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::pods::first_pod_ordinal;
 use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::verdict::Request;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, field, is_being_deleted, json, list, text};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Seen, array_at, is_being_deleted, json, string_in_map, text_at};
 use crate::workload::{VolumeSource, Workload};
 
 /// A claim younger than this is assumed to contain little data.
@@ -98,21 +98,22 @@ pub(crate) fn describe_claim_proving_prior_run(
 }
 
 fn was_claim_used_before(claim: &Value, now: Option<Timestamp>) -> bool {
-    let had_pod = field(claim, "/metadata/annotations", SELECTED_NODE).is_some();
+    let had_pod = string_in_map(claim, "/metadata/annotations", SELECTED_NODE).is_some();
     let takes_old_volume =
-        selects_existing_volume(claim) && text(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME_PREFIX);
-    let is_bound_to_data = text(claim, "/status/phase") == "Bound" && reason_claim_may_have_data(claim, now).is_some();
+        selects_existing_volume(claim) && text_at(claim, "/spec/volumeName").starts_with(PROVISIONED_VOLUME_PREFIX);
+    let is_bound_to_data =
+        text_at(claim, "/status/phase") == "Bound" && reason_claim_may_have_data(claim, now).is_some();
     had_pod || takes_old_volume || is_bound_to_data || has_data_source(claim) || has_velero_restore_label(claim)
 }
 
 fn has_velero_restore_label(claim: &Value) -> bool {
-    RESTORE_LABELS.iter().any(|label| field(claim, "/metadata/labels", label).is_some())
+    RESTORE_LABELS.iter().any(|label| string_in_map(claim, "/metadata/labels", label).is_some())
 }
 
 fn list_claim_templates<'v>(target: &ObjectRef, object: &'v Value) -> impl Iterator<Item = &'v Value> {
     let ephemeral =
         list_volumes(target, object).iter().filter_map(|volume| json::at(volume, "/ephemeral/volumeClaimTemplate"));
-    list(object, "/spec/volumeClaimTemplates").iter().chain(ephemeral)
+    array_at(object, "/spec/volumeClaimTemplates").iter().chain(ephemeral)
 }
 
 /// Returns a message if a server's data directory is on a volume that outlives the Pod without a claim, such as a
@@ -120,8 +121,9 @@ fn list_claim_templates<'v>(target: &ObjectRef, object: &'v Value) -> impl Itera
 pub(super) fn describe_data_volume_without_claim(object: &Value, workload: &Workload) -> Option<String> {
     for server in workload.servers() {
         let Some(volume) = server.storage.as_ref().and_then(|storage| storage.volume.value()) else { continue };
-        let mut pod_volumes =
-            list_volumes(&workload.object, object).iter().filter(|pod_volume| text(pod_volume, "/name") == volume.name);
+        let mut pod_volumes = list_volumes(&workload.object, object)
+            .iter()
+            .filter(|pod_volume| text_at(pod_volume, "/name") == volume.name);
         let is_configuration =
             pod_volumes.any(|pod_volume| CONFIGURATION_VOLUME_KINDS.iter().any(|kind| pod_volume[kind].is_object()));
         if matches!(volume.source, VolumeSource::HostPath | VolumeSource::Other) && !is_configuration {
@@ -132,15 +134,15 @@ pub(super) fn describe_data_volume_without_claim(object: &Value, workload: &Work
 }
 
 fn list_volumes<'v>(target: &ObjectRef, object: &'v Value) -> &'v [Value] {
-    list(object, if target.kind == "Pod" { "/spec/volumes" } else { "/spec/template/spec/volumes" })
+    array_at(object, if target.kind == "Pod" { "/spec/volumes" } else { "/spec/template/spec/volumes" })
 }
 
 /// Returns the names of the claims that a StatefulSet creates for its first Pod.
 fn list_templated_claim_names_of_first_pod(target: &ObjectRef, object: &Value) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    if !text(object, "/metadata/name").is_empty() {
-        for template in list(object, "/spec/volumeClaimTemplates") {
-            let template = text(template, "/metadata/name");
+    if !text_at(object, "/metadata/name").is_empty() {
+        for template in array_at(object, "/spec/volumeClaimTemplates") {
+            let template = text_at(template, "/metadata/name");
             names.insert(format!("{template}-{}-{}", target.name, first_pod_ordinal(object)));
         }
     }
@@ -151,7 +153,7 @@ fn list_templated_claim_names_of_first_pod(target: &ObjectRef, object: &Value) -
 fn list_claims_of_first_pod(target: &ObjectRef, object: &Value) -> BTreeSet<ObjectRef> {
     let mut names = list_templated_claim_names_of_first_pod(target, object);
     for volume in list_volumes(target, object) {
-        names.insert(text(volume, "/persistentVolumeClaim/claimName").to_owned());
+        names.insert(text_at(volume, "/persistentVolumeClaim/claimName").to_owned());
     }
     names.remove("");
     names.iter().map(|name| ObjectRef::new("v1", "PersistentVolumeClaim", &target.namespace, name)).collect()
@@ -159,7 +161,7 @@ fn list_claims_of_first_pod(target: &ObjectRef, object: &Value) -> BTreeSet<Obje
 
 /// Returns the reason why a claim may contain data; `None` if the claim counts as empty.
 fn reason_claim_may_have_data(claim: &Value, now: Option<Timestamp>) -> Option<&'static str> {
-    if !text(claim, "/metadata/deletionTimestamp").is_empty() {
+    if !text_at(claim, "/metadata/deletionTimestamp").is_empty() {
         return None;
     }
     if has_data_source(claim) {
@@ -168,9 +170,9 @@ fn reason_claim_may_have_data(claim: &Value, now: Option<Timestamp>) -> Option<&
     if has_velero_restore_label(claim) {
         return Some("was restored");
     }
-    let created: Option<Timestamp> = text(claim, "/metadata/creationTimestamp").parse().ok();
+    let created: Option<Timestamp> = text_at(claim, "/metadata/creationTimestamp").parse().ok();
     let is_young = now.zip(created).is_some_and(|(now, created)| now.duration_since(created) < MIN_AGE_WITH_DATA);
-    let is_bound = text(claim, "/status/phase") == "Bound";
+    let is_bound = text_at(claim, "/status/phase") == "Bound";
     if is_bound && !is_young {
         return Some("is bound and over ten minutes old");
     }
@@ -180,8 +182,8 @@ fn reason_claim_may_have_data(claim: &Value, now: Option<Timestamp>) -> Option<&
 /// Returns true if a synced claim is known to have contained data when it was created. The sync tool may have removed
 /// the volume binder's annotations.
 fn had_data_at_creation(claim: &Value) -> bool {
-    let is_stripped =
-        text(claim, "/status/phase") == "Bound" && field(claim, "/metadata/annotations", BIND_COMPLETED).is_none();
+    let is_stripped = text_at(claim, "/status/phase") == "Bound"
+        && string_in_map(claim, "/metadata/annotations", BIND_COMPLETED).is_none();
     has_data_source(claim) || (selects_existing_volume(claim) && !is_stripped)
 }
 
@@ -189,11 +191,11 @@ fn had_data_at_creation(claim: &Value) -> bool {
 /// other claim, and adds `BOUND_BY_CONTROLLER`. A claim that was exported and applied again has that annotation too, so
 /// its last applied configuration is checked.
 fn selects_existing_volume(claim: &Value) -> bool {
-    let annotation = |key| field(claim, "/metadata/annotations", key);
+    let annotation = |key| string_in_map(claim, "/metadata/annotations", key);
     let is_applied = annotation(LAST_APPLIED)
-        .is_some_and(|applied| applied.contains(&format!(r#""volumeName":"{}""#, text(claim, "/spec/volumeName"))));
+        .is_some_and(|applied| applied.contains(&format!(r#""volumeName":"{}""#, text_at(claim, "/spec/volumeName"))));
     let is_named =
-        !text(claim, "/spec/volumeName").is_empty() && (annotation(BOUND_BY_CONTROLLER).is_none() || is_applied);
+        !text_at(claim, "/spec/volumeName").is_empty() && (annotation(BOUND_BY_CONTROLLER).is_none() || is_applied);
     is_named
         || ["matchLabels", "matchExpressions"].iter().any(|terms| match &claim["spec"]["selector"][terms] {
             Value::Object(labels) => !labels.is_empty(),

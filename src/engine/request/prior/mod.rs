@@ -22,7 +22,7 @@ use super::kind::RequestKind;
 use super::needs::LookupNeeds;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, Seen, controller, is_being_deleted};
+use crate::kubernetes::{Inventory, Lookup, Seen, find_controller_owner, is_being_deleted};
 use crate::rules::Lifecycle;
 
 /// The state of a workload before a request.
@@ -179,7 +179,7 @@ pub(crate) fn find_orphaned_workload<'a>(
     inventory
         .object(&component_model.model.object)
         .found()
-        .filter(|child| controller(child).is_none() && !is_being_deleted(child))
+        .filter(|child| find_controller_owner(child).is_none() && !is_being_deleted(child))
 }
 
 pub(crate) fn has_orphaned_workload(components: &[ComponentModel], inventory: &dyn Inventory) -> bool {

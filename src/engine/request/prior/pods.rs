@@ -15,7 +15,8 @@ use serde_json::{Value, json};
 
 use crate::engine::verdict::Request;
 use crate::kubernetes::{
-    Inventory, Lookup, ObjectRef, Seen, controller, field, is_subdomain, json as tree, selects, text,
+    Inventory, Lookup, ObjectRef, Seen, find_controller_owner, is_dns_subdomain, json as tree, selector_matches_labels,
+    string_in_map, text_at,
 };
 use crate::patch::{ownership, plan};
 
@@ -83,7 +84,7 @@ pub(super) fn uses_replica_sets_as_revisions(workload: &ObjectRef) -> bool {
 /// Returns the look-up of the Pods that a workload may adopt; `None` if the workload can't adopt any.
 pub(super) fn adoptable_pods_lookup(request: &Request) -> Option<Lookup> {
     let (target, object) = (&request.target, &request.object);
-    if target.kind == "Pod" || text(object, "/metadata/name").is_empty() {
+    if target.kind == "Pod" || text_at(object, "/metadata/name").is_empty() {
         return None; // A bare Pod adopts nothing, and a name from `generateName` has no old Pods.
     }
     if target.kind == "StatefulSet" {
@@ -109,14 +110,14 @@ pub(super) fn first_pod_ordinal(object: &Value) -> u64 {
 fn find_pods_that_outlive_deleted_workload<'a>(request: &Request, pods: &'a [Arc<Value>]) -> Vec<&'a Value> {
     let mut staying: Vec<&Value> = pods.iter().map(|pod| &**pod).collect();
     staying.retain(|pod| {
-        let owner = controller(pod);
+        let owner = find_controller_owner(pod);
         let is_orphan = match owner {
             Some(owner) => uses_replica_sets_as_revisions(&request.target) && owner.kind == "ReplicaSet",
             None => !uses_replica_sets_as_revisions(&request.target),
         };
-        is_orphan && text(pod, "/metadata/deletionTimestamp").is_empty()
+        is_orphan && text_at(pod, "/metadata/deletionTimestamp").is_empty()
     });
-    staying.sort_by_key(|pod| std::cmp::Reverse(text(pod, "/metadata/creationTimestamp")));
+    staying.sort_by_key(|pod| std::cmp::Reverse(text_at(pod, "/metadata/creationTimestamp")));
     staying
 }
 
@@ -125,9 +126,11 @@ fn list_revisions_of_pods(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> 
     let target = &request.target;
     let mut revisions = Vec::new();
     for pod in pods {
-        let label = field(pod, "/metadata/labels", REVISION_LABEL);
+        let label = string_in_map(pod, "/metadata/labels", REVISION_LABEL);
         let (kind, name) = match target.kind.as_str() {
-            _ if uses_replica_sets_as_revisions(target) => ("ReplicaSet", controller(pod).map(|owner| owner.name)),
+            _ if uses_replica_sets_as_revisions(target) => {
+                ("ReplicaSet", find_controller_owner(pod).map(|owner| owner.name))
+            }
             // The label is the revision's name for a StatefulSet, and its suffix for a DaemonSet.
             "StatefulSet" => ("ControllerRevision", label.map(str::to_owned)),
             "CloneSet" if label.is_some_and(|label| label.contains('-')) => {
@@ -137,7 +140,7 @@ fn list_revisions_of_pods(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> 
         };
         // A label can have any value. An invalid name means that there is no revision, not that the revision is
         // unreadable.
-        let Some(name) = name.filter(|name| is_subdomain(name)) else { continue };
+        let Some(name) = name.filter(|name| is_dns_subdomain(name)) else { continue };
         let revision = ObjectRef::new("apps/v1", kind, &target.namespace, &name);
         if !revisions.contains(&revision) && revisions.len() < MAX_REVISIONS {
             revisions.push(revision);
@@ -150,7 +153,7 @@ fn list_revisions_of_pods(request: &Request, pods: &[&Value]) -> Vec<ObjectRef> 
 fn would_adopt_revision(request: &Request, revision: &Value) -> bool {
     let selector = tree::at(&request.object, "/spec/selector");
     let labels = tree::at(revision, "/metadata/labels").and_then(Value::as_object);
-    controller(revision).is_none() && selects(selector, labels)
+    find_controller_owner(revision).is_none() && selector_matches_labels(selector, labels)
 }
 
 /// Rebuilds the workload as it was when `revision` was created.

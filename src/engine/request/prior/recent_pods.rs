@@ -9,7 +9,10 @@ use super::pods::{
     adoptable_pods_lookup, first_pod_ordinal, rebuild_workload_from_revision, uses_replica_sets_as_revisions,
 };
 use crate::engine::verdict::Request;
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, controller, field, json, selects, text};
+use crate::kubernetes::{
+    Inventory, Kind, Lookup, ObjectRef, Seen, find_controller_owner, json, selector_matches_labels, string_in_map,
+    text_at,
+};
 
 /// Lists the look-ups that [`find_last_pod_or_revision`] needs, as far as the results so far determine them.
 pub(crate) fn last_pod_or_revision_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
@@ -29,7 +32,8 @@ pub(crate) fn find_last_pod_or_revision(request: &Request, inventory: &dyn Inven
     let selector = json::at(&request.object, "/spec/selector");
     let revisions = inventory.look(&revisions_lookup(request)?).found()?.iter().filter(|revision| {
         let labels = json::at(revision, "/metadata/labels").and_then(Value::as_object);
-        has_workload_name_as_prefix(request, text(revision, "/metadata/name")) && selects(selector, labels)
+        has_workload_name_as_prefix(request, text_at(revision, "/metadata/name"))
+            && selector_matches_labels(selector, labels)
     });
     let newest = revisions.max_by_key(|revision| read_revision_number(revision))?;
     Some(rebuild_workload_from_revision(request, newest))
@@ -58,7 +62,7 @@ pub(crate) fn unscheduled_pod_lookups(request: &Request, inventory: &dyn Invento
 /// Returns true if a Pod of the workload has no node yet, or if the Pods can't be read.
 pub(crate) fn may_have_unscheduled_pod(request: &Request, inventory: &dyn Inventory) -> bool {
     unscheduled_pod_lookups(request, inventory).iter().any(|lookup| match (lookup, inventory.look(lookup)) {
-        (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text(pod, "/spec/nodeName").is_empty()),
+        (Lookup::Object(_), Seen::Found(pods)) => pods.iter().any(|pod| text_at(pod, "/spec/nodeName").is_empty()),
         (_, seen) => matches!(seen, Seen::Unknown(_)),
     })
 }
@@ -71,11 +75,11 @@ fn find_newest_pod(request: &Request, inventory: &dyn Inventory) -> Seen<ObjectR
         Seen::Unknown(needs) => return Seen::Unknown(needs),
     };
     let own_pods = pods.iter().filter(|pod| {
-        let is_own =
-            controller(pod).is_none_or(|owner| owner.name == request.target.name || owner.kind == "ReplicaSet");
-        is_own && has_workload_name_as_prefix(request, text(pod, "/metadata/name"))
+        let is_own = find_controller_owner(pod)
+            .is_none_or(|owner| owner.name == request.target.name || owner.kind == "ReplicaSet");
+        is_own && has_workload_name_as_prefix(request, text_at(pod, "/metadata/name"))
     });
-    let newest = own_pods.max_by_key(|pod| text(pod, "/metadata/creationTimestamp"));
+    let newest = own_pods.max_by_key(|pod| text_at(pod, "/metadata/creationTimestamp"));
     newest.map_or(Seen::Absent, |pod| Seen::Found(ObjectRef::of(pod)))
 }
 
@@ -92,6 +96,6 @@ fn revisions_lookup(request: &Request) -> Option<Lookup> {
 /// Returns the number of a revision. A rollback gives the old revision the highest number.
 fn read_revision_number(revision: &Value) -> Option<u64> {
     let keys = ["deployment.kubernetes.io/revision", "rollout.argoproj.io/revision"];
-    let annotated = keys.iter().find_map(|key| field(revision, "/metadata/annotations", key)?.parse().ok());
+    let annotated = keys.iter().find_map(|key| string_in_map(revision, "/metadata/annotations", key)?.parse().ok());
     annotated.or_else(|| revision.get("revision")?.as_u64())
 }

@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, list, text};
+use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::manifests::render::kustomize::kustomize_options::list_set;
 use crate::rules::Ruleset;
 
@@ -114,7 +114,7 @@ const GENERATOR: Schema = &[
 /// Lists the field paths of an Application's sources. `sourceHydrator` takes precedence over `sources`, and `sources`
 /// over `source`.
 pub(crate) fn list_source_paths(application: &Value) -> Vec<String> {
-    match list(application, "/spec/sources").len() {
+    match array_at(application, "/spec/sources").len() {
         _ if has_hydrator(application) => vec!["spec/sourceHydrator/drySource".to_owned()],
         0 => vec!["spec/source".to_owned()],
         count => (0..count).map(|index| format!("spec/sources/{index}")).collect(),
@@ -155,7 +155,7 @@ fn add_of_application(unknown_fields: &mut Vec<String>, application: &Value) {
     add_unknown(unknown_fields, application, "spec", APPLICATION);
     for path in list_source_paths(application) {
         add_unknown(unknown_fields, application, &path, SOURCE);
-        if is_secret_plugin(text(application, &format!("/{path}/plugin/name"))) {
+        if is_secret_plugin(text_at(application, &format!("/{path}/plugin/name"))) {
             unknown_fields.retain(|field| *field != format!("{path}/plugin").replace('/', "."));
         }
     }
@@ -163,7 +163,9 @@ fn add_of_application(unknown_fields: &mut Vec<String>, application: &Value) {
 
 fn add_of_generators(unknown_fields: &mut Vec<String>, parent: &Value) {
     add_unknown(unknown_fields, parent, "generators", GENERATOR);
-    for generator in list(parent, "/generators").iter().filter_map(Value::as_object).flat_map(|kinds| kinds.values()) {
+    for generator in
+        array_at(parent, "/generators").iter().filter_map(Value::as_object).flat_map(|kinds| kinds.values())
+    {
         add_of_application(unknown_fields, &generator["template"]);
         add_of_generators(unknown_fields, generator);
     }

@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use super::expressions::{Parameters, fill, find_parameter};
 use super::file_pattern::{Wanted, find_by_pathspec, find_matching, split_pattern};
 use super::release::Installer;
-use crate::kubernetes::{list, selects, text};
+use crate::kubernetes::{array_at, selector_matches_labels, text_at};
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::trace::layer::{Layer, scalar};
 use crate::rules::Ruleset;
@@ -39,7 +39,7 @@ pub(crate) fn generate(installer: &Installer, generator: &Layer, expands_git_gen
     let mut applications = if let [first, second] = generator.items("matrix/generators").as_slice() {
         multiply(&generate_child(first), second, &generate_child)
     } else if let [base, overrides @ ..] = generator.items("merge/generators").as_slice() {
-        let keys = list(&generator.value, "/merge/mergeKeys");
+        let keys = array_at(&generator.value, "/merge/mergeKeys");
         overrides.iter().fold(generate_child(base), |merged, child| merge(merged, &generate_child(child), keys))
     } else {
         let mut listed = list_elements(generator);
@@ -78,15 +78,16 @@ impl Generated {
 
     /// Returns false if the generator's label selector certainly excludes this Application.
     fn may_match(&self, selector: &Value) -> bool {
-        let mut terms = list(selector, "/matchExpressions").to_vec();
+        let mut terms = array_at(selector, "/matchExpressions").to_vec();
         for (key, value) in selector["matchLabels"].as_object().into_iter().flatten() {
             terms.push(json!({"key": key, "operator": "In", "values": [scalar(value)]}));
         }
         terms.iter().all(|term| {
-            let key = text(term, "/key");
+            let key = text_at(term, "/key");
             let value = self.find(key);
             let is_unknown = (self.is_partial && value.is_none()) || term.to_string().contains("{{");
-            is_unknown || selects(Some(&json!({"matchExpressions": [term]})), json!({key: value}).as_object())
+            is_unknown
+                || selector_matches_labels(Some(&json!({"matchExpressions": [term]})), json!({key: value}).as_object())
         })
     }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::deployer::FLUX_GROUP;
 use super::fields::list_source_paths;
 use crate::engine::{self, IGNORE, IGNORE_REASON};
-use crate::kubernetes::{ObjectRef, field};
+use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::files::{CHART, folder_of};
@@ -16,7 +16,7 @@ use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::render::trace::origin::layer_of;
 use crate::manifests::set::ManifestSet;
-use crate::policy::Ignored;
+use crate::policy::IgnoredRule;
 use crate::yaml::Diagnostic;
 
 pub(crate) const KINDS: [&str; 5] = ["HelmRelease", "HelmChart", "Application", "ApplicationSet", "Kustomization"];
@@ -26,7 +26,7 @@ pub(crate) const KINDS: [&str; 5] = ["HelmRelease", "HelmChart", "Application", 
 #[derive(Default)]
 pub(crate) struct DeployedIgnores {
     /// The ignored rules, each limited to the folders that the annotated object deploys.
-    pub(crate) ignored: Vec<Ignored>,
+    pub(crate) ignored: Vec<IgnoredRule>,
     pub(crate) mistakes: Vec<Diagnostic>,
 }
 
@@ -35,7 +35,7 @@ impl DeployedIgnores {
         let mut ignores = Self::default();
         for set in sets {
             for document in KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
-                if field(document.value(), "/metadata/annotations", IGNORE).is_some() {
+                if string_in_map(document.value(), "/metadata/annotations", IGNORE).is_some() {
                     ignores.add(document, &layer_of(document, set.origin()), boundary);
                 }
             }
@@ -56,7 +56,7 @@ impl DeployedIgnores {
         let paths = list_deployed_folders(document, object, file, boundary);
         if !paths.is_empty() {
             let ignored = read_ignored(&object.value).into_iter();
-            self.ignored.extend(ignored.map(|ignored| Ignored { paths: paths.clone(), ..ignored }));
+            self.ignored.extend(ignored.map(|ignored| IgnoredRule { paths: paths.clone(), ..ignored }));
         }
     }
 }
@@ -85,7 +85,7 @@ pub(crate) fn list_deployed_folders(
 }
 
 /// Lists the rules that an object's ignore annotation switches off. The list is empty if the object gives no reason.
-pub(crate) fn read_ignored(object: &Value) -> Vec<Ignored> {
+pub(crate) fn read_ignored(object: &Value) -> Vec<IgnoredRule> {
     let reason = engine::read_ignore_reason(object);
     if reason.is_empty() {
         return Vec::new();
@@ -93,7 +93,12 @@ pub(crate) fn read_ignored(object: &Value) -> Vec<Ignored> {
     let by = format!("annotation {IGNORE} of {}: {reason}", ObjectRef::of(object));
     let rules = engine::read_ignored_rule_ids(object);
     rules
-        .map(|rule| Ignored { rule: rule.to_owned(), by: by.clone(), paths: Vec::new(), matches_findings: false })
+        .map(|rule| IgnoredRule {
+            rule: rule.to_owned(),
+            origin_and_reason: by.clone(),
+            paths: Vec::new(),
+            matches_finding_files: false,
+        })
         .collect()
 }
 

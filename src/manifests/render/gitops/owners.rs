@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::deployer::{Deployer, FLUX_GROUP};
 use super::ignores::{KINDS, list_deployed_folders};
-use crate::kubernetes::is_same_namespace;
+use crate::kubernetes::may_be_same_namespace;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::document::Document;
 use crate::manifests::render::helm::rendered_again::{HelmRelease, InstalledRelease};
@@ -52,7 +52,7 @@ impl<'a> Owner<'a> {
 
     pub(crate) fn is_namesake(self, other: Owner) -> bool {
         let (own, other) = (&self.document.name, &other.document.name);
-        own.kind == other.kind && own.name == other.name && is_same_namespace(&own.namespace, &other.namespace)
+        own.kind == other.kind && own.name == other.name && may_be_same_namespace(&own.namespace, &other.namespace)
     }
 }
 

@@ -20,7 +20,7 @@ use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::set::{DocumentId, ManifestSet};
 use crate::manifests::workload::ManifestWorkload;
 use crate::policy::{Policies, labels_of};
-use crate::workload::is_to_be_filled_in;
+use crate::workload::is_template_placeholder;
 use crate::yaml::Diagnostic;
 
 /// The fields that contain Kustomize patches. The last two exist only in Flux's API before `v1`.
@@ -244,17 +244,17 @@ pub(crate) fn may_match(pattern: &str, text: &str) -> bool {
     if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') && !text.contains('$') {
         return pattern.is_empty() || pattern == text;
     }
-    is_to_be_filled_in(pattern.trim_end_matches('$'))
-        || is_to_be_filled_in(text)
+    is_template_placeholder(pattern.trim_end_matches('$'))
+        || is_template_placeholder(text)
         || Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(text))
 }
 
 /// Returns false only if a `key=value` of the selector is certainly not among the labels.
 pub(crate) fn may_select(selector: &str, labels: &BTreeMap<String, String>) -> bool {
     let mut required = selector.split(',').filter(|term| !term.contains("!=")).filter_map(|term| term.split_once('='));
-    is_to_be_filled_in(selector)
+    is_template_placeholder(selector)
         || required.all(|(key, wanted)| {
             let wanted = wanted.trim_start_matches('=').trim();
-            labels.get(key.trim()).is_some_and(|value| value == wanted || is_to_be_filled_in(value))
+            labels.get(key.trim()).is_some_and(|value| value == wanted || is_template_placeholder(value))
         })
 }

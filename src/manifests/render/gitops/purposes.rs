@@ -2,24 +2,24 @@
 //! and Flux Kustomizations.
 
 use super::ignores::{KINDS, list_deployed_folders};
-use crate::kubernetes::field;
+use crate::kubernetes::string_in_map;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::render::trace::origin::layer_of;
 use crate::manifests::set::ManifestSet;
-use crate::policy::Declaration;
+use crate::policy::PurposeDeclaration;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose, PurposeSource};
 use crate::yaml::Diagnostic;
 
 /// Adds a purpose declaration for the folders that each annotated GitOps object deploys, and returns the errors for
 /// invalid annotations. The purpose of a Helm release is stored with the release's rendering instead.
 pub(crate) fn add_deployed_purposes(
-    declarations: &mut Vec<Declaration>,
+    declarations: &mut Vec<PurposeDeclaration>,
     set: &ManifestSet,
     boundary: &Boundary,
 ) -> Vec<Diagnostic> {
     let mut mistakes = Vec::new();
     for document in KINDS.iter().flat_map(|kind| set.documents_of_kind(kind)) {
-        let Some(annotation) = field(document.value(), "/metadata/annotations", PURPOSE) else { continue };
+        let Some(annotation) = string_in_map(document.value(), "/metadata/annotations", PURPOSE) else { continue };
         let object = layer_of(document, set.origin());
         let location = object.locate(&["metadata", "annotations", PURPOSE].map(str::to_owned), None);
         match annotation.parse::<Purpose>() {
@@ -28,7 +28,7 @@ pub(crate) fn add_deployed_purposes(
                 let paths = list_deployed_folders(document, &object, file, boundary);
                 if !paths.is_empty() {
                     let purpose = KnownPurpose::declared(value, PurposeSource::Release);
-                    declarations.push(Declaration { purpose, paths, workloads: Vec::new() });
+                    declarations.push(PurposeDeclaration { purpose, paths, workloads: Vec::new() });
                 }
             }
             Err(error) => {

@@ -15,7 +15,7 @@ use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::trace::layer::{Layer, scalar};
 use crate::manifests::render::trace::origin::layer_of;
 use crate::manifests::set::ManifestSet;
-use crate::policy::Ignored;
+use crate::policy::IgnoredRule;
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ruleset;
 use crate::workload::UndefinedVariable;
@@ -109,7 +109,7 @@ impl Release {
     }
 
     /// Lists the rules that the ignore annotation on the release's installing object switches off.
-    pub(crate) fn list_ignored(&self) -> Vec<Ignored> {
+    pub(crate) fn list_ignored(&self) -> Vec<IgnoredRule> {
         self.installer.as_ref().map(|installer| read_ignored(&installer.value)).unwrap_or_default()
     }
 

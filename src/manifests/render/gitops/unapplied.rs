@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::fields::{list_source_paths, list_unapplied};
 use super::file_pattern::{Wanted, find_matching, split_pattern};
 use super::ignores::list_deployed_folders;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::manifests::boundary::{Boundary, find_repository};
 use crate::manifests::document::Document;
 use crate::manifests::files::{CHART, folder_of};
@@ -87,7 +87,7 @@ fn list_late_options(document: &Document, set: &ManifestSet) -> Vec<String> {
         fields.extend(
             options
                 .iter()
-                .filter(|option| !list(application, &format!("/{option}")).is_empty())
+                .filter(|option| !array_at(application, &format!("/{option}")).is_empty())
                 .map(|option| option.replace('/', ".")),
         );
     }
@@ -97,7 +97,8 @@ fn list_late_options(document: &Document, set: &ManifestSet) -> Vec<String> {
 /// Returns the root folder of the repository if `document` is a Flux Kustomization that deploys the whole repository.
 fn find_deployed_top(document: &Document) -> Option<PathBuf> {
     let spec = &document.value()["spec"];
-    if text(spec, "/sourceRef/name") != "flux-system" || !text(spec, "/path").trim_matches(['.', '/']).is_empty() {
+    if text_at(spec, "/sourceRef/name") != "flux-system" || !text_at(spec, "/path").trim_matches(['.', '/']).is_empty()
+    {
         return None;
     }
     find_repository(&fs::canonicalize(&*document.file).ok()?).map(Path::to_owned)
@@ -109,15 +110,16 @@ fn list_generated_folders(document: &Document, boundary: &Boundary) -> Vec<PathB
     let spec = &document.value()["spec"];
     let mut patterns: Vec<&str> = list_source_paths(&spec["template"])
         .iter()
-        .map(|source| text(spec, &format!("/template/{source}/path")))
+        .map(|source| text_at(spec, &format!("/template/{source}/path")))
         .collect();
-    let directories = list(spec, "/generators").iter().flat_map(|generator| list(generator, "/git/directories"));
-    patterns.extend(directories.filter(|entry| entry["exclude"] != true).map(|entry| text(entry, "/path")));
+    let directories =
+        array_at(spec, "/generators").iter().flat_map(|generator| array_at(generator, "/git/directories"));
+    patterns.extend(directories.filter(|entry| entry["exclude"] != true).map(|entry| text_at(entry, "/path")));
     let mut folders = Vec::new();
     for pattern in patterns.into_iter().filter(|pattern| !pattern.is_empty()) {
         match split_pattern(pattern) {
             None => folders.extend(file_folder.find_in_repository(pattern)),
-            Some(("", rest)) if rest.contains("{{") && !list(spec, "/generators/0/git/directories").is_empty() => {}
+            Some(("", rest)) if rest.contains("{{") && !array_at(spec, "/generators/0/git/directories").is_empty() => {}
             // A template parameter in the path may stand for any folder below the literal prefix of the path.
             Some((above, rest)) if rest.contains("{{") => folders.extend(file_folder.find_in_repository(above)),
             Some((above, rest)) => {

@@ -222,7 +222,7 @@ pub(crate) fn read_releases(
         release.installer = Some(installer.object.clone());
         release.has_hidden_variables = set.facts.has_hidden_variables;
         release.since = release.since.max(set.since);
-        for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_in(&document.name)) {
+        for variable in set.facts.undefined_variables.iter().filter(|variable| variable.is_used_in(&document.name)) {
             release.undefined_variables.push(UndefinedVariable { name: variable.name.clone(), object: None });
         }
         // One template may render the releases of many charts. Their findings point at each chart, or all would point

@@ -14,7 +14,7 @@ use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
 use crate::manifests::render::trace::layer::Layer;
-use crate::workload::Chart as PublicChart;
+use crate::workload::KnownChart as PublicChart;
 
 /// Top-level keys that identify the files of other tools: Compose, CI, Spring, helm-unittest, API descriptions,
 /// Prometheus, Ansible and Skaffold.
@@ -168,7 +168,7 @@ pub(crate) fn list_names(path: &Path) -> Vec<String> {
 }
 
 pub(crate) fn is_of_server_chart(values: &Value, path_names: &[String], text: &str) -> bool {
-    if PublicChart::has_sure_keys(values) {
+    if PublicChart::has_conclusive_redis_chart_keys(values) {
         return true;
     }
     if !CHART_KEYS.iter().any(|key| values.get(key).is_some()) {

@@ -22,5 +22,5 @@ pub(crate) fn is_copy(chart: &Chart) -> bool {
     let addresses = ["home", "sources", "maintainers"].map(|key| fields.value[key].to_string()).concat();
     let addresses = addresses.to_ascii_lowercase();
     let is_other = OTHER_PUBLISHERS.iter().any(|publisher| addresses.contains(publisher));
-    !is_wrapper && (is_other || workload::Chart::names_publisher(&addresses))
+    !is_wrapper && (is_other || workload::KnownChart::mentions_known_publisher(&addresses))
 }

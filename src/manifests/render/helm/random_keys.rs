@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::manifests::render::gitops::ignores::list_deployed_folders;
 use crate::manifests::render::kustomize::built::Built;
 use crate::manifests::render::options::RenderOptions;
@@ -13,7 +13,7 @@ use crate::manifests::render::tools::command::Tools;
 use crate::manifests::render::trace::layer::Layer;
 use crate::manifests::render::trace::origin::layer_of;
 use crate::manifests::set::ManifestSet;
-use crate::workload::SecretKey;
+use crate::workload::RandomSecretKey;
 
 const REFERENCES: [&str; 3] = ["/secretKeyRef/name", "/secretRef/name", "/secret/secretName"];
 
@@ -21,7 +21,7 @@ const REFERENCES: [&str; 3] = ["/secretKeyRef/name", "/secretRef/name", "/secret
 /// cost. Helm and Flux are exempt because they let a chart look up its existing Secret.
 pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> bool {
     let secrets: Vec<&str> = set.documents_of_kind("Secret").map(|secret| secret.name.name.as_str()).collect();
-    text(deployer, "/apiVersion").starts_with("argoproj.io/")
+    text_at(deployer, "/apiVersion").starts_with("argoproj.io/")
         && !secrets.is_empty()
         && set.workloads().iter().any(|workload| reads_secret(workload.object(), &secrets))
 }
@@ -31,7 +31,7 @@ pub(crate) fn may_have_random_password(deployer: &Value, set: &ManifestSet) -> b
 fn reads_secret(value: &Value, secret_names: &[&str]) -> bool {
     match value {
         Value::Object(fields) => {
-            REFERENCES.iter().any(|pointer| secret_names.contains(&text(value, pointer)))
+            REFERENCES.iter().any(|pointer| secret_names.contains(&text_at(value, pointer)))
                 || fields.values().any(|field| reads_secret(field, secret_names))
         }
         Value::Array(items) => items.iter().any(|item| reads_secret(item, secret_names)),
@@ -41,7 +41,11 @@ fn reads_secret(value: &Value, secret_names: &[&str]) -> bool {
 
 /// Lists the Secret keys that differ between two renderings, and that each sync of the Argo CD Application or
 /// ApplicationSet therefore replaces.
-pub(crate) fn list_random_keys(application: &Value, first_rendering: &str, second_rendering: &str) -> Vec<SecretKey> {
+pub(crate) fn list_random_keys(
+    application: &Value,
+    first_rendering: &str,
+    second_rendering: &str,
+) -> Vec<RandomSecretKey> {
     let spec = application.pointer("/spec/template/spec").unwrap_or(&application["spec"]);
     let second = read_secrets(second_rendering);
     let mut secrets = read_secrets(first_rendering);
@@ -81,7 +85,7 @@ pub(crate) fn add_random_keys_of_overlays(
     }
 }
 
-fn read_secrets(rendering: &str) -> BTreeMap<SecretKey, Value> {
+fn read_secrets(rendering: &str) -> BTreeMap<RandomSecretKey, Value> {
     let mut values = BTreeMap::new();
     let documents = rendering
         .split("\n---\n")
@@ -92,7 +96,7 @@ fn read_secrets(rendering: &str) -> BTreeMap<SecretKey, Value> {
     {
         for (key, value) in ["data", "stringData"].iter().filter_map(|field| object.value[field].as_object()).flatten()
         {
-            values.insert(SecretKey { secret: object.text("metadata/name"), key: key.clone() }, value.clone());
+            values.insert(RandomSecretKey { secret: object.text("metadata/name"), key: key.clone() }, value.clone());
         }
     }
     values
@@ -100,18 +104,18 @@ fn read_secrets(rendering: &str) -> BTreeMap<SecretKey, Value> {
 
 /// Returns true if Argo CD keeps the live value of a Secret key. Without the sync option `RespectIgnoreDifferences`,
 /// `ignoreDifferences` only hides the change until the next sync.
-fn is_kept(application_spec: &Value, SecretKey { secret, key }: &SecretKey) -> bool {
-    let is_respected = list(application_spec, "/syncPolicy/syncOptions")
+fn is_kept(application_spec: &Value, RandomSecretKey { secret, key }: &RandomSecretKey) -> bool {
+    let is_respected = array_at(application_spec, "/syncPolicy/syncOptions")
         .iter()
         .any(|option| option == "RespectIgnoreDifferences=true");
     is_respected
-        && list(application_spec, "/ignoreDifferences").iter().any(|entry| {
-            let name = text(entry, "/name");
-            let mut pointers = list(entry, "/jsonPointers").iter().filter_map(Value::as_str);
+        && array_at(application_spec, "/ignoreDifferences").iter().any(|entry| {
+            let name = text_at(entry, "/name");
+            let mut pointers = array_at(entry, "/jsonPointers").iter().filter_map(Value::as_str);
             let may_cover_key = pointers
                 .any(|pointer| ["/data", "/stringData", key].iter().any(|end| pointer.ends_with(end)))
                 || entry.get("jqPathExpressions").or_else(|| entry.get("managedFieldsManagers")).is_some();
-            matches!(text(entry, "/kind"), "Secret" | "*")
+            matches!(text_at(entry, "/kind"), "Secret" | "*")
                 && (name.is_empty() || name == secret || name.contains("{{"))
                 && may_cover_key
         })

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::field;
+use crate::kubernetes::string_in_map;
 use crate::manifests::document::Document;
 use crate::manifests::render::sources::bundled::name_chart;
 use crate::manifests::render::sources::signs::{has_address, is_turned_off};
 use crate::manifests::set::ManifestSet;
 use crate::manifests::subchart::list_subcharts;
-use crate::workload::{ReleaseValues, RenderingFacts};
+use crate::workload::{RenderingFacts, UserReleaseValues};
 
 /// The keys under which users commonly write the values for a Redis subchart.
 const SERVER_CHARTS: [&str; 7] =
@@ -21,7 +21,7 @@ impl ManifestSet {
         RenderingFacts { values: self.read_release_values(workload), ..self.facts.clone() }
     }
 
-    fn read_release_values(&self, workload: &Document) -> Option<ReleaseValues> {
+    fn read_release_values(&self, workload: &Document) -> Option<UserReleaseValues> {
         let origin = self.origin()?.of(workload);
         let label = read_chart_label(workload.value())?;
         let template = workload.find_template();
@@ -35,7 +35,7 @@ impl ManifestSet {
         // If the top chart is the Redis chart itself, its default values are skipped, because the user did not choose
         // them.
         let values = if subcharts.is_empty() { origin.merge_given_values()? } else { origin.merge_values()? };
-        Some(ReleaseValues {
+        Some(UserReleaseValues {
             prefix: to_prefix(&subcharts),
             stray_prefixes: if template.is_some() { self.list_stray_prefixes(&values, &subcharts) } else { Vec::new() },
             makes_secret: self.of_kind("Secret").any(|secret| read_chart_label(secret) == Some(label)),
@@ -80,7 +80,7 @@ fn is_made_by(workload: &Document, parents: &[&str], name: &str) -> bool {
 }
 
 fn read_chart_label(object: &Value) -> Option<&str> {
-    ["helm.sh/chart", "chart"].iter().find_map(|key| field(object, "/metadata/labels", key))
+    ["helm.sh/chart", "chart"].iter().find_map(|key| string_in_map(object, "/metadata/labels", key))
 }
 
 fn to_prefix(subcharts: &[&str]) -> String {

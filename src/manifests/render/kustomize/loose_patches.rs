@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::kustomization::{Role, Scan};
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{array_at, text_at};
 use crate::manifests::render::sources::paths::{Named, normalize};
 use crate::manifests::render::sources::signs::is_server;
 use crate::manifests::render::trace::layer::Layer;
@@ -22,7 +22,8 @@ pub(crate) fn loosen(fields: &mut Value, folder: &Path, scan: &Scan, applies_to_
     }
     for field in ["configMapGenerator", "secretGenerator", "replicas"] {
         if let Some(entries) = fields.get_mut(field).and_then(Value::as_array_mut) {
-            entries.retain(|entry| (field != "replicas" && creates(entry)) || may_define(scan, text(entry, "/name")));
+            entries
+                .retain(|entry| (field != "replicas" && creates(entry)) || may_define(scan, text_at(entry, "/name")));
         }
     }
 }
@@ -35,14 +36,17 @@ pub(crate) fn changes_absent_server(scan: &Scan, kustomization_folder: &Path, bu
         |name: &str| is_server(name) && build.candidates().all(|workload| !workload.name.name.contains(name));
     for (folder, fields) in scan.read_kustomizations().iter().filter(|(folder, _)| modifying_folders.contains(*folder))
     {
-        for patch in list_targeted(fields, folder, scan).iter().chain(list(fields, "/patchesJson6902")) {
-            let is_workload = matches!(text(patch, "/target/kind"), "Deployment" | "StatefulSet");
-            if is_workload && is_absent(text(patch, "/target/name")) && !text(patch, "/patch").contains("\"delete\"") {
+        for patch in list_targeted(fields, folder, scan).iter().chain(array_at(fields, "/patchesJson6902")) {
+            let is_workload = matches!(text_at(patch, "/target/kind"), "Deployment" | "StatefulSet");
+            if is_workload
+                && is_absent(text_at(patch, "/target/name"))
+                && !text_at(patch, "/patch").contains("\"delete\"")
+            {
                 return true;
             }
         }
-        let mut named = list(fields, "/images").iter().chain(list(fields, "/replicas"));
-        if named.any(|entry| is_server(text(entry, "/name"))) && build.workloads().is_empty() {
+        let mut named = array_at(fields, "/images").iter().chain(array_at(fields, "/replicas"));
+        if named.any(|entry| is_server(text_at(entry, "/name"))) && build.workloads().is_empty() {
             return true;
         }
     }
@@ -53,15 +57,15 @@ pub(crate) fn changes_absent_server(scan: &Scan, kustomization_folder: &Path, bu
 /// possible.
 fn list_targeted(fields: &Value, folder: &Path, scan: &Scan) -> Vec<Value> {
     let mut entries = Vec::new();
-    for written in list(fields, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
+    for written in array_at(fields, "/patchesStrategicMerge").iter().filter_map(Value::as_str) {
         entries.push(if written.contains(':') { json!({"patch": written}) } else { json!({"path": written}) });
     }
-    entries.extend_from_slice(list(fields, "/patches"));
+    entries.extend_from_slice(array_at(fields, "/patches"));
     let mut patches = Vec::new();
     for entry in entries {
-        let file = scan.copy.files.get(&normalize(&folder.join(text(&entry, "/path"))));
+        let file = scan.copy.files.get(&normalize(&folder.join(text_at(&entry, "/path"))));
         let written = file.and_then(|file| read(scan, file));
-        let documents = Layer::of_text(written.as_deref().unwrap_or(text(&entry, "/patch")), "".into());
+        let documents = Layer::of_text(written.as_deref().unwrap_or(text_at(&entry, "/patch")), "".into());
         let is_named =
             !documents.is_empty() && documents.iter().all(|document| !document.text("metadata/name").is_empty());
         if entry.get("target").is_some() || !is_named {
@@ -84,7 +88,7 @@ fn read(scan: &Scan, file: &Named) -> Option<String> {
 }
 
 fn creates(generator: &Value) -> bool {
-    !matches!(text(generator, "/behavior"), "merge" | "replace")
+    !matches!(text_at(generator, "/behavior"), "merge" | "replace")
 }
 
 /// Returns true if an available resource or generator may produce an object named `name`.
@@ -95,8 +99,8 @@ fn may_define(scan: &Scan, name: &str) -> bool {
     let mut has_affix = false;
     for fields in scan.read_kustomizations().values() {
         has_affix |= fields.get("namePrefix").or(fields.get("nameSuffix")).is_some();
-        let generators = list(fields, "/configMapGenerator").iter().chain(list(fields, "/secretGenerator"));
-        names.extend(generators.filter(|entry| creates(entry)).map(|entry| text(entry, "/name").to_owned()));
+        let generators = array_at(fields, "/configMapGenerator").iter().chain(array_at(fields, "/secretGenerator"));
+        names.extend(generators.filter(|entry| creates(entry)).map(|entry| text_at(entry, "/name").to_owned()));
     }
     names.iter().any(|defined_name| defined_name == name || (has_affix && name.contains(defined_name)))
 }

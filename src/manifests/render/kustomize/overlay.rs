@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::chart_marks::unmark;
 use super::kustomization::{Drafts, Input, Role, Scan, names_secret};
 use super::missing_parts::{Reduction, drop_incomplete};
-use crate::kubernetes::{ObjectRef, text};
+use crate::kubernetes::{ObjectRef, text_at};
 use crate::manifests::assumption::Assumption;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::files::folder_of;
@@ -296,7 +296,9 @@ fn add_fields(origin: &mut Origin, fields: &Layer, input: &Input) {
 fn add_documents(origin: &mut Origin, documents: Vec<Layer>, input: &Input) {
     for layer in documents.into_iter().rev() {
         if layer.value.get("op").is_some() {
-            origin.values.extend(layer.below("value").map(|value| value.assigned_to(text(&layer.value, "/path"), '/')));
+            origin
+                .values
+                .extend(layer.below("value").map(|value| value.assigned_to(text_at(&layer.value, "/path"), '/')));
             continue;
         }
         let mut name = ObjectRef::of(&layer.value);

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::files::ChangedFiles;
 use super::trail::Trail;
-use crate::kubernetes::{is_same_namespace, list, text};
+use crate::kubernetes::{array_at, may_be_same_namespace, text_at};
 use crate::manifests::document::Document;
 use crate::manifests::files::folder_of;
 use crate::manifests::render::helm::chart::ChartSource;
@@ -74,7 +74,7 @@ impl ChangedFiles {
     /// Returns true if a git generator of an ApplicationSet may read a changed file.
     fn reach_generators(&self, generators: &Value) -> bool {
         generators.as_array().into_iter().flatten().any(|generator| {
-            let mut patterns = list(generator, "/git/files").iter().map(|entry| text(entry, "/path"));
+            let mut patterns = array_at(generator, "/git/files").iter().map(|entry| text_at(entry, "/path"));
             patterns.any(|pattern| self.list().iter().any(|file| may_match(pattern, &file.to_string_lossy())))
                 || ["matrix", "merge"].iter().any(|key| self.reach_generators(&generator[key]["generators"]))
         })
@@ -124,7 +124,9 @@ fn list_surroundings(job: &Job, installer: &Document, sets: &[&ManifestSet]) -> 
             objects.insert(namespace.clone());
         }
         for document in set.documents_of_kind("PersistentVolumeClaim").chain(set.documents_of_kind("ConfigMap")) {
-            if names.contains(&document.name.name.as_str()) && is_same_namespace(&document.name.namespace, namespace) {
+            if names.contains(&document.name.name.as_str())
+                && may_be_same_namespace(&document.name.namespace, namespace)
+            {
                 objects.insert(document.peek().to_string());
             }
         }
@@ -137,16 +139,16 @@ fn refers_to_reached(installer: &Document, sets: &[&ManifestSet]) -> bool {
     let (spec, release_name) = (&installer.value()["spec"], &installer.name);
     let config = serde_json::json!({"kind": "HelmChartConfig", "name": release_name.name});
     let others = [&spec["chartRef"], &spec["chart"]["spec"]["sourceRef"], &config];
-    list(spec, "/valuesFrom").iter().chain(others).any(|reference| {
+    array_at(spec, "/valuesFrom").iter().chain(others).any(|reference| {
         let namespace = reference["namespace"].as_str().unwrap_or(&release_name.namespace);
-        let kinds = match text(reference, "/kind") {
+        let kinds = match text_at(reference, "/kind") {
             "Secret" => vec!["Secret", "SealedSecret", "ExternalSecret"],
             kind => vec![kind],
         };
         let nearest = sets.iter().find_map(|set| {
             let documents = kinds.iter().flat_map(|kind| set.documents_of_kind(kind));
             let named = documents.filter(|document| {
-                reference["name"] == document.name.name && is_same_namespace(&document.name.namespace, namespace)
+                reference["name"] == document.name.name && may_be_same_namespace(&document.name.namespace, namespace)
             });
             named.map(|document| document.is_reached).max()
         });

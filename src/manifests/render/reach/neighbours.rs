@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use crate::engine::IGNORE;
-use crate::kubernetes::{NamedClient, field};
+use crate::kubernetes::{NamedClient, string_in_map};
 use crate::manifests::boundary::Boundary;
 use crate::manifests::purposes::add_clients;
 use crate::manifests::render::gitops::fields::list_unapplied;
@@ -55,7 +55,7 @@ impl SharedFacts {
         add_clients(&mut repository, set);
         for (service, summaries) in repository.clients {
             for summary in summaries {
-                let client = NamedClient::read(&summary);
+                let client = NamedClient::from_workload_or_summary(&summary);
                 if client.client.proxy.is_some() {
                     self.proxies.push([client.name.namespace.clone(), service.namespace.clone()]);
                 }
@@ -80,7 +80,7 @@ impl SharedFacts {
         {
             let object = document.value();
             let is_annotated =
-                [PURPOSE, IGNORE].iter().any(|key| field(object, "/metadata/annotations", key).is_some());
+                [PURPOSE, IGNORE].iter().any(|key| string_in_map(object, "/metadata/annotations", key).is_some());
             if is_annotated || !list_unapplied(object).is_empty() {
                 for folder in
                     list_deployed_folders(document, &layer_of(document, set.origin()), &document.file, boundary)
@@ -130,6 +130,6 @@ impl Neighbours {
 
 /// Returns true if a change affects a Redis client, or a ConfigMap from which the client gets a server's address.
 pub(super) fn is_reached_client(client: &NamedClient, set: &ManifestSet) -> bool {
-    let mentioning_objects = client.client.mentions.iter().map(|mention| client.place_of(mention).object);
+    let mentioning_objects = client.client.mentions.iter().map(|mention| client.place_of_host_mention(mention).object);
     mentioning_objects.chain([client.name.clone()]).any(|name| set.named(&name).any(|document| document.is_reached))
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::files::ChangedFiles;
 use super::trail::Trail;
-use crate::kubernetes::{ObjectRef, list, text};
+use crate::kubernetes::{ObjectRef, array_at, text_at};
 use crate::manifests::document::Document;
 use crate::manifests::render::kustomize::kustomization::{Input, Role, Scan};
 use crate::manifests::render::kustomize::missing_parts::{MissingPart, PartKind};
@@ -176,7 +176,9 @@ fn list_objects(input: &Input, kustomization: &Value) -> Vec<ObjectRef> {
     } else if input.role == Role::Kustomization {
         for (field, kind) in GENERATORS {
             names.extend(
-                list(kustomization, field).iter().map(|entry| ObjectRef::new("v1", kind, "", text(entry, "/name"))),
+                array_at(kustomization, field)
+                    .iter()
+                    .map(|entry| ObjectRef::new("v1", kind, "", text_at(entry, "/name"))),
             );
         }
     }
@@ -196,11 +198,11 @@ fn list_targets(input: &Input, kustomization: &Value) -> Vec<String> {
     let file = input.file.name.file_name().unwrap_or_default().to_string_lossy();
     let mut names = Vec::new();
     for field in ["/patches", "/patchesJson6902", "/patchesStrategicMerge", "/configMapGenerator", "/secretGenerator"] {
-        for entry in list(kustomization, field).iter().filter(|entry| entry.to_string().contains(&*file)) {
+        for entry in array_at(kustomization, field).iter().filter(|entry| entry.to_string().contains(&*file)) {
             if input.role == Role::Patch && entry.get("target").is_none() {
                 names.extend(Layer::of_file(&input.file).iter().map(|patch| patch.text("metadata/name")));
             } else {
-                names.push(text(entry.get("target").unwrap_or(entry), "/name").to_owned());
+                names.push(text_at(entry.get("target").unwrap_or(entry), "/name").to_owned());
             }
         }
     }

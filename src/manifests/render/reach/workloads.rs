@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use super::neighbours::is_reached_client;
 use crate::engine::{Judged, list_all_service_names};
-use crate::kubernetes::{NamedClient, service_key};
+use crate::kubernetes::{NamedClient, format_service_key};
 use crate::manifests::render::project::Project;
 use crate::manifests::workload::ManifestWorkload;
-use crate::policy::{Declaration, Policies, RepositoryPurposes};
+use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 
 pub(crate) struct ReachedWorkloads<'a> {
@@ -32,7 +32,10 @@ impl<'a> ReachedWorkloads<'a> {
                 .filter(|document| document.is_reached && policies.needs_namespaces());
             reached.namespaces.extend(namespaces.map(|document| document.name.name.as_str()));
             for (service, summaries) in set.clients() {
-                if summaries.iter().any(|summary| is_reached_client(&NamedClient::read(summary), set)) {
+                if summaries
+                    .iter()
+                    .any(|summary| is_reached_client(&NamedClient::from_workload_or_summary(summary), set))
+                {
                     reached.services.insert(service.clone());
                 }
             }
@@ -70,14 +73,16 @@ impl<'a> ReachedWorkloads<'a> {
     fn judge_without_client(&self, workload: &ManifestWorkload) -> Option<BTreeSet<String>> {
         let services = list_all_service_names(&workload.workload, workload.object(), workload.inventory());
         let has_client =
-            services.iter().any(|name| self.services.contains(&service_key(&workload.name().namespace, name)));
+            services.iter().any(|name| self.services.contains(&format_service_key(&workload.name().namespace, name)));
         if !has_client || workload.purpose(self.policies)?.source != PurposeSource::Client {
             return None;
         }
         let purpose = KnownPurpose::declared(Purpose::Cache, PurposeSource::Settings);
-        let declarations = vec![Declaration { purpose, paths: Vec::new(), workloads: Vec::new() }];
-        let policies =
-            self.policies.clone().with_repository(RepositoryPurposes { declarations, ..RepositoryPurposes::default() });
+        let declarations = vec![PurposeDeclaration { purpose, paths: Vec::new(), workloads: Vec::new() }];
+        let policies = self
+            .policies
+            .clone()
+            .with_repository_purposes(RepositoryPurposes { declarations, ..RepositoryPurposes::default() });
         Some(workload.judge(&policies).iter().map(|judged| judged.finding.fingerprint()).collect())
     }
 }

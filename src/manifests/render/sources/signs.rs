@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::namesakes::{Nesting, only_watches};
-use crate::kubernetes::{ObjectRef, may_concern_redis};
+use crate::kubernetes::{ObjectRef, has_redis_keyword};
 
 const SERVERS: [&str; 4] = ["redis", "valkey", "keydb", "dragonfly"];
 /// Substrings of the names of programs that work with a Redis server but are not servers themselves.
@@ -43,7 +43,7 @@ pub(crate) enum Sign {
 impl Sign {
     pub(crate) fn from_text(text: &str) -> Self {
         let text = text.to_ascii_lowercase();
-        if !may_concern_redis(text.as_bytes()) && !names_server(&text) {
+        if !has_redis_keyword(text.as_bytes()) && !names_server(&text) {
             return Self::Absent;
         }
         let documents = text.split("\n---").filter(|document| !only_watches(document));

@@ -17,7 +17,7 @@ use crate::manifests::render::sources::bundled::{bundles_server, depends_on_bund
 use crate::manifests::render::sources::paths::Named;
 use crate::manifests::render::sources::signs::Sign;
 use crate::manifests::render::trace::layer::Layer;
-use crate::workload::Chart as PublicChart;
+use crate::workload::KnownChart as PublicChart;
 use crate::yaml::Diagnostic;
 
 /// The keys that occur in the values of a deployment, but not in the settings of a Redis client.
@@ -50,7 +50,11 @@ pub(super) fn name_files(
         }
         let is_of_server = is_of_server_chart(&values.value, &names, &text);
         if is_of_server || (is_named_values && turns_on_server(&values, &names)) {
-            let charts = if is_of_server { PublicChart::guess(&values.value, &names.join("/")) } else { Vec::new() };
+            let charts = if is_of_server {
+                PublicChart::guess_from_values_file(&values.value, &names.join("/"))
+            } else {
+                Vec::new()
+            };
             let chart = find_chart(context, &values.value);
             diagnostics.push(ask_for_chart(chart.as_ref(), file, &charts));
             if let Some(chart) = chart.filter(|chart| may_run_server(chart, &values)) {
@@ -94,7 +98,10 @@ fn write_entry(context: &Inventory, chart: &Chart, values_file: &Named) -> Chart
 fn ask_for_chart(chart: Option<&Chart>, values_file: &Named, guessed_charts: &[&PublicChart]) -> Diagnostic {
     let (chart, missing) = match (chart, guessed_charts) {
         (Some(chart), _) => (quote(&chart.folder.label()), "their chart".to_owned()),
-        (None, [chart]) => (chart.folder(), format!("their chart's folder ({} makes one)", chart.pull_command())),
+        (None, [chart]) => (
+            chart.vendored_folder_path(),
+            format!("their chart's folder ({} makes one)", chart.format_helm_pull_command()),
+        ),
         (None, _) => ("CHART".to_owned(), "their chart's folder (helm pull --untar makes one)".to_owned()),
     };
     let message = format!("these Helm values may run Redis and are not judged until you name {missing}");

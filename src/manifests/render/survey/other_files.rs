@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::command::{PIPE, describe, quote};
 use super::inventory::{Inventory, MAX_BYTES};
 use super::server_lines::{Form, Patterns, ServerLine};
-use crate::kubernetes::may_concern_server;
+use crate::kubernetes::has_redis_or_dragonfly_keyword;
 use crate::manifests::files::{CHART, folder_of, has_ending};
 use crate::manifests::parallel::map_in_parallel;
 use crate::manifests::read_bounded::read_file;
@@ -93,7 +93,7 @@ fn read_related(file: &Path) -> Option<String> {
     fs::metadata(file).ok().filter(|metadata| metadata.is_file() && metadata.len() <= MAX_BYTES)?;
     let mut bytes = read_file(file).ok().filter(|bytes| !bytes.contains(&0))?;
     bytes.make_ascii_lowercase();
-    if !may_concern_server(&bytes) {
+    if !has_redis_or_dragonfly_keyword(&bytes) {
         return None;
     }
     Some(String::from_utf8_lossy(&bytes).into_owned())

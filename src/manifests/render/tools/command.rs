@@ -17,7 +17,7 @@ use tempfile::TempDir;
 
 use super::confine::{find_program, spawn_offline};
 use super::helm_guard::{CAPABILITIES, GUARD, MAX_OUTPUT, TEMPLATE};
-use crate::kubernetes::text;
+use crate::kubernetes::text_at;
 use crate::manifests::boundary::Boundary;
 use crate::manifests::parallel::map_on_threads;
 use crate::manifests::render::chart_store::archive;
@@ -238,10 +238,10 @@ impl Tools {
                 TIME_LIMIT,
             );
             let added: Vec<Value> = serde_json::from_str(&listed.unwrap_or_default()).unwrap_or_default();
-            let Some(entry) = added.iter().find(|entry| text(entry, "/url").trim_end_matches('/') == address) else {
+            let Some(entry) = added.iter().find(|entry| text_at(entry, "/url").trim_end_matches('/') == address) else {
                 return Ok(None);
             };
-            let alias = text(entry, "/name");
+            let alias = text_at(entry, "/name");
             let mut command = Command::new(find_helm()?);
             command.env(INDEX_FOLDER, self.scratch()?).args(["repo", "update", "--", alias]);
             // An error is ignored here, because `helm pull` later reports a clearer cause, such as a refused login.

@@ -17,7 +17,7 @@ use crate::manifests::render::helm::environment::Environment;
 use crate::manifests::render::helm::section::Subject;
 use crate::manifests::render::helm::template::Template;
 use crate::manifests::render::sources::paths::Named;
-use crate::policy::Ignored;
+use crate::policy::IgnoredRule;
 use crate::purpose::Purpose;
 use crate::workload::HELM_VALUES;
 use crate::yaml::{Location, Span};
@@ -49,7 +49,7 @@ pub(crate) struct Origin {
     /// The folders of the chart's `file://` dependencies, keyed by dependency name.
     pub(in crate::manifests::render) dependencies: BTreeMap<String, Named>,
     /// The rules that the release's annotation switches off.
-    pub(crate) ignored: Vec<Ignored>,
+    pub(crate) ignored: Vec<IgnoredRule>,
     /// The purpose that the release declares.
     pub(crate) purpose: Option<Purpose>,
 }

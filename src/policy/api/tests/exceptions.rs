@@ -1,6 +1,6 @@
 //! Tests the error messages for invalid `RedisPolicyException` objects.
 
-use super::{parse, refuses};
+use super::{assert_load_errors, load_policy_text};
 
 const EXCEPTION: &str = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicyException\nmetadata: {name: x, namespace: platform}\nspec:\n\
                          \x20 workload: {apiVersion: apps/v1, kind: StatefulSet, namespace: shop, name: ledger}\n  rules: [maxmemory-missing]\n\
@@ -8,13 +8,13 @@ const EXCEPTION: &str = "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicyExc
 
 #[test]
 fn reports_misspelt_names_and_invalid_dates() {
-    let exception = parse(EXCEPTION).unwrap().exceptions.pop().unwrap();
+    let exception = load_policy_text(EXCEPTION).unwrap().exceptions.pop().unwrap();
     assert_eq!(exception.title(), "RedisPolicyException platform/x");
     let wrong = EXCEPTION
         .replace("maxmemory-missing", "maxmemory-mising")
         .replace("03-01", "02-30")
         .replace("name: ledger", "nam: ledger");
-    refuses(
+    assert_load_errors(
         &wrong,
         &[
             "mine.yaml:5: spec.workload.nam: there is no field `nam`; did you mean `name`?",
@@ -22,7 +22,7 @@ fn reports_misspelt_names_and_invalid_dates() {
         ],
     );
     let wrong = wrong.replace("nam: ledger", "name: ledger");
-    refuses(
+    assert_load_errors(
         &wrong,
         &[
             "mine.yaml:6: spec.rules[0]: there is no rule `maxmemory-mising`; did you mean `maxmemory-missing`? (`plimsoll rules` lists them)",
@@ -30,7 +30,7 @@ fn reports_misspelt_names_and_invalid_dates() {
         ],
     );
     assert!(
-        parse(&EXCEPTION.replace(", namespace: platform", ""))
+        load_policy_text(&EXCEPTION.replace(", namespace: platform", ""))
             .unwrap_err()
             .to_string()
             .contains("`namespace` is required")
@@ -41,12 +41,12 @@ fn reports_misspelt_names_and_invalid_dates() {
 #[track_caller]
 fn assert_errors_after_replacing(from: &str, to: &str, expected: &[&str]) {
     assert!(EXCEPTION.contains(from), "{from}");
-    refuses(&EXCEPTION.replace(from, to), expected);
+    assert_load_errors(&EXCEPTION.replace(from, to), expected);
 }
 
 #[test]
 fn rejects_an_exception_that_could_never_match() {
-    assert_eq!(parse(EXCEPTION).unwrap().exceptions.len(), 1);
+    assert_eq!(load_policy_text(EXCEPTION).unwrap().exceptions.len(), 1);
     for (kind, right) in [("Statefulset", "StatefulSet"), ("sts", "StatefulSet"), ("deployments", "Deployment")] {
         let expected = format!("mine.yaml:5: spec.workload.kind: `{kind}` is not a kind; write {right}");
         assert_errors_after_replacing("kind: StatefulSet", &format!("kind: {kind}"), &[&expected]);
@@ -82,11 +82,11 @@ fn rejects_an_exception_that_could_never_match() {
             "mine.yaml:6: spec.rules[3]: `unknown-fact` is reported and never denied, so no exception applies to it",
         ],
     );
-    refuses(
+    assert_load_errors(
         &format!("{EXCEPTION}---\n{EXCEPTION}"),
         &["mine.yaml:12: metadata.name: there are two exceptions platform/x; only one of them can be in a cluster"],
     );
     // The kind of an operator, and a custom rule of any policy.
     let other = EXCEPTION.replace("apps/v1, kind: StatefulSet", "databases.spotahome.com/v1, kind: RedisFailover");
-    assert!(parse(&other.replace("[maxmemory-missing]", "[custom/payments.eu/lacks-team]")).is_ok());
+    assert!(load_policy_text(&other.replace("[maxmemory-missing]", "[custom/payments.eu/lacks-team]")).is_ok());
 }

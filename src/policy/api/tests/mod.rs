@@ -4,27 +4,27 @@ mod diagnostics;
 mod exceptions;
 mod reading;
 
-use super::files::{Loaded, read_policies};
+use super::files::{LoadedPolicyFiles, load_policy_files};
 use crate::policy::model::Policy;
 use crate::yaml::Diagnostics;
 
-fn written(spec: &str) -> String {
+fn policy_yaml_with_spec(spec: &str) -> String {
     format!("apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {{name: mine}}\nspec:\n{spec}\n")
 }
 
-fn parse(text: &str) -> Result<Loaded, Diagnostics> {
-    read_policies(&crate::policy::Defaults::default(), &[("mine.yaml".to_owned(), text.to_owned())])
+fn load_policy_text(text: &str) -> Result<LoadedPolicyFiles, Diagnostics> {
+    load_policy_files(&crate::policy::InstallationDefaults::default(), &[("mine.yaml".to_owned(), text.to_owned())])
 }
 
 #[track_caller]
-fn one(spec: &str) -> Policy {
-    parse(&written(spec)).unwrap().policies.pop().unwrap()
+fn load_policy_with_spec(spec: &str) -> Policy {
+    load_policy_text(&policy_yaml_with_spec(spec)).unwrap().policies.pop().unwrap()
 }
 
 /// Asserts that parsing `text` fails with exactly the `expected` messages, ignoring column numbers.
 #[track_caller]
-fn refuses(text: &str, expected: &[&str]) {
-    let errors = parse(text).unwrap_err().0;
+fn assert_load_errors(text: &str, expected: &[&str]) {
+    let errors = load_policy_text(text).unwrap_err().0;
     let reported: Vec<String> = errors.iter().map(|error| without_column(&error.to_string())).collect();
     assert_eq!(reported, expected);
 }

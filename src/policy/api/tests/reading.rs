@@ -1,9 +1,9 @@
 //! Tests the values that are read from valid policies.
 
-use super::one;
+use super::load_policy_with_spec;
 use crate::policy::action::{Action, Mode};
-use crate::policy::api::files::read_policies;
-use crate::policy::api::load::profile;
+use crate::policy::api::files::load_policy_files;
+use crate::policy::api::load::load_profile;
 use crate::policy::api::schema::{DeliveryMode, OnError, Replaces};
 use crate::policy::model::Policy;
 use crate::policy::profiles::{PROFILE_NAMES, PROFILES};
@@ -12,7 +12,7 @@ use crate::rules::{self, Door, Doors, Severity};
 #[test]
 fn every_profile_has_a_setting_for_every_rule() {
     for name in PROFILE_NAMES {
-        let policy = profile(name, None).unwrap();
+        let policy = load_profile(name, None).unwrap();
         assert_eq!(policy.rules.len(), rules::entries().count(), "{name}");
     }
 }
@@ -21,12 +21,17 @@ fn every_profile_has_a_setting_for_every_rule() {
 fn the_shipped_policies_can_be_applied_together() {
     let shipped: Vec<(String, String)> =
         PROFILES.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
-    assert_eq!(read_policies(&crate::policy::Defaults::default(), &shipped).unwrap().policies.len(), PROFILES.len());
+    assert_eq!(
+        load_policy_files(&crate::policy::InstallationDefaults::default(), &shipped).unwrap().policies.len(),
+        PROFILES.len()
+    );
 }
 
 #[test]
 fn extends_a_profile_rule_by_rule() {
-    let policy = one("  extends: production\n  maxmemory: {ratio: 0.6}\n  rules:\n    too-few-sentinels: warn");
+    let policy = load_policy_with_spec(
+        "  extends: production\n  maxmemory: {ratio: 0.6}\n  rules:\n    too-few-sentinels: warn",
+    );
     assert_eq!(policy.action("too-few-sentinels", Severity::High).0, Action::Warn);
     assert_eq!(policy.action("maxmemory-above-ratio", Severity::Medium).0, Action::Deny);
     assert_eq!(policy.derivation.ratio.to_string(), "0.6");
@@ -36,7 +41,7 @@ fn extends_a_profile_rule_by_rule() {
 /// setting `params` replaces the profile's parameters.
 #[test]
 fn a_rule_entry_inherits_unset_fields_from_the_profile() {
-    let policy_with = |entry: &str| one(&format!("  extends: production\n  rules:\n    {entry}"));
+    let policy_with = |entry: &str| load_policy_with_spec(&format!("  extends: production\n  rules:\n    {entry}"));
     let actions = |policy: &Policy| {
         [Severity::High, Severity::Medium, Severity::Low]
             .map(|severity| policy.action("quorum-not-majority", severity).0)
@@ -56,7 +61,7 @@ fn a_rule_entry_inherits_unset_fields_from_the_profile() {
 
 #[test]
 fn reads_every_field_of_the_spec() {
-    let policy = one(
+    let policy = load_policy_with_spec(
         "  extends: production\n  priority: 100\n  match:\n    namespaces: [shop]\n    namespaceSelector: {matchLabels: {team: x}}\n\
          \x20   selector: {matchExpressions: [{key: tier, operator: In, values: [gold]}]}\n    flavours: [bitnami]\n    topologies: [sentinel]\n\
          \x20 mode: warn\n  maxmemory: {derive: ratio, ratio: 0.5, writesPerSecond: 200, snapshotSeconds: 30, override: true}\n\
@@ -77,7 +82,7 @@ fn reads_every_field_of_the_spec() {
 #[test]
 fn reads_both_off_and_false_as_the_action_off() {
     for off in ["off", "false"] {
-        let policy = one(&format!(
+        let policy = load_policy_with_spec(&format!(
             "  rules:\n    too-few-sentinels: {off}\n    probe-delay-short: {{action: warn, severities: {{low: {off}}}}}"
         ));
         assert_eq!(policy.action("too-few-sentinels", Severity::High).0, Action::Off);
@@ -87,9 +92,9 @@ fn reads_both_off_and_false_as_the_action_off() {
 
 #[test]
 fn rules_newer_than_the_ruleset_only_audit() {
-    let policy = one("  extends: production\n  ruleset: \"0.0\"");
+    let policy = load_policy_with_spec("  extends: production\n  ruleset: \"0.0\"");
     assert_eq!(policy.action("config-not-accepted", Severity::High), (Action::Audit, Action::Audit));
-    let policy = one("  extends: production\n  ruleset: \"0.1\"");
+    let policy = load_policy_with_spec("  extends: production\n  ruleset: \"0.1\"");
     assert_eq!(policy.action("config-not-accepted", Severity::High).0, Action::Deny);
 }
 
@@ -100,20 +105,20 @@ fn a_new_rule_denies_only_if_the_policy_names_it_or_its_ruleset() {
         let actions = new_rules.iter().map(|info| policy.action(info.id, info.severity));
         actions.map(|(action, otherwise)| action.max(otherwise)).max().unwrap()
     };
-    assert_eq!(strongest(&profile("production", None).unwrap()), Action::Warn);
-    assert_eq!(strongest(&one("  extends: production")), Action::Warn);
+    assert_eq!(strongest(&load_profile("production", None).unwrap()), Action::Warn);
+    assert_eq!(strongest(&load_policy_with_spec("  extends: production")), Action::Warn);
     let named = "  extends: production\n  rules: {cpu-request-low: deny}";
-    assert_eq!(strongest(&one(named)), Action::Deny);
-    assert_eq!(strongest(&one(&format!("{named}\n  ruleset: \"0.1\""))), Action::Audit);
-    assert_eq!(strongest(&profile("production", "0.1".parse().ok()).unwrap()), Action::Audit);
+    assert_eq!(strongest(&load_policy_with_spec(named)), Action::Deny);
+    assert_eq!(strongest(&load_policy_with_spec(&format!("{named}\n  ruleset: \"0.1\""))), Action::Audit);
+    assert_eq!(strongest(&load_profile("production", "0.1".parse().ok()).unwrap()), Action::Audit);
 }
 
 #[test]
 fn a_rule_is_active_only_at_its_doors() {
-    let policy = profile("baseline", None).unwrap();
+    let policy = load_profile("baseline", None).unwrap();
     for door in [Door::Admission, Door::Files, Door::Cluster] {
-        assert!(policy.active_at(door).all(|setting| setting.info.doors.include(door)), "{door:?}");
+        assert!(policy.list_rules_active_at(door).all(|setting| setting.info.doors.include(door)), "{door:?}");
     }
-    let compares = |door| policy.active_at(door).any(|setting| setting.info.doors == Doors::ADMISSION);
+    let compares = |door| policy.list_rules_active_at(door).any(|setting| setting.info.doors == Doors::ADMISSION);
     assert!(compares(Door::Admission) && !compares(Door::Files) && !compares(Door::Cluster));
 }

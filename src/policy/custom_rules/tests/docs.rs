@@ -25,7 +25,7 @@ fn cel_examples_compile_and_evaluate() {
     assert!(examples.len() >= 10, "{examples:?}");
     for text in examples {
         let expression = Expression::condition(&LANGUAGE, text).unwrap_or_else(|error| panic!("{text}: {error}"));
-        for model in [samples::full(), samples::empty()] {
+        for model in [samples::build_full_model(), samples::build_empty_model()] {
             expression.holds(&LANGUAGE.context(&model, &[])).unwrap_or_else(|error| panic!("{text}: {error}"));
         }
     }
@@ -56,7 +56,7 @@ fn field_reference_matches_the_field_table() {
 /// Formats a Markdown table of the fields of each object type, under the first path that reaches the type.
 fn format_field_tables() -> String {
     let mut text = String::new();
-    let workload = schema::workload();
+    let workload = schema::build_workload_schema();
     let mut queue: Vec<(String, &'static [Field], &Value)> = vec![("workload".to_owned(), WORKLOAD, &workload)];
     let mut visited: Vec<&'static [Field]> = Vec::new();
     while !queue.is_empty() {
@@ -69,14 +69,14 @@ fn format_field_tables() -> String {
         for field in fields.iter().take_while(|field| field.name != "labels") {
             let null = if field.nullable { " or null" } else { "" };
             let example = field.example.replace('|', "\\|");
-            let described = schema::property(object, field.name);
-            let (kind, meaning) = (field.kind.name(), schema::meaning(described));
+            let described = schema::find_property_schema(object, field.name);
+            let (kind, meaning) = (field.kind.name(), schema::read_description(described));
             writeln!(text, "| `{}` | {kind}{null} | {meaning} | `{example}` |", field.name).unwrap();
             let path = format!("{path}.{}", field.name);
             match field.kind {
                 FieldType::Object(inner) => queue.push((path, inner, described)),
                 FieldType::List(FieldType::Object(inner), _) => {
-                    queue.push((format!("{path}[…]"), inner, schema::entry(described)));
+                    queue.push((format!("{path}[…]"), inner, schema::find_item_schema(described)));
                 }
                 _ => {}
             }
@@ -100,7 +100,7 @@ fn full_sample_has_the_fields_that_inspect_prints() {
         model[field.name] = Value::Null;
     }
     let keys = |value: &Value| value.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
-    let sample = samples::full();
+    let sample = samples::build_full_model();
     assert_eq!(keys(&model), keys(&sample));
     for pointer in [
         "/containers/0",

@@ -109,7 +109,7 @@ proptest! {
     fn type_checked_expression_evaluates_without_error(text in bool_expression()) {
         match Expression::condition(&LANGUAGE, &text) {
             Ok(expression) => {
-                let result = expression.holds(&LANGUAGE.context(&samples::full(), &[]));
+                let result = expression.holds(&LANGUAGE.context(&samples::build_full_model(), &[]));
                 prop_assert!(result.is_ok(), "{}: {:?}", text, result);
             }
             Err(diagnostic) => prop_assert!(!diagnostic.to_string().contains("don't fit together"), "{}: {}", text, diagnostic),

@@ -8,26 +8,26 @@ use crate::policy::custom_rules::workload::WORKLOAD;
 use crate::workload::WorkloadView;
 
 /// Returns the JSON Schema of the workload model, with all references inlined.
-pub(super) fn workload() -> Value {
+pub(super) fn build_workload_schema() -> Value {
     let mut settings = SchemaSettings::draft2020_12().for_serialize();
     settings.inline_subschemas = true;
     settings.into_generator().into_root_schema_for::<WorkloadView>().to_value()
 }
 
 /// Returns the schema of the property `name` of an object's schema.
-pub(super) fn property<'s>(object: &'s Value, name: &str) -> &'s Value {
+pub(super) fn find_property_schema<'s>(object: &'s Value, name: &str) -> &'s Value {
     let schema = &without_null(object)["properties"][name];
     assert!(schema.is_object(), "{name} is not described");
     schema
 }
 
 /// Returns the schema of a list's items.
-pub(super) fn entry(list: &Value) -> &Value {
+pub(super) fn find_item_schema(list: &Value) -> &Value {
     &without_null(list)["items"]
 }
 
 /// Returns the description in a field's schema, joined into one line.
-pub(super) fn meaning(field: &Value) -> String {
+pub(super) fn read_description(field: &Value) -> String {
     field["description"].as_str().unwrap().replace('\n', " ")
 }
 
@@ -51,7 +51,7 @@ fn type_name(schema: &Value) -> Option<&str> {
 fn the_table_has_the_fields_that_are_described() {
     // The fields from `labels` on are only for custom rules, and `inspect` does not print them.
     let printed: Vec<Field> = WORKLOAD.iter().copied().take_while(|field| field.name != "labels").collect();
-    let mut described = workload();
+    let mut described = build_workload_schema();
     // A custom rule reads a component under its own kind and name, so only `inspect` has this field.
     described["properties"].as_object_mut().unwrap().shift_remove("component").unwrap();
     assert_agreement("workload", &printed, &described);
@@ -83,7 +83,7 @@ fn assert_agreement(path: &str, fields: &[Field], object: &Value) {
         match field.kind {
             FieldType::Object(inner) => assert_agreement(&path, inner, schema),
             FieldType::List(FieldType::Object(inner), _) => {
-                assert_agreement(&format!("{path}[…]"), inner, entry(schema));
+                assert_agreement(&format!("{path}[…]"), inner, find_item_schema(schema));
             }
             _ => {}
         }

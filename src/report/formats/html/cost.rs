@@ -51,9 +51,9 @@ fn render_group(outlook: Outlook, rules: &RuleCounts) -> Markup {
             strong { (counted(rules.values().sum(), "finding")) } ": "
             @match outlook {
                 Outlook::FixedAtCreation => {
-                    (outlook.words()) ". One that already runs may keep them; " code { "plimsoll audit" } " shows which."
+                    (outlook.description()) ". One that already runs may keep them; " code { "plimsoll audit" } " shows which."
                 }
-                Outlook::FixedAtRollout => { (outlook.words()) "." }
+                Outlook::FixedAtRollout => { (outlook.description()) "." }
                 Outlook::FixedIfAdopted => {
                     "fixed only in workloads that you annotate " code { "plimsoll.dev/adopt=true" }
                     ", because the data may not fit, or no node may have room for the larger request."
@@ -148,12 +148,12 @@ fn render_namespaces(namespaces: &[SavedNamespace]) -> Markup {
 /// Renders the allocatable memory of the nodes, and how much of it remains after the next rollouts.
 fn render_nodes(report: &SavedReport) -> Markup {
     let Some(nodes) = report.sections.nodes else { return html! {} };
-    let remaining_bytes = nodes.left_after(sum_added(report));
+    let remaining_bytes = nodes.free_bytes_after_adding(sum_added(report));
     html! {
         p {
             "The schedulable nodes have " (amount(nodes.allocatable)) " of memory, of which " (amount(nodes.requested))
             " is requested now"
-            @if nodes.left_after(0) < 0 { ", so " (amount(nodes.left_after(0).unsigned_abs())) " is missing already" }
+            @if nodes.free_bytes_after_adding(0) < 0 { ", so " (amount(nodes.free_bytes_after_adding(0).unsigned_abs())) " is missing already" }
             ". After these rollouts "
             @if remaining_bytes < 0 { strong { (amount(remaining_bytes.unsigned_abs())) " will be missing" } }
             @else { (amount(remaining_bytes.unsigned_abs())) " will be left" }

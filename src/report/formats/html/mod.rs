@@ -22,7 +22,7 @@ use sha2::{Digest, Sha256};
 
 use self::filters::{name_group, render_filters};
 use self::row::{Row, build_rows, render_headings};
-use crate::kubernetes::{ObjectRef, printable_lines};
+use crate::kubernetes::{ObjectRef, to_printable_lines};
 use crate::report::forecast::Forecast;
 use crate::report::page::counted;
 use crate::report::saved::{SavedReport, format_time};
@@ -47,7 +47,7 @@ pub(super) fn write(
     forecast: &Forecast,
     options: &PageOptions,
 ) -> io::Result<()> {
-    writeln!(out, "{}", printable_lines(&render_page(report, forecast, options).into_string()))
+    writeln!(out, "{}", to_printable_lines(&render_page(report, forecast, options).into_string()))
 }
 
 fn render_page(report: &SavedReport, forecast: &Forecast, options: &PageOptions) -> Markup {

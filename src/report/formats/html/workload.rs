@@ -112,7 +112,7 @@ fn render_finding(finding: &SavedFinding, same_cause_groups: &[Counted], forecas
     let outcome = match forecast.outlook(finding) {
         Some(Outlook::Stays) if finding.action == Action::Deny => Some("denied when the workload is created"),
         None | Some(Outlook::Stays) => None,
-        Some(outlook) => Some(outlook.words()),
+        Some(outlook) => Some(outlook.description()),
     };
     html! {
         li.quiet[!finding.counts() || finding.is_unknown()] {

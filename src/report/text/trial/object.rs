@@ -4,7 +4,7 @@ use std::io;
 
 use anstyle::{AnsiColor, Style};
 
-use crate::kubernetes::printable;
+use crate::kubernetes::to_printable_line;
 use crate::report::page::{BOLD, DIM, Page};
 use crate::report::text::object_diff::write_diff;
 use crate::report::text::wrapping::{page_width, wrap, write_wrapped};
@@ -21,7 +21,7 @@ const CODE_DEPTH: usize = 6;
 
 pub(super) fn write_object(page: &mut Page<'_>, object: &TriedObject) -> io::Result<()> {
     let (style, result) = describe_result(&object.result);
-    writeln!(page.out, "  {BOLD}{}{BOLD:#} {style}{result}{style:#}", printable(&object.name))?;
+    writeln!(page.out, "  {BOLD}{}{BOLD:#} {style}{result}{style:#}", to_printable_line(&object.name))?;
     for note in &object.notes {
         write_wrapped(page, INDENT, DIM, note)?;
     }
@@ -92,7 +92,7 @@ fn write_denial(page: &mut Page<'_>, denial: &Denial) -> io::Result<()> {
     for line in lines {
         let depth = line.len() - line.trim_start().len();
         if depth >= CODE_DEPTH {
-            writeln!(page.out, "{:INDENT$}{BAD}{}{BAD:#}", "", printable(line))?;
+            writeln!(page.out, "{:INDENT$}{BAD}{}{BAD:#}", "", to_printable_line(line))?;
         } else {
             write_wrapped(page, INDENT + depth, BAD, line)?;
         }

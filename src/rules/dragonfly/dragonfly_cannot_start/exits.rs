@@ -43,7 +43,9 @@ const VALIDATORS: [FlagValidator; 11] = [
     },
     FlagValidator {
         flag: "cluster_node_id",
-        refuses: |server, _| server.flags.get("cluster_mode").value().is_some_and(|mode| mode.value == "emulated"),
+        refuses: |server, _| {
+            server.flags.get_effective_value("cluster_mode").value().is_some_and(|mode| mode.value == "emulated")
+        },
         reason: "is set for an emulated cluster",
         advice: "remove the flag",
     },
@@ -84,7 +86,7 @@ const VALIDATORS: [FlagValidator; 11] = [
     FlagValidator {
         flag: "memcached_port",
         refuses: |server, _| {
-            server.flags.get("port").needs().is_none()
+            server.flags.get_effective_value("port").needs().is_none()
                 && server.memcached_port().is_some_and(|port| Some(port) == server.port_reachable_by_other_pods(""))
         },
         reason: "is also the main port",
@@ -117,7 +119,7 @@ pub(super) fn find_startup_errors(scene: &Scene, server: &DragonflyServer) -> Ve
     }
     exits.extend(find_unknown_flag(server));
     for FlagValidator { flag, refuses, reason: why, advice } in VALIDATORS {
-        if let Some(setting) = server.flags.get(flag).value()
+        if let Some(setting) = server.flags.get_effective_value(flag).value()
             && !setting.value.is_empty()
             && refuses(server, &setting.value)
         {
@@ -140,7 +142,7 @@ fn is_invalid_dbfilename(server: &DragonflyServer, file_name: &str) -> bool {
         return true;
     }
     let Some((_, extension)) = file_name.trim_start_matches('.').rsplit_once('.') else { return false };
-    let has_own_format = server.flags.get("df_snapshot_format").is_unset()
+    let has_own_format = server.flags.get_effective_value("df_snapshot_format").is_unset()
         || server.is_flag_enabled("df_snapshot_format") == Tristate::Yes;
     has_own_format || !extension.eq_ignore_ascii_case("rdb")
 }
@@ -171,11 +173,11 @@ fn may_be_valid_flag(server: &DragonflyServer, name: &str) -> bool {
 }
 
 fn find_unknown_flag(server: &DragonflyServer) -> Option<DragonflyStartupError> {
-    if !server.flags.get("undefok").is_unset() {
+    if !server.flags.get_effective_value("undefok").is_unset() {
         return None;
     }
     // Skip words such as `-1`: a negative number is not a flag, but the value of the preceding flag.
-    let mut flags = server.flags.written().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
+    let mut flags = server.flags.list_explicit_flags().filter(|(name, ..)| name.starts_with(char::is_alphabetic));
     let (.., at) = flags
         .find(|(name, ..)| !may_be_valid_flag(server, name) && !name.strip_prefix("no").is_some_and(is_known_flag))?;
     Some(DragonflyStartupError {
@@ -190,12 +192,12 @@ fn find_unknown_variable(server: &DragonflyServer) -> Option<DragonflyStartupErr
     // `DFLY_PASSWORD` is skipped, because a separate check reports that variable.
     let name = server
         .flags
-        .variable_names()
+        .list_flags_set_by_env()
         .find(|name| !matches!(*name, "DEV_ENV" | "PASSWORD") && !may_be_valid_flag(server, name))?;
     let lowercase = name.to_ascii_lowercase();
     let mut exit = DragonflyStartupError {
         topic: "variable",
-        at: server.flags.variable_place(name),
+        at: server.flags.place_of_env_for_flag(name),
         reason: "a variable begins with DFLY_, and names none of its flags".to_owned(),
         advice: "remove the variable, or give it another prefix".to_owned(),
     };

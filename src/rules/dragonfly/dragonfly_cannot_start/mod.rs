@@ -223,10 +223,10 @@ fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) 
         );
     }
     // With `--undefok`, Dragonfly may ignore unknown flags instead of exiting.
-    if server.flags.written().any(|(name, ..)| name == "undefok") {
+    if server.flags.list_explicit_flags().any(|(name, ..)| name == "undefok") {
         return None;
     }
-    for (name, _, at) in server.flags.written() {
+    for (name, _, at) in server.flags.list_explicit_flags() {
         // The message quotes a flag only if it is a known Redis directive: any other argument may be a secret.
         let (message, advice) = if name.contains(' ') && name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
             ("a flag and its value are one word with a blank".to_owned(), "write it as `--flag=value`")
@@ -252,7 +252,7 @@ fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) 
 
 fn check_password_settings_allow_start(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
     let release = server.major_minor_version();
-    if server.flags.has_variable("PASSWORD")
+    if server.flags.has_env_for_flag("PASSWORD")
         && release.is_none_or(|release| release >= FIRST_RELEASE_REFUSING_DFLY_PASSWORD)
     {
         let at = scene.workload().place(server.container.at.key("env"));
@@ -268,7 +268,7 @@ fn check_password_settings_allow_start(scene: &Scene, server: &DragonflyServer) 
     if server.is_flag_enabled("tls") != Tristate::Yes || !server.lacks_requirepass() || !lacks_authority {
         return None;
     }
-    let at = server.flags.get("tls").value()?.origin.clone();
+    let at = server.flags.get_effective_value("tls").value()?.origin.clone();
     let message = "Dragonfly exits at its start: TLS is on without a password or a CA for client certificates";
     Some(
         build_startup_finding(scene, server, "password", at, message)

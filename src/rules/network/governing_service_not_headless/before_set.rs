@@ -6,7 +6,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{field, json, list, text};
+use crate::kubernetes::{array_at, json, string_in_map, text_at};
 
 /// The annotation that makes Plimsoll create a Service as headless, although no StatefulSet names the Service yet.
 const HEADLESS_ANNOTATION: &str = "plimsoll.dev/headless";
@@ -19,15 +19,15 @@ const REDIS_PORTS: [i64; 3] = [6379, 26379, CLUSTER_BUS_PORT];
 /// Returns true if a Service has the annotation `plimsoll.dev/headless` and can be made headless. Every port must equal
 /// its `targetPort`, because no StatefulSet is known yet that could resolve a named port.
 pub(super) fn has_usable_headless_annotation(service: &Value) -> bool {
-    field(service, "/metadata/annotations", HEADLESS_ANNOTATION) == Some("true")
+    string_in_map(service, "/metadata/annotations", HEADLESS_ANNOTATION) == Some("true")
         && can_be_headless(service)
-        && list(service, "/spec/ports").iter().all(port_equals_target_port)
+        && array_at(service, "/spec/ports").iter().all(port_equals_target_port)
 }
 
 /// Returns true if the name, the selector and the ports all suggest that this is the headless Service of a Redis.
 /// Charts use named target ports; such a port is assumed to equal the Service's port, as a headless Service requires.
 pub(super) fn looks_like_headless_redis_service(service: &Value) -> bool {
-    let ports = list(service, "/spec/ports");
+    let ports = array_at(service, "/spec/ports");
     has_headless_name_suffix(service)
         && can_be_headless(service)
         && selects_redis_pods(service)
@@ -39,7 +39,7 @@ pub(super) fn looks_like_headless_redis_service(service: &Value) -> bool {
 /// Returns true for a Service that has the Redis Cluster bus port and can be made headless. The clients of a Cluster
 /// connect to each Pod directly, so they need no cluster IP either.
 pub(super) fn looks_like_redis_cluster_service(service: &Value) -> bool {
-    let ports = list(service, "/spec/ports");
+    let ports = array_at(service, "/spec/ports");
     can_be_headless(service)
         && json::at(service, "/spec/selector").and_then(Value::as_object).is_some_and(|selector| !selector.is_empty())
         && !selects_one_pod(service)
@@ -54,16 +54,16 @@ fn port_may_equal_target_port(port: &Value) -> bool {
 }
 
 fn has_headless_name_suffix(service: &Value) -> bool {
-    let name = text(service, "/metadata/name");
+    let name = text_at(service, "/metadata/name");
     name.ends_with("-headless") || name.ends_with("-hl")
 }
 
 /// Returns true if the Service is of type `ClusterIP` and sets neither a cluster IP nor external IPs.
 fn can_be_headless(service: &Value) -> bool {
     has_type_cluster_ip(service)
-        && text(service, "/spec/clusterIP").is_empty()
-        && list(service, "/spec/clusterIPs").is_empty()
-        && list(service, "/spec/externalIPs").is_empty()
+        && text_at(service, "/spec/clusterIP").is_empty()
+        && array_at(service, "/spec/clusterIPs").is_empty()
+        && array_at(service, "/spec/externalIPs").is_empty()
 }
 
 /// Returns true if a value of the Service's selector contains a Redis name. A Redis name in the Service's labels counts
@@ -72,14 +72,14 @@ fn can_be_headless(service: &Value) -> bool {
 fn selects_redis_pods(service: &Value) -> bool {
     let Some(selector) = json::at(service, "/spec/selector").and_then(Value::as_object) else { return false };
     let is_own_release = !selector.is_empty()
-        && selector.iter().all(|(key, value)| field(service, "/metadata/labels", key) == value.as_str());
+        && selector.iter().all(|(key, value)| string_in_map(service, "/metadata/labels", key) == value.as_str());
     list_map_values_at(service, "/spec/selector").any(contains_redis_product_name)
         || (is_own_release && list_map_values_at(service, "/metadata/labels").any(contains_redis_product_name))
 }
 
 /// Returns true if the Service selects one Pod by name, which gives that Pod a stable address.
 fn selects_one_pod(service: &Value) -> bool {
-    field(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some()
+    string_in_map(service, "/spec/selector", "statefulset.kubernetes.io/pod-name").is_some()
 }
 
 fn contains_redis_product_name(text: &str) -> bool {
@@ -89,7 +89,9 @@ fn contains_redis_product_name(text: &str) -> bool {
 /// Returns the evidence, as part of a message, that Redis Pods find each other through a Service that has a cluster IP;
 /// `None` if the Service may be for clients.
 pub(super) fn find_evidence_of_peer_discovery(service: &Value) -> Option<&'static str> {
-    if text(service, "/spec/clusterIP") == "None" || !has_type_cluster_ip(service) || !looks_like_redis_service(service)
+    if text_at(service, "/spec/clusterIP") == "None"
+        || !has_type_cluster_ip(service)
+        || !looks_like_redis_service(service)
     {
         return None;
     }
@@ -99,17 +101,17 @@ pub(super) fn find_evidence_of_peer_discovery(service: &Value) -> Option<&'stati
     // `publishNotReadyAddresses` is no evidence, because some charts also set it on Services for clients.
     let mentions_headless = |text: &str| text.split(['-', '.', '_']).any(|word| word == "headless");
     if has_headless_name_suffix(service)
-        || mentions_headless(text(service, "/metadata/name"))
+        || mentions_headless(text_at(service, "/metadata/name"))
         || list_map_values_at(service, "/metadata/labels").any(mentions_headless)
     {
         return Some("is named like a headless Service");
     }
-    list(service, "/spec/ports").iter().any(is_cluster_bus_port).then_some("port 16379 is the Redis Cluster bus")
+    array_at(service, "/spec/ports").iter().any(is_cluster_bus_port).then_some("port 16379 is the Redis Cluster bus")
 }
 
 /// Returns true if the Service is of type `ClusterIP`, the only type that can be headless.
 fn has_type_cluster_ip(service: &Value) -> bool {
-    matches!(text(service, "/spec/type"), "" | "ClusterIP")
+    matches!(text_at(service, "/spec/type"), "" | "ClusterIP")
 }
 
 /// Returns true if the `targetPort` of a Service port is absent or equals its `port`.
@@ -119,11 +121,11 @@ fn port_equals_target_port(port: &Value) -> bool {
 
 /// Returns true if the name, labels, selector or ports of a Service suggest Redis.
 fn looks_like_redis_service(service: &Value) -> bool {
-    contains_redis_product_name(text(service, "/metadata/name"))
+    contains_redis_product_name(text_at(service, "/metadata/name"))
         || list_map_values_at(service, "/metadata/labels")
             .chain(list_map_values_at(service, "/spec/selector"))
             .any(contains_redis_product_name)
-        || list(service, "/spec/ports").iter().any(is_redis_port)
+        || array_at(service, "/spec/ports").iter().any(is_redis_port)
 }
 
 fn is_redis_port(port: &Value) -> bool {

@@ -184,7 +184,7 @@ impl ModelRule for GoverningServiceNotHeadless {
 
 fn choose_severity_by_topology(workload: &Workload, governing: &GoverningService) -> Severity {
     match workload.topology {
-        Topology::Replication if workload.follows_without_pod_names(&governing.name) => Severity::Low,
+        Topology::Replication if workload.replicates_without_pod_dns_names(&governing.name) => Severity::Low,
         Topology::Standalone | Topology::Unknown => Severity::Low,
         Topology::Replication | Topology::Sentinel | Topology::Cluster => Severity::High,
     }

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 
 use crate::kubernetes::Place;
-use crate::redis::{Denial, has_placeholder};
+use crate::redis::{AclDenial, has_placeholder};
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::fault;
 use crate::rules::finding::{Fix, Severity};
@@ -172,17 +172,19 @@ fn format_refusal_message_and_advice(refusal: LoginRefusal, role: Role) -> Optio
         ),
     };
     let why = match denial {
-        Denial::Undeclared => format!("{user} is not declared on the master"),
-        Denial::Off => format!("{user} is off on the master"),
-        Denial::Command(command) => format!("{user} may not run {command} on the master"),
-        Denial::Channel => format!("{user} may not use the channel __sentinel__:hello"),
+        AclDenial::Undeclared => format!("{user} is not declared on the master"),
+        AclDenial::Off => format!("{user} is off on the master"),
+        AclDenial::Command(command) => format!("{user} may not run {command} on the master"),
+        AclDenial::Channel => format!("{user} may not use the channel __sentinel__:hello"),
     };
     Some((why, fix))
 }
 
 fn find_masterauth_problem(scene: &Scene, server: &Container) -> Option<PasswordProblem> {
     let master_password = OnceCell::new();
-    for (variant, host) in StartVariant::list_for_container(server).zip(server.config.as_ref()?.master_hosts()) {
+    for (variant, host) in
+        StartVariant::list_for_container(server).zip(server.config.as_ref()?.master_host_per_start_command())
+    {
         let auth = scene.read_ports_and_auth_of_variant(server, variant);
         // A server with both `masterauth` and a password usually shares the master's settings, so it is skipped without
         // looking up the master's workload.
@@ -290,7 +292,7 @@ fn check_auth_pass_for_unknown_master(scene: &Scene, sentinel: &Container) -> Op
 /// Returns true if the Helm release's values name a Secret for the servers' password, and the chart needs a separate
 /// Secret for its Sentinels.
 fn may_read_password_from_chart_secret(scene: &Scene, server: &Container) -> bool {
-    let Some(release) = ChartRelease::of(scene.object(), &server.name) else { return false };
+    let Some(release) = ChartRelease::recognise_from_workload(scene.object(), &server.name) else { return false };
     let Some(rendered) = scene.rendering_facts().and_then(|facts| facts.values.as_ref()) else { return false };
     let (Some(key), Some(_)) = (release.chart.password_keys.secret, release.chart.sentinel_secret) else {
         return false;
@@ -317,8 +319,8 @@ fn does_master_require_password(scene: &Scene) -> Tristate {
 fn does_master_in_workload_require_password(scene: &Scene) -> Tristate {
     let mut answers = Vec::new();
     for server in scene.workload().servers() {
-        for (variant, host) in
-            StartVariant::list_for_container(server).zip(server.config.iter().flat_map(Config::master_hosts))
+        for (variant, host) in StartVariant::list_for_container(server)
+            .zip(server.config.iter().flat_map(Config::master_host_per_start_command))
         {
             answers.push((host.is_none(), scene.read_ports_and_auth_of_variant(server, variant).password));
         }

@@ -123,7 +123,7 @@ fn create_script_folder() -> tempfile::TempDir {
 fn allows_files(world: &SmallWorld, start: &Start, started: &Started) -> bool {
     for (name, real_text) in FILES.iter().zip(&started.files) {
         let path = format!("{}/data/{name}", world.root);
-        let is_allowed = match (start.files.look(&path, world), real_text) {
+        let is_allowed = match (start.files.look_up_path(&path, world), real_text) {
             (AtPath::File(content), Some(text)) => allows_text(&content, text),
             (AtPath::File(_), None) => false,
             (AtPath::Missing, real_text) => real_text.is_none(),

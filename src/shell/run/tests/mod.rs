@@ -33,7 +33,7 @@ impl World for SmallWorld {
         &self.meter
     }
 
-    fn look(&self, path: &str) -> AtPath {
+    fn look_up_path(&self, path: &str) -> AtPath {
         let inner = path.strip_prefix(&self.root).unwrap_or(path);
         match self.files.get(inner) {
             Some(text) => AtPath::File(Content::of_object(path, text.as_str().into())),
@@ -70,7 +70,7 @@ impl World for SmallWorld {
     }
 
     fn look_at_location(&self, location: &str) -> AtPath {
-        self.look(location)
+        self.look_up_path(location)
     }
 
     fn variable(&self, name: &str) -> Text {
@@ -156,7 +156,7 @@ fn format_starts(outcome: &Outcome) -> Vec<String> {
 fn assert_file(shell: &str, script: &str, path: &str, expected: &str) {
     let outcome = run(shell, &format!("{script}\nexec redis-server {path}"));
     let [start] = outcome.starts.as_slice() else { panic!("{:?}", outcome.starts) };
-    let actual = match start.files.look(path, &SmallWorld::default()) {
+    let actual = match start.files.look_up_path(path, &SmallWorld::default()) {
         AtPath::File(content) => {
             let part = |part: &super::content::Part| {
                 if part.is_certain { format_text(&part.text) } else { format!("({})", format_text(&part.text)) }
@@ -297,7 +297,7 @@ fn concurrent_writes_and_links_make_files_unknown() {
     );
     assert_file("sh", "ln -s /data/a /data/b; cp /cfg/redis.conf /data/r.conf", "/data/r.conf", "?a link");
     let outcome = run("sh", "redis-server /data/r.conf & cp /cfg/redis.conf /data/r.conf; wait");
-    let seen = outcome.starts[0].files.look("/data/r.conf", &SmallWorld::default());
+    let seen = outcome.starts[0].files.look_up_path("/data/r.conf", &SmallWorld::default());
     assert!(matches!(seen, AtPath::Unknown(_)), "{seen:?}");
 }
 

@@ -11,7 +11,7 @@ use crate::shell::tools::unseen::{MAX_OUTPUT, unseen};
 
 fn read(arguments: &[Text]) -> Option<(Options, &Text)> {
     // The first operand after the options is the awk program.
-    let mut options = Options::read(arguments, "", "Fv", None)?;
+    let mut options = Options::parse(arguments, "", "Fv", None)?;
     if options.operands.is_empty() {
         return None;
     }
@@ -32,7 +32,7 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
     let known = program.known()?;
     let is_harmless = !known.contains(['>', '|', '@'])
         && !["system", "getline", "close"].iter().any(|keyword| known.contains(keyword));
-    match Program::read(known, &options).and_then(|program| program.apply(input, needs)) {
+    match Program::parse(known, &options).and_then(|program| program.apply(input, needs)) {
         Some(output) => Some(Filtered::success(output)),
         None => is_harmless.then(|| Filtered::unknown(needs)),
     }
@@ -62,12 +62,12 @@ enum Item {
 }
 
 impl Program {
-    fn read(program: &str, options: &Options) -> Option<Self> {
+    fn parse(program: &str, options: &Options) -> Option<Self> {
         if !options.has_only("F") || options.letters.len() > 1 {
             return None;
         }
         let separator = match options.value('F') {
-            Some(separator) => Separator::read(separator.known()?)?,
+            Some(separator) => Separator::parse(separator.known()?)?,
             None => Separator::Blanks,
         };
         let (guard, rest) = Guard::read(program.trim())?;
@@ -157,7 +157,7 @@ enum Separator {
 
 impl Separator {
     /// Parses the value of `-F`; `None` if it is a regular expression or the awk implementations disagree on it.
-    fn read(separator: &str) -> Option<Self> {
+    fn parse(separator: &str) -> Option<Self> {
         let mut letters = separator.chars();
         let (Some(letter), None) = (letters.next(), letters.next()) else { return None };
         match letter {

@@ -7,7 +7,7 @@ use crate::shell::tools::filtered::Filtered;
 use crate::shell::tools::unseen::unseen;
 
 fn read(arguments: &[Text]) -> Option<Options> {
-    Options::read(arguments, "lwcmL", "", None)
+    Options::parse(arguments, "lwcmL", "", None)
 }
 
 pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {

@@ -12,7 +12,7 @@ use crate::shell::tools::unseen::unseen;
 const MAX_RANGES: usize = 16;
 
 fn read(arguments: &[Text]) -> Option<Options> {
-    Options::read(arguments, "sn", "dfcb", None)
+    Options::parse(arguments, "sn", "dfcb", None)
 }
 
 pub(super) fn operands(arguments: &[Text]) -> Option<Vec<usize>> {

@@ -9,7 +9,7 @@ use crate::shell::tools::unseen::unseen;
 
 fn read(program: &str, arguments: &[Text]) -> Option<Options> {
     let flags = if program == "head" { "qv" } else { "qvfF" };
-    Options::read(arguments, flags, "nc", Some('n'))
+    Options::parse(arguments, flags, "nc", Some('n'))
 }
 
 pub(super) fn operands(program: &str, arguments: &[Text]) -> Option<Vec<usize>> {

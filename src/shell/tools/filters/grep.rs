@@ -15,7 +15,7 @@ const MAX_PATTERNS: usize = 64;
 const MAX_ROUNDS: usize = 8;
 
 fn read(arguments: &[Text]) -> Option<(Options, Vec<Text>)> {
-    let mut options = Options::read(arguments, "vEFGiqcxhsnowlLHab", "emABC", None)?;
+    let mut options = Options::parse(arguments, "vEFGiqcxhsnowlLHab", "emABC", None)?;
     let mut patterns: Vec<Text> = Vec::new();
     for (letter, value) in &options.letters {
         if *letter == 'e' {

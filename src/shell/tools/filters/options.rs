@@ -23,7 +23,7 @@ impl Options {
     /// Parses `arguments`; `None` if an argument may be an unsupported option. The letters in `flag_letters` take no
     /// value, and those in `value_letters` take one. `number_letter` is the option that a bare number such as `-5`
     /// sets.
-    pub(super) fn read(
+    pub(super) fn parse(
         arguments: &[Text],
         flag_letters: &str,
         value_letters: &str,

@@ -11,7 +11,7 @@ pub(super) fn run(arguments: &[Text], input: &Text, needs: &Needs) -> Option<Fil
     let count =
         arguments.iter().take_while(|word| word.known_start().starts_with('-') && word.known() != Some("-")).count();
     let (words, sets) = arguments.split_at_checked(count)?;
-    let options = Options::read(words, "cCds", "", None)?;
+    let options = Options::parse(words, "cCds", "", None)?;
     let is_complement = options.has('c') || options.has('C');
     let (first_set, second_set) = (sets.first()?.known()?, sets.get(1).map(Text::known));
     let first = read_set(first_set)?;

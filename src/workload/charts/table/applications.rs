@@ -3,14 +3,14 @@
 use super::{CHART, SECTION};
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::With;
-use crate::workload::charts::keys::{Chart, Section, SectionSelector};
+use crate::workload::charts::keys::{ChartSection, KnownChart, SectionSelector};
 
-pub(super) const ARGO_CD: Chart = Chart {
+pub(super) const ARGO_CD: KnownChart = KnownChart {
     id: "argo-cd",
     publisher: Some("argoproj/argo-helm"),
     name: "argo-cd",
     exporter: Some("redis.exporter.enabled"),
-    servers: &[Section {
+    servers: &[ChartSection {
         selector: SectionSelector::Component("redis"),
         directives: Some(Directives::Options("redis.extraArgs")),
         fixed_directives: &["save", "appendonly"],
@@ -22,12 +22,12 @@ pub(super) const ARGO_CD: Chart = Chart {
     ..CHART
 };
 
-pub(super) const HARBOR: Chart = Chart {
+pub(super) const HARBOR: KnownChart = KnownChart {
     id: "harbor",
     publisher: Some("goharbor"),
     name: "harbor",
-    signs: &["/var/lib/redis"],
-    servers: &[Section {
+    spec_substrings: &["/var/lib/redis"],
+    servers: &[ChartSection {
         selector: SectionSelector::Component("redis"),
         resources: "redis.internal.resources",
         probes: Some("redis.internal."),
@@ -39,11 +39,11 @@ pub(super) const HARBOR: Chart = Chart {
     ..CHART
 };
 
-pub(super) const AIRFLOW: Chart = Chart {
+pub(super) const AIRFLOW: KnownChart = KnownChart {
     id: "apache-airflow",
     name: "airflow",
-    signs: &["redis-db"],
-    servers: &[Section {
+    spec_substrings: &["redis-db"],
+    servers: &[ChartSection {
         selector: SectionSelector::Component("redis"),
         resources: "redis.resources",
         persistence: Some(&["redis.persistence.enabled"]),
@@ -53,11 +53,11 @@ pub(super) const AIRFLOW: Chart = Chart {
     ..CHART
 };
 
-pub(super) const FALCOSIDEKICK: Chart = Chart {
+pub(super) const FALCOSIDEKICK: KnownChart = KnownChart {
     id: "falcosidekick",
     name: "falcosidekick",
     password: Some(&[With("", "webui.redis.password"), With(" or ", "webui.redis.existingSecret")]),
-    servers: &[Section {
+    servers: &[ChartSection {
         selector: SectionSelector::Component("ui-redis"),
         directives: Some(Directives::LineList("webui.redis.customConfig")),
         resources: "webui.redis.resources",
@@ -68,17 +68,17 @@ pub(super) const FALCOSIDEKICK: Chart = Chart {
     ..CHART
 };
 
-pub(super) const SOURCEGRAPH: Chart = Chart {
+pub(super) const SOURCEGRAPH: KnownChart = KnownChart {
     id: "sourcegraph",
     name: "sourcegraph",
     servers: &[
-        Section {
+        ChartSection {
             selector: SectionSelector::Container("redis-cache"),
             resources: "redisCache.resources",
             claim_size: Some("redisCache.storageSize"),
             ..SECTION
         },
-        Section {
+        ChartSection {
             selector: SectionSelector::Container("redis-store"),
             resources: "redisStore.resources",
             claim_size: Some("redisStore.storageSize"),

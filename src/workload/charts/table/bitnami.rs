@@ -1,11 +1,12 @@
 //! The table entries for Bitnami's Helm charts.
 
 use super::{
-    ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
+    ADD_SENTINELS, CHART, ONE_SERVER, PASSWORD_KEYS_AT_TOP_LEVEL, PASSWORD_KEYS_UNDER_AUTH, REPLICATION, SECTION,
+    SENTINEL, SENTINELS, STANDALONE,
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, To};
-use crate::workload::charts::keys::{Chart, ChartMode, ChartSection, SectionSelector};
+use crate::workload::charts::keys::{ChartMode, ChartSection, KnownChart, SectionSelector};
 use crate::workload::topology::Topology::Cluster;
 
 /// Builds the Helm values keys for one component, such as `master`, of Bitnami's `redis`, `valkey` or `keydb` chart.
@@ -48,15 +49,15 @@ macro_rules! replication {
 
 const PROBE_TIMING: &str = r#"{"initialDelaySeconds": 20, "timeoutSeconds": 6, "failureThreshold": 5}"#;
 
-const BITNAMI: Chart = Chart {
+const BITNAMI: KnownChart = KnownChart {
     publisher: Some("bitnami"),
     repository: ("bitnami", "oci://registry-1.docker.io/bitnamicharts"),
-    signs: &["bitnami"],
+    spec_substrings: &["bitnami"],
     takes_whole_probes: true,
     has_presets: true,
     has_probe_scripts: true,
     spreads_pods: true,
-    password_keys: UNDER_AUTH,
+    password_keys: PASSWORD_KEYS_UNDER_AUTH,
     exporter: Some("metrics.enabled"),
     images: &[("metrics", "metrics.image"), ("volume-permissions", "volumePermissions.image")],
     ..CHART
@@ -69,10 +70,10 @@ const REPLICA: ChartSection = bitnami!("replica", "replica");
 const NODE: ChartSection =
     ChartSection { grace_period: Some("sentinel.terminationGracePeriodSeconds"), ..bitnami!("node", "replica") };
 
-pub(super) const REDIS: Chart = Chart {
+pub(super) const REDIS: KnownChart = KnownChart {
     id: "bitnami-redis",
-    telling_keys: "architecture master commonConfiguration replica.replicaCount replica.resources sentinel.masterSet",
-    sure_keys: &["architecture sentinel", "sentinel.quorum"],
+    distinguishing_keys: "architecture master commonConfiguration replica.replicaCount replica.resources sentinel.masterSet",
+    conclusive_key_sets: &["architecture sentinel", "sentinel.quorum"],
     name: "redis",
     since: (19, 5),
     config_map: Some("-configuration"),
@@ -95,7 +96,7 @@ pub(super) const REDIS: Chart = Chart {
 const PDB_CREATE: Option<&[ValueSetting]> =
     Some(&[To("pdb.create", "true"), To("pdb.minAvailable", "0"), To("pdb.maxUnavailable", "1")]);
 
-pub(super) const REDIS_16: Chart = Chart {
+pub(super) const REDIS_16: KnownChart = KnownChart {
     since: (16, 3),
     servers: &[
         ChartSection { disruption_budget: PDB_CREATE, ..MASTER },
@@ -107,7 +108,7 @@ pub(super) const REDIS_16: Chart = Chart {
 
 /// Bitnami's `redis` from version 14. With Sentinel, a server reads the values under `master` or `replica`, depending
 /// on the role that it starts in.
-pub(super) const REDIS_14: Chart = Chart {
+pub(super) const REDIS_14: KnownChart = KnownChart {
     since: (14, 0),
     servers: &[
         ChartSection { disruption_budget: PDB_CREATE, ..MASTER },
@@ -137,20 +138,20 @@ macro_rules! redis_10 {
 }
 
 /// Bitnami's `redis` chart from version 10, which was also published as `stable/redis`.
-pub(super) const REDIS_10: Chart = Chart {
+pub(super) const REDIS_10: KnownChart = KnownChart {
     id: "bitnami-redis",
     name: "redis",
-    password_keys: AT_TOP,
+    password_keys: PASSWORD_KEYS_AT_TOP_LEVEL,
     since: (10, 0),
-    signs: &["/opt/bitnami/redis/mounted-etc"],
+    spec_substrings: &["/opt/bitnami/redis/mounted-etc"],
     takes_whole_probes: false,
     servers: &[redis_10!("master"), redis_10!("slave")],
     ..BITNAMI
 };
 
-pub(super) const VALKEY: Chart = Chart {
+pub(super) const VALKEY: KnownChart = KnownChart {
     id: "bitnami-valkey",
-    telling_keys: "architecture primary commonConfiguration replica.replicaCount replica.resources sentinel.primarySet",
+    distinguishing_keys: "architecture primary commonConfiguration replica.replicaCount replica.resources sentinel.primarySet",
     name: "valkey",
     since: (2, 3),
     servers: &[PRIMARY, REPLICA, NODE],
@@ -159,7 +160,7 @@ pub(super) const VALKEY: Chart = Chart {
 
 /// The first versions of Bitnami's `valkey` chart. Before version 2, the primary is called `master`. No key gives the
 /// Sentinels a PodDisruptionBudget.
-pub(super) const VALKEY_0: Chart = Chart {
+pub(super) const VALKEY_0: KnownChart = KnownChart {
     since: (0, 0),
     servers: &[PRIMARY, MASTER, REPLICA, ChartSection { disruption_budget: None, ..NODE }],
     ..VALKEY
@@ -180,7 +181,7 @@ macro_rules! keydb {
     };
 }
 
-pub(super) const KEYDB: Chart = Chart {
+pub(super) const KEYDB: KnownChart = KnownChart {
     id: "bitnami-keydb",
     name: "keydb",
     config_map: Some("-config"),
@@ -209,12 +210,12 @@ macro_rules! bitnami_cluster {
 const CLUSTER: ChartMode =
     ChartMode { topology: Cluster, pods: Some("cluster.nodes"), replicas: Some("cluster.replicas"), ..STANDALONE };
 
-pub(super) const REDIS_CLUSTER: Chart = Chart {
+pub(super) const REDIS_CLUSTER: KnownChart = KnownChart {
     id: "bitnami-redis-cluster",
-    telling_keys: "cluster.nodes usePassword password persistence redis",
-    sure_keys: &["cluster.nodes redis"],
+    distinguishing_keys: "cluster.nodes usePassword password persistence redis",
+    conclusive_key_sets: &["cluster.nodes redis"],
     name: "redis-cluster",
-    password_keys: AT_TOP,
+    password_keys: PASSWORD_KEYS_AT_TOP_LEVEL,
     modes: &[ChartMode { append_only: Some("redis.useAOFPersistence"), ..CLUSTER }],
     cluster_pods: CLUSTER.pods,
     servers: &[ChartSection { grace_period: Some("redis.terminationGracePeriodSeconds"), ..bitnami_cluster!("redis") }],
@@ -222,10 +223,10 @@ pub(super) const REDIS_CLUSTER: Chart = Chart {
     ..BITNAMI
 };
 
-pub(super) const VALKEY_CLUSTER: Chart = Chart {
+pub(super) const VALKEY_CLUSTER: KnownChart = KnownChart {
     id: "bitnami-valkey-cluster",
-    telling_keys: "cluster.nodes usePassword password persistence valkey",
-    sure_keys: &["cluster.nodes valkey"],
+    distinguishing_keys: "cluster.nodes usePassword password persistence valkey",
+    conclusive_key_sets: &["cluster.nodes valkey"],
     name: "valkey-cluster",
     modes: &[ChartMode { append_only: Some("valkey.useAOFPersistence"), ..CLUSTER }],
     servers: &[bitnami_cluster!("valkey")],

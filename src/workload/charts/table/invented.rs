@@ -4,22 +4,27 @@
 use super::{CHART, SECTION, STANDALONE};
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::To;
-use crate::workload::charts::keys::{Chart, Mode, Section};
+use crate::workload::charts::keys::{ChartMode, ChartSection, KnownChart};
 use crate::workload::topology::Topology::Replication;
 
-pub(super) const TIDEPOOL: Chart = Chart {
+pub(super) const TIDEPOOL: KnownChart = KnownChart {
     id: "tidepool",
     name: "tidepool",
     publisher: Some("charts.example"),
     repository: ("example", "https://charts.example"),
-    telling_keys: "pool.lines pool.sizes pool.copies",
-    sure_keys: &["pool.sizes"],
+    distinguishing_keys: "pool.lines pool.sizes pool.copies",
+    conclusive_key_sets: &["pool.sizes"],
     modes: &[
         STANDALONE,
-        Mode { topology: Replication, values: &[To("pool.follow", "true")], pods: Some("pool.copies"), ..STANDALONE },
+        ChartMode {
+            topology: Replication,
+            values: &[To("pool.follow", "true")],
+            pods: Some("pool.copies"),
+            ..STANDALONE
+        },
     ],
     exporter: Some("pool.watched"),
-    servers: &[Section {
+    servers: &[ChartSection {
         directives: Some(Directives::LineList("pool.lines")),
         resources: "pool.sizes",
         probes: Some("pool.checks."),

@@ -6,12 +6,12 @@ mod bitnami;
 mod invented;
 mod servers;
 
-use super::keys::{Chart, Mode, PasswordKeys, Section, SectionSelector};
+use super::keys::{ChartMode, ChartSection, KnownChart, PasswordKeys, SectionSelector};
 use crate::workload::charts::keys::ValueSetting::{self, To};
 use crate::workload::topology::Topology::{Replication, Sentinel, Standalone};
 
 /// All known Helm charts. The first matching entry is used, so newer versions of a chart come first.
-pub(super) const CHARTS: &[Chart] = &[
+pub(super) const CHARTS: &[KnownChart] = &[
     bitnami::REDIS,
     bitnami::REDIS_16,
     bitnami::REDIS_14,
@@ -41,15 +41,15 @@ pub(super) const CHARTS: &[Chart] = &[
 /// The publishers whose charts `init` offers first, in this order.
 pub(super) const USUAL_PUBLISHERS: [&str; 4] = ["bitnami", "cloudpirates", "valkey-io", "groundhog2k"];
 
-const CHART: Chart = Chart {
+const CHART: KnownChart = KnownChart {
     id: "",
     publisher: None,
     repository: ("", ""),
-    telling_keys: "",
-    sure_keys: &[],
+    distinguishing_keys: "",
+    conclusive_key_sets: &[],
     name: "",
     since: (0, 0),
-    signs: &[],
+    spec_substrings: &[],
     config_map: None,
     hides_config: false,
     takes_whole_probes: false,
@@ -76,7 +76,7 @@ const CHART: Chart = Chart {
     images: &[],
 };
 
-const SECTION: Section = Section {
+const SECTION: ChartSection = ChartSection {
     selector: SectionSelector::Any,
     directives: None,
     shared_lines: None,
@@ -97,9 +97,9 @@ const SECTION: Section = Section {
     network_policy: None,
 };
 
-const SENTINEL: Section = Section { resources: "sentinel.resources", probes: Some("sentinel."), ..SECTION };
+const SENTINEL: ChartSection = ChartSection { resources: "sentinel.resources", probes: Some("sentinel."), ..SECTION };
 
-const STANDALONE: Mode = Mode {
+const STANDALONE: ChartMode = ChartMode {
     topology: Standalone,
     values: &[],
     pods: None,
@@ -110,13 +110,14 @@ const STANDALONE: Mode = Mode {
 };
 
 // The next three modes are for charts that select their topology with the Helm value `architecture`.
-const ONE_SERVER: Mode = Mode { values: &[To("architecture", "standalone")], ..STANDALONE };
-const REPLICATION: Mode = Mode { topology: Replication, values: &[To("architecture", "replication")], ..STANDALONE };
-const SENTINELS: Mode = Mode { topology: Sentinel, values: ADD_SENTINELS, ..STANDALONE };
+const ONE_SERVER: ChartMode = ChartMode { values: &[To("architecture", "standalone")], ..STANDALONE };
+const REPLICATION: ChartMode =
+    ChartMode { topology: Replication, values: &[To("architecture", "replication")], ..STANDALONE };
+const SENTINELS: ChartMode = ChartMode { topology: Sentinel, values: ADD_SENTINELS, ..STANDALONE };
 
 const ADD_SENTINELS: &[ValueSetting] = &[To("architecture", "replication"), To("sentinel.enabled", "true")];
 
-const UNDER_AUTH: PasswordKeys = PasswordKeys {
+const PASSWORD_KEYS_UNDER_AUTH: PasswordKeys = PasswordKeys {
     switch: Some("auth.enabled"),
     literal: Some("auth.password"),
     secret: Some("auth.existingSecret"),
@@ -124,7 +125,7 @@ const UNDER_AUTH: PasswordKeys = PasswordKeys {
     extras: &[],
 };
 
-const AT_TOP: PasswordKeys = PasswordKeys {
+const PASSWORD_KEYS_AT_TOP_LEVEL: PasswordKeys = PasswordKeys {
     switch: Some("usePassword"),
     literal: Some("password"),
     secret: Some("existingSecret"),

@@ -1,11 +1,12 @@
 //! The Helm charts of publishers other than Bitnami that install only a Redis-compatible server.
 
 use super::{
-    ADD_SENTINELS, AT_TOP, CHART, ONE_SERVER, REPLICATION, SECTION, SENTINEL, SENTINELS, STANDALONE, UNDER_AUTH,
+    ADD_SENTINELS, CHART, ONE_SERVER, PASSWORD_KEYS_AT_TOP_LEVEL, PASSWORD_KEYS_UNDER_AUTH, REPLICATION, SECTION,
+    SENTINEL, SENTINELS, STANDALONE,
 };
 use crate::workload::charts::directives::Directives;
 use crate::workload::charts::keys::ValueSetting::{self, Chosen, To, With};
-use crate::workload::charts::keys::{Chart, Mode, PasswordKeys, Section, SectionSelector};
+use crate::workload::charts::keys::{ChartMode, ChartSection, KnownChart, PasswordKeys, SectionSelector};
 use crate::workload::topology::Topology::{Cluster, Replication};
 
 /// The NetworkPolicy rules that admit the release's namespace to all ports, and any client to the exporter's port.
@@ -15,12 +16,12 @@ const INGRESS: ValueSetting =
 const REDIS_HA_INGRESS: &str =
     r#"[{"selectors": [{"podSelector": {}}]}, {"selectors": [{"namespaceSelector": {}}], "ports": [{"port": 9121}]}]"#;
 
-pub(super) const REDIS_HA: Chart = Chart {
+pub(super) const REDIS_HA: KnownChart = KnownChart {
     id: "redis-ha",
     publisher: Some("dandydeveloper"),
     repository: ("dandydev", "https://dandydeveloper.github.io/charts"),
-    telling_keys: "replicas haproxy hardAntiAffinity persistentVolume redis redis.config redis.masterGroupName",
-    sure_keys: &["redis.masterGroupName", "haproxy redis.config"],
+    distinguishing_keys: "replicas haproxy hardAntiAffinity persistentVolume redis redis.config redis.masterGroupName",
+    conclusive_key_sets: &["redis.masterGroupName", "haproxy redis.config"],
     name: "redis-ha",
     password: Some(&[To("auth", "true"), With(", with ", "existingSecret")]),
     password_keys: PasswordKeys {
@@ -31,18 +32,18 @@ pub(super) const REDIS_HA: Chart = Chart {
         extras: &[],
     },
     since: (4, 0),
-    signs: &["/readonly-config"],
+    spec_substrings: &["/readonly-config"],
     has_patient_probes: true,
     spreads_pods: true,
     hides_unready_pods: true,
-    modes: &[Mode { values: &[], ..SENTINELS }],
+    modes: &[ChartMode { values: &[], ..SENTINELS }],
     namespace_policy: &[
         To("networkPolicy.enabled", "true"),
         To("networkPolicy.ingressRules", REDIS_HA_INGRESS),
         // Empty lists allow all egress. The chart's default allows only DNS, which blocks a restore from S3.
         To("networkPolicy.egressRules", r#"[{"selectors": [], "ports": []}]"#),
     ],
-    servers: &[Section {
+    servers: &[ChartSection {
         directives: Some(Directives::Map("redis.config")),
         resources: "redis.resources",
         probes: Some("redis."),
@@ -61,7 +62,7 @@ pub(super) const REDIS_HA: Chart = Chart {
     ..CHART
 };
 
-const CLOUDPIRATES: Section = Section {
+const CLOUDPIRATES: ChartSection = ChartSection {
     probes: Some(""),
     persistence: Some(&["persistence.enabled"]),
     claim_size: Some("persistence.size"),
@@ -75,9 +76,9 @@ const CLOUDPIRATES: Section = Section {
     ..SECTION
 };
 
-const CLOUDPIRATES_REPLICATION: Mode = Mode { pods: Some("replicaCount"), ..REPLICATION };
+const CLOUDPIRATES_REPLICATION: ChartMode = ChartMode { pods: Some("replicaCount"), ..REPLICATION };
 
-const CLOUDPIRATES_CLUSTER: Mode = Mode {
+const CLOUDPIRATES_CLUSTER: ChartMode = ChartMode {
     topology: Cluster,
     values: &[To("architecture", "cluster")],
     replicas: Some("clusterReplicaCount"),
@@ -86,17 +87,17 @@ const CLOUDPIRATES_CLUSTER: Mode = Mode {
 };
 
 /// The Sentinel mode of a chart that has a finding which none of its Helm values can fix.
-const FLAWED_SENTINELS: Mode = Mode { better_chart: Some("cloudpirates-redis"), ..SENTINELS };
+const FLAWED_SENTINELS: ChartMode = ChartMode { better_chart: Some("cloudpirates-redis"), ..SENTINELS };
 
-pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
+pub(super) const CLOUDPIRATES_REDIS: KnownChart = KnownChart {
     id: "cloudpirates-redis",
     publisher: Some("cloudpirates"),
     repository: ("cloudpirates", "oci://registry-1.docker.io/cloudpirates"),
-    telling_keys: "architecture replicaCount resources persistence config.content extraConfig clusterReplicaCount",
-    sure_keys: &["clusterReplicaCount"],
+    distinguishing_keys: "architecture replicaCount resources persistence config.content extraConfig clusterReplicaCount",
+    conclusive_key_sets: &["clusterReplicaCount"],
     name: "redis",
-    password_keys: UNDER_AUTH,
-    signs: &["redis-server \"$CONFIG_FILE\""],
+    password_keys: PASSWORD_KEYS_UNDER_AUTH,
+    spec_substrings: &["redis-server \"$CONFIG_FILE\""],
     config_map: Some("-config"),
     modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, SENTINELS, CLOUDPIRATES_CLUSTER],
     namespace_policy: &[
@@ -108,7 +109,7 @@ pub(super) const CLOUDPIRATES_REDIS: Chart = Chart {
         // The chart's own ingress rule for the exporter admits only Pods that are labelled `prometheus`.
         To("networkPolicy.extraIngress", r#"[{"ports": [{"port": 9121}]}]"#),
     ],
-    servers: &[Section {
+    servers: &[ChartSection {
         directives: Some(Directives::Lines("extraConfig")),
         options: Some("extraFlags"),
         ..CLOUDPIRATES
@@ -128,16 +129,16 @@ const VALKEY_POLICY: &str = r#"[{"apiVersion": "networking.k8s.io/v1", "kind": "
     {"matchLabels": {"app.kubernetes.io/name": "valkey", "app.kubernetes.io/instance": "{{ .Release.Name }}"}},
     "ingress": [{"from": [{"podSelector": {}}]}, {"ports": [{"port": 9121}]}]}}]"#;
 
-pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
+pub(super) const CLOUDPIRATES_VALKEY: KnownChart = KnownChart {
     id: "cloudpirates-valkey",
-    telling_keys: "architecture replicaCount resources persistence config.maxMemory config.maxMemoryPolicy config.extraConfig",
-    sure_keys: &["config.maxMemory"],
+    distinguishing_keys: "architecture replicaCount resources persistence config.maxMemory config.maxMemoryPolicy config.extraConfig",
+    conclusive_key_sets: &["config.maxMemory"],
     name: "valkey",
-    signs: &["valkey-server \"$CONFIG_FILE\""],
+    spec_substrings: &["valkey-server \"$CONFIG_FILE\""],
     config_map: Some(""),
     modes: &[ONE_SERVER, CLOUDPIRATES_REPLICATION, FLAWED_SENTINELS],
     namespace_policy: &[To("extraObjects", VALKEY_POLICY)],
-    servers: &[Section {
+    servers: &[ChartSection {
         directives: Some(Directives::Named {
             maxmemory: "config.maxMemory",
             policy: "config.maxMemoryPolicy",
@@ -145,11 +146,11 @@ pub(super) const CLOUDPIRATES_VALKEY: Chart = Chart {
         }),
         ..CLOUDPIRATES
     }],
-    sentinel: Some(Section { probes: None, ..SENTINEL }),
+    sentinel: Some(ChartSection { probes: None, ..SENTINEL }),
     ..CLOUDPIRATES_REDIS
 };
 
-const GROUNDHOG2K: Section = Section {
+const GROUNDHOG2K: ChartSection = ChartSection {
     options: Some("args"),
     probes: Some(""),
     persistence: Some(&[]),
@@ -160,7 +161,7 @@ const GROUNDHOG2K: Section = Section {
 
 /// The Helm values that pass the password to the server, its probes and its exporter, in a chart that has no password
 /// key.
-const BY_VARIABLE: PasswordKeys = PasswordKeys {
+const PASSWORD_THROUGH_ENV: PasswordKeys = PasswordKeys {
     extras: &[
         To("env", r#"[{"name": "REDISCLI_AUTH", "valueFrom": $SOURCE}]"#),
         To("args", r#"["--requirepass", "$(REDISCLI_AUTH)"]"#),
@@ -169,26 +170,26 @@ const BY_VARIABLE: PasswordKeys = PasswordKeys {
     ..CHART.password_keys
 };
 
-pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
+pub(super) const GROUNDHOG2K_REDIS: KnownChart = KnownChart {
     id: "groundhog2k-redis",
     publisher: Some("groundhog2k"),
     repository: ("groundhog2k", "https://groundhog2k.github.io/helm-charts"),
-    telling_keys: "haMode storage.requestedSize redisConfig",
-    sure_keys: &["redisConfig haMode", "redisConfig storage.requestedSize"],
+    distinguishing_keys: "haMode storage.requestedSize redisConfig",
+    conclusive_key_sets: &["redisConfig haMode", "redisConfig storage.requestedSize"],
     name: "redis",
     password: Some(&[Chosen("extraSecretRedisConfigs", "a Secret with `requirepass` and `masterauth`")]),
-    password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..BY_VARIABLE },
+    password_keys: PasswordKeys { secret: Some("extraSecretRedisConfigs"), ..PASSWORD_THROUGH_ENV },
     sentinel_secret: Some("extraSecretSentinelConfigs"),
-    signs: &["redis-init", "/scripts/init.sh"],
+    spec_substrings: &["redis-init", "/scripts/init.sh"],
     lacks_hooks: true,
-    modes: &[STANDALONE, Mode { values: &[To("haMode.enabled", "true")], ..FLAWED_SENTINELS }],
+    modes: &[STANDALONE, ChartMode { values: &[To("haMode.enabled", "true")], ..FLAWED_SENTINELS }],
     namespace_policy: &[INGRESS, To("networkPolicy.policyTypes", r#"["Ingress"]"#)],
-    servers: &[Section {
+    servers: &[ChartSection {
         selector: SectionSelector::Container("redis-server"),
         directives: Some(Directives::Lines("redisConfig")),
         ..GROUNDHOG2K
     }],
-    sentinel: Some(Section { resources: "sentinelResources", probes: Some(""), ..SECTION }),
+    sentinel: Some(ChartSection { resources: "sentinelResources", probes: Some(""), ..SECTION }),
     quorum: Some("haMode.quorum"),
     sentinel_pods: Some("haMode.replicas"),
     failover: Some(&[To("haMode.enabled", "true")]),
@@ -198,14 +199,14 @@ pub(super) const GROUNDHOG2K_REDIS: Chart = Chart {
     ..CHART
 };
 
-pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
+pub(super) const GROUNDHOG2K_VALKEY: KnownChart = KnownChart {
     id: "groundhog2k-valkey",
-    telling_keys: "haMode storage.requestedSize valkeyConfig",
+    distinguishing_keys: "haMode storage.requestedSize valkeyConfig",
     name: "valkey",
     password: Some(&[Chosen("extraSecretValkeyConfigs", "a Secret with `requirepass` and `masterauth`")]),
-    password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..BY_VARIABLE },
-    signs: &["valkey-init", "/scripts/init.sh"],
-    servers: &[Section {
+    password_keys: PasswordKeys { secret: Some("extraSecretValkeyConfigs"), ..PASSWORD_THROUGH_ENV },
+    spec_substrings: &["valkey-init", "/scripts/init.sh"],
+    servers: &[ChartSection {
         selector: SectionSelector::Container("valkey-server"),
         directives: Some(Directives::Lines("valkeyConfig")),
         ..GROUNDHOG2K
@@ -213,19 +214,19 @@ pub(super) const GROUNDHOG2K_VALKEY: Chart = Chart {
     ..GROUNDHOG2K_REDIS
 };
 
-const VALKEY_HELM_SERVER: Section =
-    Section { directives: Some(Directives::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
+const VALKEY_HELM_SERVER: ChartSection =
+    ChartSection { directives: Some(Directives::Lines("valkeyConfig")), probes: Some(""), ..SECTION };
 
 /// The base mode of the `valkey-helm` chart. It sets `image.tag`, since the default image has a known flaw.
-const VALKEY_HELM_MODE: Mode =
-    Mode { extras: &[To("startupProbe.timeoutSeconds", "5"), To("image.tag", "9.1.5")], ..STANDALONE };
+const VALKEY_HELM_MODE: ChartMode =
+    ChartMode { extras: &[To("startupProbe.timeoutSeconds", "5"), To("image.tag", "9.1.5")], ..STANDALONE };
 
-pub(super) const VALKEY_HELM: Chart = Chart {
+pub(super) const VALKEY_HELM: KnownChart = KnownChart {
     id: "valkey-helm",
     publisher: Some("valkey-io"),
     repository: ("valkey", "https://valkey-io.github.io/valkey-helm"),
-    telling_keys: "resources dataStorage valkeyConfig auth.aclUsers replica.enabled",
-    sure_keys: &["valkeyConfig", "auth.aclUsers"],
+    distinguishing_keys: "resources dataStorage valkeyConfig auth.aclUsers replica.enabled",
+    conclusive_key_sets: &["valkeyConfig", "auth.aclUsers"],
     name: "valkey",
     password: Some(&[
         To("auth.enabled", "true"),
@@ -239,10 +240,10 @@ pub(super) const VALKEY_HELM: Chart = Chart {
         secret_key: Some("auth.aclUsers.default.passwordKey"),
         extras: &[To("auth.aclUsers.default.permissions", "~* &* +@all")],
     },
-    signs: &["-init-scripts", "/data/conf/valkey.conf"],
+    spec_substrings: &["-init-scripts", "/data/conf/valkey.conf"],
     modes: &[
         VALKEY_HELM_MODE,
-        Mode {
+        ChartMode {
             topology: Replication,
             values: &[To("replica.enabled", "true")],
             replicas: Some("replica.replicas"),
@@ -256,13 +257,13 @@ pub(super) const VALKEY_HELM: Chart = Chart {
         ("securityContext", "metrics.exporter.securityContext"),
     ],
     servers: &[
-        Section {
+        ChartSection {
             selector: SectionSelector::Kind("StatefulSet"),
             claim_size: Some("replica.persistence.size"),
             disruption_budget: Some(&[To("podDisruptionBudget.enabled", "true")]),
             ..VALKEY_HELM_SERVER
         },
-        Section {
+        ChartSection {
             selector: SectionSelector::Kind("Deployment"),
             persistence: Some(&["dataStorage.enabled"]),
             claim_size: Some("dataStorage.requestedSize"),
@@ -273,13 +274,13 @@ pub(super) const VALKEY_HELM: Chart = Chart {
     ..CHART
 };
 
-pub(super) const PASCALISKE_REDIS: Chart = Chart {
+pub(super) const PASCALISKE_REDIS: KnownChart = KnownChart {
     id: "pascaliske-redis",
     name: "redis",
     since: (1, 0),
-    signs: &["--save 60 1", "--loglevel warning"],
+    spec_substrings: &["--save 60 1", "--loglevel warning"],
     exporter: Some("redisExporter.enabled"),
-    servers: &[Section {
+    servers: &[ChartSection {
         directives: Some(Directives::Options("extraArgs")),
         options: Some("extraArgs"),
         claim_size: Some("persistentVolumeClaim.size"),
@@ -288,16 +289,16 @@ pub(super) const PASCALISKE_REDIS: Chart = Chart {
     ..CHART
 };
 
-pub(super) const ENAPTER_KEYDB: Chart = Chart {
+pub(super) const ENAPTER_KEYDB: KnownChart = KnownChart {
     id: "enapter-keydb",
     publisher: Some("enapter"),
     name: "keydb",
-    signs: &["/utils/server.sh"],
+    spec_substrings: &["/utils/server.sh"],
     hides_config: true,
-    modes: &[Mode { pods: Some("nodes"), ..STANDALONE }],
-    password_keys: PasswordKeys { switch: None, ..AT_TOP },
+    modes: &[ChartMode { pods: Some("nodes"), ..STANDALONE }],
+    password_keys: PasswordKeys { switch: None, ..PASSWORD_KEYS_AT_TOP_LEVEL },
     exporter: Some("exporter.enabled"),
-    servers: &[Section {
+    servers: &[ChartSection {
         directives: Some(Directives::MapList("configExtraArgs")),
         probes: Some(""),
         persistence: Some(&["persistentVolume.enabled"]),

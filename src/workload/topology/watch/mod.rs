@@ -6,17 +6,17 @@ use std::net::IpAddr;
 use serde_json::Value;
 
 use super::Topology;
-use super::replica::set_of_pod;
+use super::replica::stateful_set_name_of_pod;
 use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, json};
 use crate::redis::has_placeholder;
 use crate::workload::model::Workload;
 use crate::workload::role::Role;
-use crate::workload::unknown::unknown_facts;
+use crate::workload::unknown::list_unknown_facts;
 
 /// The most Sentinel workloads that are counted for one master. From three Sentinels on, none is missing.
-const MAX_FELLOWS: usize = 16;
+const MAX_WORKLOADS_PER_MASTER: usize = 16;
 /// The most Sentinel workloads of a namespace that are compared with a workload that has too few Sentinels.
-const MAX_NEIGHBOURS: usize = 256;
+const MAX_COMPARED_WORKLOADS: usize = 256;
 /// The fewest Sentinels that can still fail over after one of them is lost.
 const MIN_SENTINELS: u64 = 3;
 /// The master name that [`Ties::fellows`] uses if the configuration that names the master can't be read.
@@ -44,26 +44,27 @@ impl Workload {
         let masters = self.sentinels.iter_mut().flat_map(|sentinels| &mut sentinels.masters);
         for master in masters {
             let fellows = ties.fellows.iter().find(|(name, _)| *name == master.name);
-            master.fellows = fellows.map_or(Some(0), |(_, count)| *count);
+            master.sentinels_in_other_workloads = fellows.map_or(Some(0), |(_, count)| *count);
         }
         if let Some(sentinels) = &mut self.sentinels {
             if ties.fellows.iter().any(|(name, _)| name == UNSEEN_MASTER) {
                 sentinels.count = None;
             }
-            self.unknown = unknown_facts(self);
+            self.unknown = list_unknown_facts(self);
         }
     }
 
     /// Returns true if the workload has too few Sentinels by itself, so that Sentinels of other workloads matter.
     pub(crate) fn needs_more_sentinels(&self) -> bool {
-        self.sentinels.is_some() && self.peer().is_short(0)
+        self.sentinels.is_some() && self.peer().has_too_few_sentinels(0)
     }
 
     /// Copies the links to other workloads' Sentinels from an earlier model of the same workload.
     #[must_use]
     pub fn tied_as(mut self, earlier: &Self) -> Self {
         let masters = earlier.sentinels.iter().flat_map(|sentinels| &sentinels.masters);
-        let mut fellows: Vec<_> = masters.map(|master| (master.name.clone(), master.fellows)).collect();
+        let mut fellows: Vec<_> =
+            masters.map(|master| (master.name.clone(), master.sentinels_in_other_workloads)).collect();
         if earlier.sentinels.as_ref().is_some_and(|sentinels| sentinels.count.is_none()) {
             fellows.push((UNSEEN_MASTER.to_owned(), None));
         }
@@ -83,14 +84,14 @@ impl Workload {
                 || unknown_containers.any(|container| container.name.contains("sentinel")),
                 |sentinels| sentinels.count != Some(0),
             ),
-            wanted: sentinels
+            required_sentinels: sentinels
                 .and_then(|sentinels| sentinels.count)
-                .map_or(0, |_| quorums.fold(MIN_SENTINELS, enough_for)),
+                .map_or(0, |_| quorums.fold(MIN_SENTINELS, raise_count_to_survive_one_loss)),
             object: self.object.clone(),
             template: self.template.clone(),
-            governing: self.governing.as_ref().map(|governing| governing.name.clone()),
+            governing_service: self.governing.as_ref().map(|governing| governing.name.clone()),
             has_servers: self.servers().next().is_some(),
-            sentinels: match self.object.kind.as_str() {
+            sentinel_count: match self.object.kind.as_str() {
                 "Pod" => u64::try_from(sentinels_in_pod).ok(),
                 _ => sentinels.and_then(|sentinels| sentinels.count),
             },
@@ -102,7 +103,7 @@ impl Workload {
 }
 
 /// Raises a Sentinel count so that the quorum is still reached after one Sentinel is lost.
-fn enough_for(count: u64, quorum: u64) -> u64 {
+fn raise_count_to_survive_one_loss(count: u64, quorum: u64) -> u64 {
     count.max(quorum.saturating_add(1))
 }
 
@@ -112,13 +113,13 @@ pub struct Peer {
     /// The name of the workload.
     pub object: ObjectRef,
     template: Pointer,
-    governing: Option<String>,
+    governing_service: Option<String>,
     has_servers: bool,
     /// The number of Sentinels in the workload; `None` if unknown.
-    sentinels: Option<u64>,
+    sentinel_count: Option<u64>,
     may_have_sentinels: bool,
     /// The number of Sentinels that the workload's masters need; 0 if the workload's own Sentinel count is unknown.
-    wanted: u64,
+    required_sentinels: u64,
     /// The name and the host of each master that the workload's Sentinels monitor.
     masters: Vec<(String, String)>,
 }
@@ -143,46 +144,53 @@ pub fn find_ties(
     is_same_application: impl Fn(usize, usize) -> bool,
 ) -> Vec<Ties> {
     let mut ties = vec![Ties::default(); peers.len()];
-    for MonitoredWorkload { server, sentinels } in find_watched(peers, answers_to) {
+    for MonitoredWorkload { server, sentinels } in find_monitored_workloads(peers, answers_to) {
         if let Some((ties, sentinels)) = ties.get_mut(server).zip(peers.get(sentinels)) {
             ties.watched_by = Some(sentinels.object.clone());
         }
     }
     let mut watching: HashMap<MasterKey, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate() {
-        for key in peer.keys() {
+        for key in peer.monitored_master_keys() {
             watching.entry(key).or_default().push((index, peer));
         }
     }
     for (index, (peer, ties)) in peers.iter().zip(&mut ties).enumerate() {
-        for key in peer.keys() {
-            let watchers = watching.get(&key).into_iter().flatten().take(MAX_FELLOWS);
+        for key in peer.monitored_master_keys() {
+            let watchers = watching.get(&key).into_iter().flatten().take(MAX_WORKLOADS_PER_MASTER);
             let others =
                 watchers.filter(|(other, fellow)| fellow.object != peer.object && is_same_application(index, *other));
-            let counts: Vec<Option<u64>> = others.map(|(_, fellow)| fellow.sentinels).collect();
+            let counts: Vec<Option<u64>> = others.map(|(_, fellow)| fellow.sentinel_count).collect();
             if !counts.is_empty() {
                 ties.fellows.push((key.name.to_owned(), counts.into_iter().sum()));
             }
         }
     }
-    forget_doubtful_counts(peers, &mut ties, is_same_application);
+    mark_uncertain_sentinel_counts_unknown(peers, &mut ties, is_same_application);
     ties
 }
 
 /// Marks a Sentinel count as unknown if it is too small and undetected Sentinels may monitor the same master.
-fn forget_doubtful_counts(peers: &[Peer], ties: &mut [Ties], is_same_application: impl Fn(usize, usize) -> bool) {
+fn mark_uncertain_sentinel_counts_unknown(
+    peers: &[Peer],
+    ties: &mut [Ties],
+    is_same_application: impl Fn(usize, usize) -> bool,
+) {
     let mut by_namespace: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.may_have_sentinels) {
         by_namespace.entry(&peer.object.namespace).or_default().push((index, peer));
     }
-    for (index, (peer, ties)) in peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.is_short(0)) {
-        let in_namespace = by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_NEIGHBOURS);
+    for (index, (peer, ties)) in
+        peers.iter().zip(ties).enumerate().filter(|(_, (peer, _))| peer.has_too_few_sentinels(0))
+    {
+        let in_namespace =
+            by_namespace.get(peer.object.namespace.as_str()).into_iter().flatten().take(MAX_COMPARED_WORKLOADS);
         let mut others = in_namespace.filter(|(_, other)| other.object != peer.object);
-        if peer.watches_other_namespace()
+        if peer.monitors_master_in_other_namespace()
             || others
                 .any(|(other_index, other)| peer.may_share_master(other) && is_same_application(index, *other_index))
         {
-            peer.doubt_short_counts(ties);
+            peer.mark_low_sentinel_counts_unknown(ties);
         }
     }
 }
@@ -194,7 +202,7 @@ struct MonitoredWorkload {
 }
 
 /// Finds the workloads whose servers are monitored by the Sentinels of another workload.
-fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool) -> Vec<MonitoredWorkload> {
+fn find_monitored_workloads(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool) -> Vec<MonitoredWorkload> {
     let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
     for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
         servers.entry(&peer.object.namespace).or_default().push((index, peer));
@@ -203,7 +211,7 @@ fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool)
     for (sentinels, peer) in peers.iter().enumerate() {
         for (_, host) in &peer.masters {
             let candidates =
-                namespaces_of(host, &peer.object.namespace).into_iter().filter_map(|name| servers.get(name));
+                list_possible_namespaces(host, &peer.object.namespace).into_iter().filter_map(|name| servers.get(name));
             let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
             let first_match =
                 others.map(|(index, _)| *index).filter(|server| answers_to(*server, sentinels, host)).min();
@@ -214,24 +222,24 @@ fn find_watched(peers: &[Peer], answers_to: impl Fn(usize, usize, &str) -> bool)
 }
 
 /// Returns the namespaces that a host such as `cart`, `cart.shop` or `cart-0.cart.shop` may be in.
-fn namespaces_of<'a>(host: &'a str, client_namespace: &'a str) -> BTreeSet<&'a str> {
+fn list_possible_namespaces<'a>(host: &'a str, client_namespace: &'a str) -> BTreeSet<&'a str> {
     host.split('.').skip(1).take(2).chain([client_namespace]).collect()
 }
 
 impl Peer {
     /// Returns true if the workload has Sentinels, but too few even with `other_sentinels` from other workloads.
-    fn is_short(&self, other_sentinels: u64) -> bool {
-        self.sentinels.is_some_and(|own| own > 0 && own.saturating_add(other_sentinels) < self.wanted)
+    fn has_too_few_sentinels(&self, other_sentinels: u64) -> bool {
+        self.sentinel_count.is_some_and(|own| own > 0 && own.saturating_add(other_sentinels) < self.required_sentinels)
     }
 
     /// Sets the Sentinel count in `ties` to unknown for each master that has too few known Sentinels.
-    pub(crate) fn doubt_short_counts(&self, ties: &mut Ties) {
-        if self.masters.is_empty() && self.is_short(0) {
+    pub(crate) fn mark_low_sentinel_counts_unknown(&self, ties: &mut Ties) {
+        if self.masters.is_empty() && self.has_too_few_sentinels(0) {
             ties.fellows.push((UNSEEN_MASTER.to_owned(), None));
         }
         for (name, _) in &self.masters {
             let known = ties.fellows.iter().find(|(known, _)| known == name).and_then(|(_, count)| *count);
-            if self.is_short(known.unwrap_or(0)) {
+            if self.has_too_few_sentinels(known.unwrap_or(0)) {
                 ties.fellows.retain(|(known, _)| known != name);
                 ties.fellows.push((name.clone(), None));
             }
@@ -240,7 +248,7 @@ impl Peer {
 
     /// Returns true if the workload has no servers and monitors a master in another namespace, where more Sentinels may
     /// run.
-    fn watches_other_namespace(&self) -> bool {
+    fn monitors_master_in_other_namespace(&self) -> bool {
         let own = self.object.namespace.as_str();
         let mut named = self.masters.iter().filter_map(|(_, host)| host.split_once(".svc")?.0.rsplit('.').next());
         !self.has_servers && !own.is_empty() && named.any(|namespace| namespace != own)
@@ -254,15 +262,18 @@ impl Peer {
         }
         // Charts compute the master's host at startup. Two releases that each have their own servers and Service are
         // taken to monitor different masters.
-        let is_one_release = !self.has_servers || !other.has_servers || self.governing == other.governing;
-        for (name, host) in self.masters.iter().take(MAX_FELLOWS) {
-            for (other_name, other_host) in other.masters.iter().take(MAX_FELLOWS) {
-                let may_be_same_host = if is_everywhere(host) || is_everywhere(other_host) {
-                    is_one_release
-                } else {
-                    self.short(host) != other.short(other_host) && is_same_service(host, other_host)
-                };
-                if may_be_same_host && may_be_equal(name, other_name) {
+        let is_one_release =
+            !self.has_servers || !other.has_servers || self.governing_service == other.governing_service;
+        for (name, host) in self.masters.iter().take(MAX_WORKLOADS_PER_MASTER) {
+            for (other_name, other_host) in other.masters.iter().take(MAX_WORKLOADS_PER_MASTER) {
+                let may_be_same_host =
+                    if is_loopback_or_placeholder_host(host) || is_loopback_or_placeholder_host(other_host) {
+                        is_one_release
+                    } else {
+                        self.strip_cluster_dns_suffix(host) != other.strip_cluster_dns_suffix(other_host)
+                            && is_same_service(host, other_host)
+                    };
+                if may_be_same_host && may_be_same_master_name(name, other_name) {
                     return true;
                 }
             }
@@ -272,21 +283,21 @@ impl Peer {
 
     /// Returns a key for each monitored master. Sentinels discover each other through the master's address, provided
     /// that they use the same master name.
-    fn keys(&self) -> impl Iterator<Item = MasterKey<'_>> {
-        self.masters.iter().filter(|(_, host)| !is_everywhere(host)).map(|(name, host)| {
+    fn monitored_master_keys(&self) -> impl Iterator<Item = MasterKey<'_>> {
+        self.masters.iter().filter(|(_, host)| !is_loopback_or_placeholder_host(host)).map(|(name, host)| {
             let is_address = host.parse::<IpAddr>().is_ok();
             let namespace = if is_address { "" } else { self.object.namespace.as_str() };
-            MasterKey { name, host: self.short(host), namespace }
+            MasterKey { name, host: self.strip_cluster_dns_suffix(host), namespace }
         })
     }
 
     /// Lists the hosts of the masters that the workload's Sentinels monitor, without loopback hosts and placeholders.
-    pub(crate) fn watched_hosts(&self) -> impl Iterator<Item = &str> {
-        self.masters.iter().map(|(_, host)| host.as_str()).filter(|host| !is_everywhere(host))
+    pub(crate) fn monitored_master_hosts(&self) -> impl Iterator<Item = &str> {
+        self.masters.iter().map(|(_, host)| host.as_str()).filter(|host| !is_loopback_or_placeholder_host(host))
     }
 
     /// Strips the cluster's DNS suffix from a host, and the namespace before `.svc` if that is the workload's own.
-    fn short<'a>(&self, host: &'a str) -> &'a str {
+    fn strip_cluster_dns_suffix<'a>(&self, host: &'a str) -> &'a str {
         let host = host.trim_end_matches('.');
         let host = host.strip_suffix(".cluster.local").unwrap_or(host);
         let Some(host) = host.strip_suffix(".svc") else { return host };
@@ -299,15 +310,24 @@ impl Peer {
     pub fn answers_to(&self, object: &Value, host: &str, namespace: &str, inventory: &dyn Inventory) -> bool {
         let parts: Vec<&str> = host.trim_end_matches('.').split('.').collect();
         match parts.as_slice() {
-            [service, rest @ ..] if self.is_in(rest, namespace) && self.is_behind(object, service, inventory) => true,
-            [pod, service, rest @ ..] => self.is_in(rest, namespace) && self.governs(service) && self.is_pod(pod),
+            [service, rest @ ..]
+                if self.dns_suffix_matches_own_namespace(rest, namespace)
+                    && self.is_selected_by_service(object, service, inventory) =>
+            {
+                true
+            }
+            [pod, service, rest @ ..] => {
+                self.dns_suffix_matches_own_namespace(rest, namespace)
+                    && self.has_governing_service(service)
+                    && self.is_own_pod_name(pod)
+            }
             _ => false,
         }
     }
 
     /// Returns true if the DNS labels after a Service's name (none, `shop` or `shop.svc.cluster.local`) refer to the
     /// workload's namespace.
-    fn is_in(&self, dns_suffix: &[&str], client_namespace: &str) -> bool {
+    fn dns_suffix_matches_own_namespace(&self, dns_suffix: &[&str], client_namespace: &str) -> bool {
         match dns_suffix {
             [] => self.object.namespace == client_namespace,
             [named] | [named, "svc", ..] => self.object.namespace == *named,
@@ -315,18 +335,18 @@ impl Peer {
         }
     }
 
-    fn governs(&self, service: &str) -> bool {
-        self.governing.as_deref() == Some(service)
+    fn has_governing_service(&self, service: &str) -> bool {
+        self.governing_service.as_deref() == Some(service)
     }
 
-    fn is_pod(&self, name: &str) -> bool {
+    fn is_own_pod_name(&self, name: &str) -> bool {
         let ordinal = name.strip_prefix(self.object.name.as_str()).and_then(|rest| rest.strip_prefix('-'));
         ordinal.is_some_and(|ordinal| !ordinal.is_empty() && ordinal.bytes().all(|byte| byte.is_ascii_digit()))
     }
 
-    fn is_behind(&self, object: &Value, service_name: &str, inventory: &dyn Inventory) -> bool {
+    fn is_selected_by_service(&self, object: &Value, service_name: &str, inventory: &dyn Inventory) -> bool {
         let Seen::Found(service) = inventory.service(&self.object.namespace, service_name) else {
-            return self.governs(service_name);
+            return self.has_governing_service(service_name);
         };
         let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
         let labels = json::at(object, &format!("{}/metadata/labels", self.template));
@@ -337,23 +357,23 @@ impl Peer {
     }
 }
 
-fn may_be_equal(first: &str, second: &str) -> bool {
+fn may_be_same_master_name(first: &str, second: &str) -> bool {
     first == second || has_placeholder(first.as_bytes()) || has_placeholder(second.as_bytes())
 }
 
 /// Returns true if two hosts belong to the same Service, as `cart` and `cart-1.cart.shop` do.
 fn is_same_service(first: &str, second: &str) -> bool {
-    first.parse::<IpAddr>().is_err() && service_of(first) == service_of(second)
+    first.parse::<IpAddr>().is_err() && service_name_of_host(first) == service_name_of_host(second)
 }
 
-fn service_of(host: &str) -> &str {
+fn service_name_of_host(host: &str) -> &str {
     let mut labels = host.split('.');
     let first = labels.next().unwrap_or_default();
-    if set_of_pod(first).is_some() { labels.next().unwrap_or(first) } else { first }
+    if stateful_set_name_of_pod(first).is_some() { labels.next().unwrap_or(first) } else { first }
 }
 
 /// Returns true if a host is empty, loopback or a placeholder, and so can't identify a master that workloads share.
-fn is_everywhere(host: &str) -> bool {
+fn is_loopback_or_placeholder_host(host: &str) -> bool {
     host.is_empty()
         || host == "localhost"
         || host == "::1"
